@@ -99,7 +99,7 @@ pub fn note_added(app: &App) -> Result<(), String> {
 }
 
 /// The answer of `pacemaker_node_status`.
-pub async fn status(app: &App) -> Result<Value, String> {
+pub async fn status(app: &std::sync::Arc<App>) -> Result<Value, String> {
     let offline = || json!({"offline": true});
     let members = match app.engine().members().await {
         Ok(members) => members,
@@ -119,6 +119,10 @@ pub async fn status(app: &App) -> Result<Value, String> {
     let attribute = |name: &str| cib.attr(state, name).unwrap_or_default();
     let online = rhapsody_engine::node_state::is_online(&cib, state);
     let joined = attribute("join") == "member";
+    if joined {
+        // So that a command that follows `cluster start --wait` finds it in the configuration.
+        crate::commands::rolling::start_state::apply(app).await;
+    }
     Ok(json!({
         "offline": false,
         "id": attribute("id"),

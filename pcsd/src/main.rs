@@ -152,6 +152,7 @@ fn serve() -> anyhow::Result<()> {
         tokio::spawn(renewal::run(app.clone()));
         tokio::spawn(auth::token_sync::keep_synchronized(app.clone()));
         tokio::spawn(commands::readiness::monitor::run(app.clone()));
+        tokio::spawn(commands::rolling::watch::run(app.clone()));
         tokio::spawn(secrets::keep_synchronized(app.clone()));
         commands::resource::undo_log::recover(&app);
         tokio::spawn(commands::permissions::keep_up(app.clone()));

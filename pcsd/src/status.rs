@@ -121,6 +121,7 @@ pub async fn get(
         warnings.extend(crate::commands::tickets::expired(&status.tickets, second));
         warnings.extend(crate::secrets::warnings(&of_maker, &cib));
         warnings.extend(crate::address_warnings::all(&of_maker, &cib, &status));
+        warnings.extend(crate::commands::rolling::notes::warnings(&cib));
         status.warnings.splice(..0, warnings);
         if acl_filter::elements(&cib) < elements {
             status.seen_in_part();

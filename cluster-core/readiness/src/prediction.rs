@@ -143,6 +143,9 @@ fn consequences(
             failure.recoveries.push(recovery);
         }
     }
+    if !broken.nodes.is_empty() {
+        failure.notes.extend(crate::proofs::notes(base, &failure.recoveries));
+    }
     for (id, node) in state.failed_starts.iter().filter(|(id, _)| !failure.lost.contains(id)) {
         let note = base.obstacle(id, node).map(|it| format!("{id} first fails on {node}: {}", it.text));
         failure.notes.extend(note.filter(|note| !failure.notes.contains(note)));
@@ -172,7 +175,7 @@ fn unknown(base: &Baseline, state: &State, id: &str, node: &str) -> Option<Strin
     let is_active = base.services.get(id).is_some_and(|service| service.nodes.contains(node));
     let is_promoted =
         state.recoveries.iter().any(|it| it.resource == id && it.node == node && it.action == "promote");
-    if base.acknowledged.contains_key(id) {
+    if base.acknowledged.contains_key(id) || crate::proofs::find(base, id, node).is_some() {
         None
     } else if is_promoted && state.assumed_scores.contains(&key) {
         Some(format!("whether the agent of {id} allows its promotion on {node}"))

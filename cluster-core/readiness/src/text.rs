@@ -156,7 +156,7 @@ pub fn assumed(readiness: &Readiness) -> Vec<String> {
     let mut lines: Vec<String> =
         assumptions(readiness).iter().map(|what| format!("Unknown: {what}")).collect();
     if !lines.is_empty() {
-        lines.push("  to find out: move the service to that node at a quiet time".to_owned());
+        lines.push("  to find out: run 'rhapsody cluster rehearse' at a quiet time".to_owned());
     }
     lines
 }

@@ -19,6 +19,7 @@ pub mod permissions;
 pub mod preview;
 pub mod readiness;
 pub mod resource;
+pub mod rolling;
 pub mod secrets;
 pub mod state;
 mod table;

@@ -2,8 +2,8 @@
 
 use crate::cluster::engine;
 use crate::{
-    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, preview, resource, secrets,
-    state, tokens, wait,
+    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, preview, resource, rolling,
+    secrets, state, tokens, wait,
 };
 use indexmap::IndexMap;
 use rhapsody_api::core::{Event, FenceEvent, Response};
@@ -167,6 +167,19 @@ commands! {
     QUORUM_UNBLOCK "rhapsody.quorum.unblock" Full: Nothing => () { effect: Action };
     QUORUM_STATUS_TEXT "quorum.status_text" Read: Nothing => String { effect: Read };
     CLUSTER_WAIT_FOR_PCMK_IDLE "cluster.wait_for_pcmk_idle" Read: wait::Idle => () { effect: Read, waits: Idle };
+    NODE_STANDBY "rhapsody.node.standby" Write: rolling::NodesOut => () { effect: Action };
+    NODE_MAINTENANCE "rhapsody.node.maintenance" Write: rolling::NodesOut => () { effect: Action };
+    NODE_DRAIN "rhapsody.node.drain" Write: rolling::NodeDrain => () { effect: Action, waits: Idle, preview };
+    NODE_RETURN "rhapsody.node.return" Write: rolling::NodeReturn => () { effect: Action, waits: Idle };
+    CLUSTER_REBOOT "rhapsody.cluster.reboot" Write: rolling::RebootRequest => Vec<rolling::NodeReboot> { effect: Action };
+    CLUSTER_REBOOT_STATUS "rhapsody.cluster.reboot_status" Read: Nothing => Option<rolling::RollingReboot> { effect: Read };
+    CLUSTER_REBOOT_RESUME "rhapsody.cluster.reboot_resume" Write: Nothing => () { effect: Action };
+    CLUSTER_REBOOT_CANCEL "rhapsody.cluster.reboot_cancel" Write: Nothing => () { effect: Action };
+    CLUSTER_REBOOT_COMMAND_ENDED "rhapsody.cluster.reboot_command_ended" Write: rolling::CommandEnded => () { effect: Action };
+    CLUSTER_REBOOT_OBSTACLE "rhapsody.cluster.reboot_obstacle" Superuser: Nothing => Option<String> { effect: Internal };
+    CLUSTER_REHEARSAL_PLAN "rhapsody.cluster.rehearsal_plan" Write: rolling::RehearsalRequest => Vec<rolling::RehearsedMove> { effect: Action };
+    CLUSTER_REHEARSE "rhapsody.cluster.rehearse" Write: rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle };
+    CLUSTER_FINGERPRINTS "rhapsody.cluster.fingerprints" Superuser: Nothing => BTreeMap<String, String> { effect: Internal };
     NODE_WAIT "rhapsody.node.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
     CLUSTER_REPORT "rhapsody.cluster.report" Full: journal::ReportOf => String { effect: Read, audited };
     CLUSTER_REPORT_PART "rhapsody.cluster.report_part" Full: journal::Period => journal::Files { effect: Read, audited };

@@ -5,7 +5,7 @@ use super::preview::Scenario;
 use super::{
     Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
     fence_test, history, hosts, lifecycle, live, log, permissions, preview, qdevice, quorum_device,
-    remote_node, report, resource, sbd, scsi, secrets, services, setup, start_progress, stored_cib,
+    remote_node, report, resource, rolling, sbd, scsi, secrets, services, setup, start_progress, stored_cib,
     sync_options, tickets, tokens, transitions, wait,
 };
 use crate::status::Rendered;
@@ -247,6 +247,19 @@ handlers! {
     QUORUM_UNBLOCK => cluster::unblock;
     QUORUM_STATUS_TEXT => cluster::quorum_text;
     CLUSTER_WAIT_FOR_PCMK_IDLE => wait::command;
+    NODE_STANDBY => rolling::standby::standby;
+    NODE_MAINTENANCE => rolling::standby::maintenance;
+    NODE_DRAIN => rolling::drain::command, preview rolling::drain::preview;
+    NODE_RETURN => rolling::returning::command;
+    CLUSTER_REBOOT => rolling::reboot::start;
+    CLUSTER_REBOOT_STATUS => rolling::reboot::status;
+    CLUSTER_REBOOT_RESUME => rolling::reboot::resume;
+    CLUSTER_REBOOT_CANCEL => rolling::reboot::cancel;
+    CLUSTER_REBOOT_COMMAND_ENDED => rolling::reboot::command_ended;
+    CLUSTER_REBOOT_OBSTACLE => rolling::reboot::machine::report_obstacle;
+    CLUSTER_REHEARSAL_PLAN => rolling::rehearsal::list;
+    CLUSTER_REHEARSE => rolling::rehearsal::run;
+    CLUSTER_FINGERPRINTS => rolling::rehearsal::proofs::fingerprints;
     NODE_WAIT => wait::command;
     CLUSTER_REPORT => report::run;
     CLUSTER_REPORT_PART => report::part;

@@ -32,6 +32,7 @@ mod remote_node;
 mod report;
 pub mod request_limits;
 pub mod resource;
+pub mod rolling;
 pub mod sbd;
 mod scsi;
 mod secrets;

@@ -24,6 +24,7 @@ mod power_check;
 mod readiness;
 mod redis;
 mod rest;
+mod rolling;
 mod secrets;
 mod service_events;
 mod settings;

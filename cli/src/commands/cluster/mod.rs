@@ -13,6 +13,8 @@ mod everywhere;
 mod link;
 mod node;
 mod nodes;
+mod reboot;
+mod rehearse;
 mod report;
 mod setup;
 mod uidgid;
@@ -171,6 +173,19 @@ pub const NOUN: Noun = Noun {
             run: check::acknowledge,
         },
         Verb { words: "check unacknowledge", options: &["-f", "--dry-run"], run: check::unacknowledge },
+        Verb {
+            words: "reboot",
+            options: &["--dry-run", "--force", "--run", "--wait", "--yes"],
+            run: reboot::start,
+        },
+        Verb { words: "reboot status", options: &["--output-format"], run: reboot::status },
+        Verb { words: "reboot resume", options: &["--run"], run: reboot::resume },
+        Verb { words: "reboot cancel", options: &[], run: reboot::cancel },
+        Verb {
+            words: "rehearse",
+            options: &["--dry-run", "--output-format", "--wait", "--yes"],
+            run: rehearse::run,
+        },
         Verb { words: "uidgid", options: &[], run: uidgid::list },
         Verb { words: "uidgid add", options: &["--dry-run"], run: uidgid::add },
         Verb { words: "uidgid delete|remove", options: &["--dry-run"], run: uidgid::remove },

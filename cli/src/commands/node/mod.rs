@@ -1,6 +1,7 @@
 //! `rhapsody node ...`
 
 pub mod attribute;
+pub mod drain;
 mod standby;
 
 pub use attribute::warn_placement;
@@ -8,6 +9,7 @@ pub use attribute::warn_placement;
 use super::{Noun, Verb};
 
 const OPTIONS: &[&str] = &["-f", "--all", "--dry-run", "--wait"];
+const OPTIONS_WITH_REASON: &[&str] = &["-f", "--all", "--dry-run", "--reason", "--until", "--wait"];
 
 pub const NOUN: Noun = Noun {
     name: "node",
@@ -24,7 +26,7 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "standby",
-            options: OPTIONS,
+            options: OPTIONS_WITH_REASON,
             run: |context, words| standby::run(context, words, "standby", true),
         },
         Verb {
@@ -34,7 +36,7 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "maintenance",
-            options: OPTIONS,
+            options: OPTIONS_WITH_REASON,
             run: |context, words| standby::run(context, words, "maintenance", true),
         },
         Verb {
@@ -42,5 +44,7 @@ pub const NOUN: Noun = Noun {
             options: OPTIONS,
             run: |context, words| standby::run(context, words, "maintenance", false),
         },
+        Verb { words: "drain", options: &["--dry-run", "--force", "--reason", "--wait"], run: drain::drain },
+        Verb { words: "return", options: &["--force", "--wait"], run: drain::bring_back },
     ],
 };

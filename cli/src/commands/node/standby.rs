@@ -8,6 +8,8 @@ use rhapsody_ops::node::standby::{MaintenanceAll, MaintenanceList, StandbyAll, S
 use rhapsody_ops::table;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
+use rhapsody_rest::rolling::NodesOut;
+use rhapsody_rest::wait::{Idle, Wait};
 
 pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -> Done {
     let all = context.options.has("--all");
@@ -15,6 +17,16 @@ pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -
         return Err(Failure::message("Cannot specify both --all and a list of nodes."));
     }
     wait::refuse_on_file(context)?;
+    if context.options.has("--reason") || context.options.has("--until") {
+        if context.options.has("-f") {
+            return Err(Failure::message(
+                "--reason and --until need a running cluster, and cannot be used with -f",
+            ));
+        }
+        if !context.options.has("--dry-run") {
+            return with_reason(context, words, attribute);
+        }
+    }
     if all {
         return match attribute {
             "standby" => context.change(table::NODE_STANDBY_UNSTANDBY_ALL, &StandbyAll { standby: on }),
@@ -35,6 +47,23 @@ pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -
             table::NODE_MAINTENANCE_UNMAINTENANCE_LIST,
             &MaintenanceList { maintenance: on, node_names },
         ),
+    }
+}
+
+fn with_reason(context: &mut Context, words: &[String], attribute: &str) -> Done {
+    // In a batch the other commands change only a copy.
+    if context.target()?.is_file() {
+        return Err(Failure::message("--reason and --until cannot be used in a batch"));
+    }
+    let mut request = NodesOut::default();
+    (request.nodes, request.all) = (words.to_vec(), context.options.has("--all"));
+    [request.reason, request.until] =
+        ["--reason", "--until"].map(|name| context.options.value(name).map(str::to_owned));
+    context
+        .run(if attribute == "standby" { rest::NODE_STANDBY } else { rest::NODE_MAINTENANCE }, &request)?;
+    match context.wait()? {
+        Wait::No => Ok(()),
+        wait_value => context.run(rest::NODE_WAIT, &Idle { wait_value }),
     }
 }
 

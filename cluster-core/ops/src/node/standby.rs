@@ -97,6 +97,8 @@ fn switch(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) -> R
     for node in nodes {
         let value = if on { "on" } else { "" };
         set(work, node, attribute, value);
+        // The reason and the end of an earlier one, which pcsd has noted.
+        set(work, node, &format!("rhapsody-{attribute}"), "");
     }
     Ok(())
 }

@@ -16,9 +16,9 @@ pub fn is_agents_property_set(id: &str) -> bool {
     id.ends_with("_replication") || id == "SAPHanaSR"
 }
 
-/// Promotion scores, and the replication state that the agents of PostgreSQL and SAP HANA record.
+/// Promotion scores, the replication state that the agents of PostgreSQL and SAP HANA record, and pcsd's notes.
 fn is_agents_node_attribute(name: &str) -> bool {
-    ["master-", "hana_", "lpa_"].iter().any(|prefix| name.starts_with(prefix))
+    ["master-", "hana_", "lpa_", "rhapsody-"].iter().any(|prefix| name.starts_with(prefix))
         || name.ends_with("-data-status")
 }
 

@@ -105,6 +105,7 @@ fn is_shown(name: &str) -> bool {
     const OWN: &[&str] = &["shutdown", "terminate", "standby"];
     !OWN.contains(&name)
         && !name.starts_with('#')
+        && !name.starts_with("rhapsody-")
         && !name.starts_with("fail-count-")
         && !name.starts_with("last-failure-")
 }

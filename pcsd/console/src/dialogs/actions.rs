@@ -12,6 +12,7 @@ use rhapsody_rest::cluster::Where;
 use rhapsody_rest::fencing::{Confirm, Fence};
 use rhapsody_rest::files::CheckpointOf;
 use rhapsody_rest::resource::{Cleanup, Move, Restart};
+use rhapsody_rest::rolling::{NodeDrain, NodeReturn};
 use rhapsody_rest::tokens::{Create, Revoke, Scope};
 
 pub fn form(context: &Context, name: &str, input: &Input) -> Result<Form, Error> {
@@ -99,6 +100,21 @@ fn on_node(name: &str, node: &str, input: &Input) -> Option<Form> {
             maintenance(format!("Put {node} in maintenance"), "Start maintenance", true).note(MAINTENANCE)
         }
         "end-maintenance" => maintenance(format!("End maintenance of {node}"), "End maintenance", false),
+        "drain" => {
+            let mut request = NodeDrain::default();
+            (request.node, request.force_flags) = (Some(node.to_owned()), force_flags(input));
+            request.reason = input.non_empty("reason").map(str::to_owned);
+            let fields =
+                vec![Field::new("reason", "Reason", "The status shows it until the node has returned.")];
+            let form = named("Drain", node, rest::NODE_DRAIN, &request).forceable();
+            Form { fields, ..form.note("The drain is undone if a service does not start elsewhere.") }
+        }
+        "return" => {
+            let mut request = NodeReturn::default();
+            request.node = Some(node.to_owned());
+            named("Return", node, rest::NODE_RETURN, &request)
+                .note("This ends the standby, and waits until the node's replicas have caught up.")
+        }
         "fence" => named("Fence", node, rest::STONITH_FENCE, &Fence { node: node.to_owned(), action: None })
             .note("The node is cut off at once. Its resources are not stopped first.")
             .destructive(),

@@ -37,6 +37,10 @@ pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
             h1 { (name) }
             (State::of_node(node))
             div.buttons {
+                @if !node.is_remote() {
+                    @if node.standby { (button(context, "Return", "return", &[("id", name)])) }
+                    @else if node.online { (button(context, "Drain", "drain", &[("id", name)])) }
+                }
                 (buttons(context, node))
                 @if node.unclean { (button(context, "Confirm it is off", "confirm-off", &[("id", name)])) }
             }

@@ -97,7 +97,7 @@ pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, divisor: u64) -> Do
 }
 
 /// A container has its host's boot id, so the start time of init is added.
-fn boot() -> Option<String> {
+pub fn boot() -> Option<String> {
     let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     Some(format!("{} {}", id.trim(), Process::of(1)?.started))
 }

@@ -24,6 +24,7 @@ pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvide
         judge_unit(&here, candidate, properties, evidence);
     }
     evidence.findings.extend(names.into_iter().chain(full_disks(app, &here)));
+    evidence.findings.extend(super::planned::old_promotion_scores(app, candidates));
     evidence.certificates = certificates(app);
     if let Ok(Settings { timeout_s, disks, slot, trusts_quorum, .. }) = Settings::read(&app.paths) {
         let is_daemon = systemd::is_active("sbd.service") || app.paths.at("/run/sbd.pid").exists();

@@ -2,6 +2,7 @@
 
 pub mod host;
 pub mod monitor;
+pub mod planned;
 pub mod preview;
 pub mod probes;
 mod resources;

@@ -51,6 +51,7 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let (_, comparisons) =
         tokio::join!(survey::run(&ctx, &mut evidence), spares::run(&ctx, &view.local, &reached));
     let alike = comparisons.add_to(&mut evidence);
+    crate::commands::rolling::rehearsal::proofs::add_to(&ctx, &mut evidence).await;
     let results = Document::new(serde_json::json!([evidence, alike]));
     let answers =
         peers::call_all(app, &reached, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIME).await;

@@ -154,6 +154,10 @@ fn changes() -> Vec<Route> {
             ops::NODE_MAINTENANCE_UNMAINTENANCE_LIST, Object(Kind::Node), None, |id| json!({"node_names": [id], "maintenance": true});
         POST "/v1/nodes/{id}/unmaintenance" unmaintenance_node "Manage the node's resources again":
             ops::NODE_MAINTENANCE_UNMAINTENANCE_LIST, Object(Kind::Node), None, |id| json!({"node_names": [id], "maintenance": false});
+        POST "/v1/nodes/{id}/drain" drain_node "Wait until no other node is out, and move the services off the node":
+            rest::NODE_DRAIN, Object(Kind::Node), Fields, |id| json!({"node": id});
+        POST "/v1/nodes/{id}/return" return_node "End the node's standby, and wait until its replicas have caught up":
+            rest::NODE_RETURN, Unchecked, Fields, |id| json!({"node": id});
         POST "/v1/nodes/{id}/fence" fence_node "Fence the node":
             rest::STONITH_FENCE, Object(Kind::Node), Fields, |id| json!({"node": id});
 

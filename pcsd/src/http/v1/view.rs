@@ -122,6 +122,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
             secrets::hide(&mut cib);
         }
         let mut status = Status { fencing, ..Status::new(&cib, rhapsody_host::unix_seconds() as i64) };
+        status.warnings.extend(crate::commands::rolling::notes::warnings(&cib));
         let is_partial = acl_filter::elements(&cib) < elements;
         if is_partial {
             status.seen_in_part();

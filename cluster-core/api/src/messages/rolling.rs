@@ -1,0 +1,38 @@
+//! Drains, rolling reboots and rehearsals.
+
+use super::because;
+use crate::{Message, code};
+use std::fmt::Display;
+
+pub fn node_drained(node: &str) -> Message {
+    Message::new(code::NODE_DRAINED, format!("{node} is drained")).with("node", node)
+}
+
+pub fn node_drain_failed(node: &str, reason: impl Display) -> Message {
+    because(code::NODE_DRAIN_FAILED, &format!("cannot drain {node}: "), reason).with("node", node)
+}
+
+pub fn node_drain_waits(node: &str, reason: impl Display) -> Message {
+    because(code::NODE_IS_OUT, &format!("The drain of {node} waits, because "), reason).with("node", node)
+}
+
+pub fn node_returned(node: &str) -> Message {
+    Message::new(code::NODE_RETURNED, format!("{node} has returned")).with("node", node)
+}
+
+pub fn node_return_failed(node: &str, reason: impl Display) -> Message {
+    because(code::NODE_RETURN_FAILED, &format!("{node} has not returned: "), reason).with("node", node)
+}
+
+pub fn node_stays_drained(node: &str) -> Message {
+    let text = format!("{node} stays drained; when its command has ended, run 'rhapsody node return {node}'");
+    Message::new(code::NODE_IS_OUT, text).with("node", node)
+}
+
+pub fn rolling_reboot_refused(reason: impl Display) -> Message {
+    because(code::ROLLING_REBOOT_REFUSED, "", reason)
+}
+
+pub fn rehearsal_refused(reason: impl Display) -> Message {
+    because(code::REHEARSAL_REFUSED, "cannot rehearse: ", reason)
+}

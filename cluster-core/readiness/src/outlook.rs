@@ -1,0 +1,25 @@
+//! What a cluster would do about a planned change, without any failure.
+
+use crate::baseline::Baseline;
+use crate::{Finding, Recovery, Site};
+use rhapsody_cib::Cib;
+
+#[non_exhaustive]
+pub struct Outlook {
+    /// With the status once the cluster has settled.
+    pub cib: Cib,
+    /// The starts and promotions on the way.
+    pub recoveries: Vec<Recovery>,
+    /// A sentence for each start that the probes expect to fail.
+    pub failed_starts: Vec<String>,
+}
+
+pub fn outlook(cib: &Cib, site: &Site) -> Outlook {
+    let base = Baseline::new(cib, site);
+    Outlook { failed_starts: crate::failed_starts(&base), recoveries: base.state.recoveries, cib: base.cib }
+}
+
+/// Those of [`check`](crate::check), without the cost of its predictions.
+pub fn findings(cib: &Cib, site: &Site) -> Vec<Finding> {
+    crate::findings::all(&Baseline::new(cib, site))
+}

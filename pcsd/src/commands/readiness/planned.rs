@@ -1,0 +1,46 @@
+//! The parts of the check that drains, rolling reboots and rehearsals use.
+
+use super::resources::Depth;
+use crate::app::App;
+use crate::commands::{Ctx, Done, cluster};
+use rhapsody_readiness::{Candidate, Finding, Site, warning};
+
+/// These commands act on the whole cluster, and their messages name any resource.
+pub async fn authorize(ctx: &Ctx) -> Done {
+    cluster::check_acls(ctx).await?;
+    super::require_whole_view(ctx).await
+}
+
+pub async fn site(ctx: &Ctx) -> Site {
+    super::site(&ctx.app).await
+}
+
+/// Only with the probes that read. If they fail, the last results count.
+pub async fn probe(ctx: &Ctx) {
+    if let Err(error) = super::probes::renew(&ctx.app, Depth::Read).await {
+        tracing::warn!("cannot probe the nodes: {error}");
+    }
+}
+
+pub fn unit_name(candidate: &Candidate) -> String {
+    super::host::unit_name(candidate)
+}
+
+/// PAF keeps its promotion scores in the configuration, and only a monitor of the new primary lowers the old one's.
+pub(super) fn old_promotion_scores(app: &App, candidates: &[Candidate]) -> Vec<Finding> {
+    let finding = |Candidate { id, .. }: &Candidate| {
+        warning(
+            format!("old-promotion-score@{id}"),
+            format!(
+                "The cluster starts at boot, so a rebooted primary of {id} can come back with its old promotion \
+                 score, and its successor is then demoted for a moment"
+            ),
+            "reboot with 'rhapsody cluster reboot' or after 'rhapsody node drain', or run 'rhapsody cluster disable --all'",
+        )
+    };
+    candidates
+        .iter()
+        .filter(|it| it.agent.name == "pgsqlms" && app.engine().is_enabled())
+        .map(finding)
+        .collect()
+}

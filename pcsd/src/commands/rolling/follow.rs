@@ -1,0 +1,74 @@
+//! Waits for the cluster to reach a state.
+
+use super::view::View;
+use crate::commands::{Ctx, Done};
+use std::mem::discriminant;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// An idle cluster may still be waiting for an attribute that an agent has just set.
+pub const GRACE: Duration = Duration::from_secs(3);
+
+#[derive(Debug, PartialEq)]
+pub enum Progress {
+    /// With what is missing.
+    Waiting(String),
+    /// It counts if the cluster is idle, and again after this time.
+    Reached(Duration),
+    /// It counts if the cluster is idle, and again after [`GRACE`].
+    Stuck(String),
+    /// It counts at once.
+    Failed(String),
+}
+
+pub enum Outcome {
+    Reached,
+    Failed(String),
+    TimedOut(String),
+}
+
+#[derive(Clone, Copy)]
+pub struct Pace {
+    pub deadline: Instant,
+    pub poll: Duration,
+    /// Added to each time for which a state must hold.
+    pub delay: Duration,
+}
+
+impl Pace {
+    pub fn within(timeout: Duration) -> Pace {
+        Pace { deadline: Instant::now() + timeout, poll: Duration::from_millis(200), delay: Duration::ZERO }
+    }
+}
+
+pub async fn follow(ctx: &Ctx, pace: Pace, mut judge: impl FnMut(&View) -> Progress) -> Done<Outcome> {
+    let mut held = None;
+    loop {
+        let began = Instant::now();
+        let view = View::read(ctx).await?;
+        // A large CIB is read less often.
+        let next = Instant::now() + pace.poll.max(began.elapsed());
+        let progress = judge(&view);
+        held = held.filter(|(kind, _)| *kind == discriminant(&progress));
+        let (hold, missing) = match &progress {
+            Progress::Failed(reason) => return Ok(Outcome::Failed(reason.clone())),
+            Progress::Waiting(missing) => (None, missing.as_str()),
+            Progress::Reached(hold) => (Some(*hold + pace.delay), "the cluster is not idle"),
+            Progress::Stuck(reason) => (Some(GRACE + pace.delay), reason.as_str()),
+        };
+        if let Some(hold) = hold
+            && held.is_none_or(|(_, since): (_, Instant)| since.elapsed() >= hold)
+            && view.is_idle(ctx, pace.poll).await
+            && held.get_or_insert((discriminant(&progress), Instant::now())).1.elapsed() >= hold
+        {
+            return Ok(match progress {
+                Progress::Stuck(reason) => Outcome::Failed(reason),
+                _ => Outcome::Reached,
+            });
+        }
+        if Instant::now() >= pace.deadline {
+            return Ok(Outcome::TimedOut(format!("the time is up, and {missing}")));
+        }
+        tokio::time::sleep_until(next).await;
+    }
+}

@@ -1,0 +1,54 @@
+//! Planned work on a running cluster: drain and return, a rolling reboot, and a rehearsal of failovers.
+//!
+//! All of it is made of standby, location constraints and the predictions of `cluster check`, so it works on both
+//! engines. Its state is in node attributes ([`notes`]), and each pcsd completes what a dead command has left
+//! ([`watch`]).
+
+pub mod drain;
+mod follow;
+pub mod notes;
+pub mod reboot;
+pub mod rehearsal;
+pub mod returning;
+pub mod standby;
+pub mod start_state;
+#[cfg(test)]
+mod tests;
+mod view;
+pub mod watch;
+
+use super::{Ctx, Sink};
+use crate::app::App;
+use crate::auth::User;
+use rhapsody_api::Report;
+use rhapsody_rest::rolling::TIMEOUT_S;
+use std::sync::Arc;
+use std::time::Duration;
+
+fn now() -> i64 {
+    rhapsody_host::unix_seconds() as i64
+}
+
+/// Of a request, where 0 is the default.
+fn timeout(seconds: u64) -> Duration {
+    Duration::from_secs(if seconds == 0 { TIMEOUT_S } else { seconds.min(86_400) })
+}
+
+async fn own_name(app: &App) -> String {
+    app.engine().local_node().await.unwrap_or_else(|_| crate::cluster_files::own_name(app))
+}
+
+/// For work that no client waits for.
+fn background(app: &Arc<App>) -> Ctx {
+    Ctx::new(app.clone(), User::superuser(), Default::default(), Sink::default())
+}
+
+/// The errors that were reported, as one line.
+fn errors(ctx: &Ctx) -> String {
+    let errors = ctx.reports.list().into_iter().filter(Report::is_error);
+    errors.map(|report| report.message.message).collect::<Vec<_>>().join("; ")
+}
+
+fn list<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+    names.into_iter().map(|name| name.as_ref().to_owned()).collect::<Vec<_>>().join(", ")
+}

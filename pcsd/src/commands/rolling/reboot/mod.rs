@@ -1,0 +1,170 @@
+//! `cluster reboot`: its commands only write the state. The pcsd of each node then takes that node's steps.
+
+pub mod machine;
+pub(super) mod order;
+mod steps;
+
+pub(super) use steps::{History, take_step};
+
+use super::notes::{self, DRAIN, REBOOT};
+use super::view::View;
+use super::{now, own_name, returning, timeout};
+use crate::auth::User;
+use crate::commands::readiness::planned;
+use crate::commands::resource::simulate;
+use crate::commands::{Ctx, Done, Stop, cib};
+use crate::peers;
+use rhapsody_api::messages;
+use rhapsody_cib::Cib;
+use rhapsody_rest::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep, RollingReboot};
+use rhapsody_rest::{CLUSTER_REBOOT_OBSTACLE, Nothing};
+use std::time::Duration;
+
+const ANSWER_TIME: Duration = Duration::from_secs(20);
+const ERROR_CHARS_MAX: usize = 500;
+
+fn refuse(ctx: &Ctx, reason: impl std::fmt::Display) -> Stop {
+    ctx.stop(messages::rolling_reboot_refused(reason))
+}
+
+pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
+    planned::authorize(ctx).await?;
+    let (view, force) = (View::read(ctx).await?, request.force_flags.force());
+    require_none(ctx, &view.cib)?;
+    request.nodes.iter().try_for_each(|node| view.require_member(ctx, node))?;
+    let is_wanted = |node: &&str| request.nodes.is_empty() || request.nodes.iter().any(|it| it == node);
+    let nodes: Vec<String> = view.members().filter(is_wanted).map(str::to_owned).collect();
+    if view.members().count() < 2 {
+        return Err(refuse(ctx, "a rolling reboot needs at least two nodes"));
+    }
+    // The return would end a standby that somebody else has made.
+    let is_out = |node: &&String| !view.is_online(node) || view.node(node).is_some_and(|it| it.standby);
+    let out = nodes.iter().find(is_out).map(|node| format!("{node} is out"));
+    if let Some(reason) = view.other_node_out("", force).or(out) {
+        return Err(refuse(
+            ctx,
+            format!("{reason}; return it first, or name the other nodes and use --force"),
+        ));
+    }
+    require_able(ctx, &nodes).await?;
+    let (site, last) = (planned::site(ctx).await, request.last);
+    let plan = simulate(ctx, move || Ok(order::plan(&view, &site, nodes, last.as_deref(), force))).await?;
+    let plan = plan.map_err(|(node, refusal)| refusal.report(ctx, &node))?;
+    if request.dry_run {
+        return Ok(plan);
+    }
+    let mut run = RollingReboot::default();
+    (run.by, run.since, run.force) = (ctx.user.name.clone(), now(), force);
+    run.nodes = plan.iter().map(|it| it.node.clone()).collect();
+    (run.runs_command, run.timeout_s) = (request.runs_command, timeout(request.wait_timeout).as_secs());
+    View::update(ctx, |cib| require_none(ctx, cib).map(|()| store(cib, run.clone()))).await?;
+    Ok(plan)
+}
+
+fn require_none(ctx: &Ctx, cib: &Cib) -> Done {
+    let Some(run) = notes::reboot(cib).filter(|run| run.node().is_some()) else { return Ok(()) };
+    Err(refuse(
+        ctx,
+        format!("another rolling reboot is not finished ({}); resume or cancel it", run.progress()),
+    ))
+}
+
+async fn require_able(ctx: &Ctx, nodes: &[String]) -> Done {
+    let here = own_name(&ctx.app).await;
+    let (own, others): (Vec<String>, Vec<String>) = nodes.iter().cloned().partition(|node| *node == here);
+    let (call, user) = (CLUSTER_REBOOT_OBSTACLE, User::superuser());
+    let theirs = peers::call_all(&ctx.app, &others, call, &Nothing {}, &user, ANSWER_TIME).await;
+    let own = own.into_iter().map(|node| (node, Ok(machine::obstacle(&ctx.app))));
+    for (node, answer) in own.chain(theirs) {
+        let unanswered =
+            |error| Some(format!("its rhapsody-pcsd is stopped or older than this one ({error})"));
+        if let Some(reason) = answer.unwrap_or_else(unanswered) {
+            return Err(refuse(ctx, format!("{node} cannot reboot itself: {reason}")));
+        }
+    }
+    Ok(())
+}
+
+/// Replaces the state. It is kept on its first node.
+fn store(cib: &mut Cib, mut run: RollingReboot) {
+    (run.step_since, run.epoch) = (now(), cib.version().epoch + 1);
+    let all: Vec<String> = notes::nodes(cib).map(|(node, _)| node.to_owned()).collect();
+    let holder = run.nodes.iter().find(|node| all.contains(node));
+    all.iter().filter(|node| Some(*node) != holder).for_each(|node| notes::set(cib, node, REBOOT, ""));
+    holder.into_iter().for_each(|node| notes::write(cib, node, REBOOT, &run));
+}
+
+pub async fn status(ctx: &Ctx, _: Nothing) -> Done<Option<RollingReboot>> {
+    Ok(notes::reboot(&cib::current(ctx).await?))
+}
+
+/// Edits the unfinished rolling reboot, whose current node is passed too.
+async fn edit<T>(ctx: &Ctx, edit: impl Fn(&mut RollingReboot, &str, &mut Cib) -> Done<T>) -> Done<T> {
+    planned::authorize(ctx).await?;
+    let edit = |cib: &mut Cib| {
+        let old = notes::reboot(cib).unwrap_or_default();
+        let node = old.node().ok_or_else(|| refuse(ctx, "no rolling reboot is under way"))?;
+        let mut run = old.clone();
+        let result = edit(&mut run, node, cib)?;
+        if run != old {
+            store(cib, run);
+        }
+        Ok(result)
+    };
+    View::update(ctx, edit).await
+}
+
+pub async fn resume(ctx: &Ctx, _: Nothing) -> Done {
+    let resume = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
+        if run.stopped.take().is_some() {
+            run.since = now();
+        }
+        // The command must not run on a node that was returned meanwhile.
+        if run.step == RebootStep::Command && !notes::is_on(cib, node, "standby") {
+            run.step = RebootStep::Drain;
+        }
+        Ok(())
+    };
+    edit(ctx, resume).await
+}
+
+pub async fn cancel(ctx: &Ctx, _: Nothing) -> Done {
+    let cancel = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
+        // The command may still run, or may have left the node half patched.
+        let stays = std::mem::replace(&mut run.step, RebootStep::Cancelled) == RebootStep::Command;
+        if !stays {
+            release(cib, node);
+        }
+        run.stopped = None;
+        Ok(stays.then(|| node.to_owned()))
+    };
+    if let Some(node) = edit(ctx, cancel).await? {
+        ctx.warning(messages::node_stays_drained(&node));
+    }
+    Ok(())
+}
+
+/// Ends the standby of a node, if a rolling reboot has drained it.
+fn release(cib: &mut Cib, node: &str) {
+    let note = notes::read::<notes::Drain>(cib, node, DRAIN);
+    if note.is_some_and(|note| note.reason.reason.as_deref() == Some(steps::REASON)) {
+        returning::end_standby(cib, node);
+    }
+}
+
+pub async fn command_ended(ctx: &Ctx, request: CommandEnded) -> Done {
+    let ended = |run: &mut RollingReboot, node: &str, _: &mut Cib| {
+        if run.step != RebootStep::Command || run.stopped.is_some() || node != request.node {
+            return Err(refuse(
+                ctx,
+                format!("the rolling reboot waits for no such command: {}", run.progress()),
+            ));
+        }
+        match &request.error {
+            Some(error) => run.stopped = Some(error.escape_debug().take(ERROR_CHARS_MAX).collect()),
+            None => run.step = RebootStep::Reboot,
+        }
+        Ok(())
+    };
+    edit(ctx, ended).await
+}

@@ -1,0 +1,275 @@
+//! One move of a rehearsal, and the restoration of the placement.
+
+use super::super::follow::{Outcome, Pace, Progress, follow};
+use super::super::notes::{self, REHEARSAL, Reason, Rehearsal};
+use super::super::view::{Place, View};
+use super::super::{list, now, own_name};
+use super::plan::{self, Planned};
+use super::{proofs, require_calm};
+use crate::commands::readiness::planned;
+use crate::commands::resource::simulate;
+use crate::commands::{Ctx, Done};
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, ids};
+use rhapsody_readiness::findings;
+use rhapsody_rest::rolling::{MoveResult, RehearsedMove};
+use rustix::fs::{FlockOperation, flock};
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The resolution of an outage.
+const POLL: Duration = Duration::from_millis(50);
+/// A service that dies just after its start is not proved.
+const HOLD: Duration = Duration::from_secs(2);
+/// For the restoration after an interruption.
+const RECOVERY_TIME: Duration = Duration::from_secs(600);
+/// Beyond the limit of a step, before another node takes over.
+const MARGIN_S: i64 = 30;
+
+/// The rehearsal that this process carries out.
+struct Mover<'a> {
+    ctx: &'a Ctx,
+    here: String,
+    note: Rehearsal,
+    timeout: Duration,
+    _lock: File,
+}
+
+/// How a move has ended.
+#[derive(Default)]
+struct Leg {
+    at: i64,
+    arrived: Option<Instant>,
+    failure: Option<String>,
+}
+
+/// Shows that the rehearsal of this node has a process. It is released however that ends.
+fn lock(ctx: &Ctx) -> Option<File> {
+    let file = File::create(ctx.app.paths.pcsd("rehearsal.lock")).ok()?;
+    flock(&file, FlockOperation::NonBlockingLockExclusive).is_ok().then_some(file)
+}
+
+pub async fn there_and_back(
+    ctx: &Ctx,
+    resource: &str,
+    node: &str,
+    timeout: Duration,
+) -> Done<Vec<RehearsedMove>> {
+    let refuse = |reason: &str| ctx.stop(messages::rehearsal_refused(reason));
+    let (here, pace) = (own_name(&ctx.app).await, Pace::within(timeout));
+    let lock = lock(ctx).ok_or_else(|| refuse("a rehearsal is under way"))?;
+    let mut mover = Mover { ctx, here, note: Rehearsal::default(), timeout, _lock: lock };
+    let (before, planned) = loop {
+        let view = View::read(ctx).await?;
+        require_calm(ctx, &view)?;
+        if Instant::now() >= pace.deadline || ctx.reports.is_abandoned() {
+            return Err(refuse("the cluster is not idle"));
+        }
+        if !view.is_idle(ctx, pace.poll).await {
+            tokio::time::sleep(pace.poll).await;
+            continue;
+        }
+        let (site, seen, id, to) =
+            (planned::site(ctx).await, view.clone(), resource.to_owned(), node.to_owned());
+        let planned =
+            simulate(ctx, move || Ok(plan::one(&seen, &site, &findings(&seen.cib, &site), &id, &to)));
+        let planned = planned.await?.ok_or_else(|| refuse(&format!("{node} is no spare for {resource}")))?;
+        if planned.report.result == MoveResult::Skipped {
+            return Ok(vec![planned.report]);
+        }
+        let reason = Reason { by: ctx.user.name.clone(), since: now(), ..Reason::default() };
+        let (resource, node, homes) = (resource.to_owned(), node.to_owned(), planned.homes.clone());
+        mover.note = Rehearsal { reason, resource, node, homes, constraints: Vec::new() };
+        if view.change(ctx, |cib| mover.store(cib, &planned.preferences)).await? {
+            break (view, planned);
+        }
+    };
+    let Planned { report, arrivals, .. } = planned;
+    let began = Instant::now();
+    let there = mover.await_places(&before, &arrivals, true).await?;
+    let (left, back) = mover.restore(&before, there.failure.is_none()).await?;
+    let reported = |mut report: RehearsedMove, leg: &Leg, outage: Option<Duration>, success| {
+        (report.at, report.outage_ms) = (Some(leg.at), outage.map(|it| it.as_millis() as u64));
+        report.result = if leg.failure.is_some() { MoveResult::Failed } else { success };
+        report.reason = leg.failure.clone();
+        report
+    };
+    let mut reverse = report.clone();
+    std::mem::swap(&mut reverse.from, &mut reverse.to);
+    // A service that never arrived was down until it was back.
+    let first_outage = there.arrived.or(back.arrived).map(|end| end - began);
+    let second_outage = there.arrived.and(back.arrived).map(|end| end.saturating_duration_since(left));
+    let mut first = reported(report, &there, first_outage, MoveResult::Proved);
+    if !ctx.reports.is_abandoned() || there.failure.is_none() {
+        let services = arrivals.into_iter().filter(|place| place.node == node).map(|place| place.resource);
+        let unrecorded = proofs::record(ctx, node, &services.collect(), there.failure.is_none()).await?;
+        first.reason = first.reason.or(unrecorded);
+    }
+    Ok(vec![first, reported(reverse, &back, second_outage, MoveResult::Returned)])
+}
+
+/// Takes over a rehearsal whose process or node is gone, and restores the placement.
+pub async fn recover(ctx: &Ctx) -> Done {
+    let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
+    let Some((node, note)) = notes::rehearsal(&view.cib) else { return Ok(()) };
+    if node != here && view.is_online(&node) && note.reason.until.is_some_and(|until| until > now()) {
+        return Ok(());
+    }
+    let Some(lock) = lock(ctx) else { return Ok(()) };
+    let mover = Mover { ctx, here, note, timeout: RECOVERY_TIME, _lock: lock };
+    if view.change(ctx, |cib| mover.store(cib, &[])).await? {
+        let (_, back) = mover.restore(&view, false).await?;
+        let result = back.failure.unwrap_or_else(|| "the placement is restored".to_owned());
+        tracing::info!("the rehearsal of {} was interrupted: {result}", mover.note.resource);
+    }
+    Ok(())
+}
+
+/// Removes the note and its constraints.
+fn clear(cib: &mut Cib) {
+    for (node, note) in notes::all::<Rehearsal>(cib, REHEARSAL) {
+        notes::set(cib, &node, REHEARSAL, "");
+        for id in &note.constraints {
+            if let Some(constraint) = ids::find(cib, id).filter(|it| cib.name(*it) == "rsc_location") {
+                cib.remove(constraint);
+            }
+        }
+    }
+}
+
+impl Mover<'_> {
+    /// Replaces the constraints, and renews the time for which the rehearsal is this node's.
+    fn store(&self, cib: &mut Cib, preferences: &[(Place, &str)]) {
+        clear(cib);
+        // The constraints of the move there also last while a replica catches up.
+        let until = now() + 2 * self.timeout.as_secs() as i64 + MARGIN_S;
+        let mut note = self.note.clone();
+        (note.reason.until, note.constraints) =
+            (Some(until), plan::prefer(cib, preferences, &self.here, until));
+        notes::write(cib, &self.here, REHEARSAL, &note);
+    }
+
+    fn owns(&self, cib: &Cib) -> bool {
+        notes::rehearsal(cib).is_some_and(|(node, _)| node == self.here)
+    }
+
+    async fn update(&self, edit: impl Fn(&mut Cib)) -> Done {
+        let edit = |cib: &mut Cib| match self.owns(cib) {
+            true => {
+                edit(cib);
+                Ok(())
+            }
+            false => {
+                Err(self.ctx.stop(messages::rehearsal_refused("another node has taken the rehearsal over")))
+            }
+        };
+        View::update(self.ctx, edit).await
+    }
+
+    fn pace(&self) -> Pace {
+        Pace { poll: POLL, ..Pace::within(self.timeout) }
+    }
+
+    /// Waits until the services run and are monitored in these places. A move there ends at the first failure.
+    async fn await_places(&self, before: &View, places: &BTreeSet<Place>, is_there: bool) -> Done<Leg> {
+        let (down, failures) = (before.down(), before.failures());
+        let mut leg = Leg { at: now(), ..Leg::default() };
+        let judge = |view: &View| {
+            let new_failure = view.failures().difference(&failures).next().cloned();
+            let new_failure = new_failure.map(|(id, node, _)| view.describe_failure(&id, &node));
+            let lost = before.members().find(|node| before.is_online(node) && !view.is_online(node));
+            let failure = new_failure.or(lost.map(|node| format!("{node} has left the cluster")));
+            let cancelled = self.ctx.reports.is_abandoned().then(|| "the command was cancelled".to_owned());
+            if let Some(reason) = failure.or(cancelled).filter(|_| is_there) {
+                return Progress::Failed(reason);
+            }
+            let arrived = leg.arrived.take();
+            if let Some(Place { resource, node, .. }) = places.difference(&view.places()).next() {
+                let place = Place { resource: resource.clone(), node: node.clone(), promoted: false };
+                let reason = plan::earlier_failure(view, &place);
+                return Progress::Stuck(
+                    reason.unwrap_or_else(|| format!("{resource} does not run on {node}")),
+                );
+            }
+            let missing = &view.down() - &down;
+            if !missing.is_empty() {
+                return Progress::Stuck(format!("{} does not run", list(missing)));
+            }
+            leg.arrived = arrived.or_else(|| Some(Instant::now()));
+            match places.iter().flat_map(|place| view.instances_at(place)).find(|it| !view.is_monitored(it)) {
+                Some(it) => Progress::Waiting(format!("the monitor of {} has not run on {}", it.id, it.node)),
+                None => Progress::Reached(if is_there { HOLD } else { Duration::ZERO }),
+            }
+        };
+        if let Outcome::Failed(reason) | Outcome::TimedOut(reason) =
+            follow(self.ctx, self.pace(), judge).await?
+        {
+            leg.failure = Some(reason);
+        }
+        Ok(leg)
+    }
+
+    /// Moves everything back, and ends the rehearsal. Also returns when the move began.
+    async fn restore(&self, before: &View, has_arrived: bool) -> Done<(Instant, Leg)> {
+        let homes = &self.note.homes;
+        let mut obstacle = None;
+        if homes.iter().any(|home| home.promoted) {
+            if !has_arrived {
+                self.update(|cib| self.store(cib, &[])).await?;
+            }
+            obstacle = self.await_replicas().await?;
+        }
+        let began = Instant::now();
+        let leg = if obstacle.is_some() {
+            Leg { at: now(), arrived: None, failure: obstacle }
+        } else {
+            let preferences: Vec<(Place, &str)> =
+                homes.iter().map(|home| (home.clone(), "INFINITY")).collect();
+            self.update(|cib| self.store(cib, &preferences)).await?;
+            self.await_places(before, homes, false).await?
+        };
+        self.update(clear).await?;
+        Ok((began, leg))
+    }
+
+    /// Waits until the former primaries may be promoted again. Returns why not, if they may not.
+    async fn await_replicas(&self) -> Done<Option<String>> {
+        let demoted = |view: &View| -> Vec<Place> {
+            self.note.homes.difference(&view.places()).filter(|home| home.promoted).cloned().collect()
+        };
+        let judge = |view: &View| {
+            let mut hold = Duration::ZERO;
+            for home in &demoted(view) {
+                let offline = (!view.is_online(&home.node)).then(|| format!("{} is offline", home.node));
+                if let Some(reason) = offline.or_else(|| plan::earlier_failure(view, home)) {
+                    return Progress::Stuck(reason);
+                }
+                if let Some(reason) = plan::unfit(view, &[], home) {
+                    return Progress::Waiting(reason);
+                }
+                hold = view.instances_at(home).map(|it| view.score_time(it.unit)).fold(hold, Duration::max);
+            }
+            Progress::Reached(hold)
+        };
+        let pace = Pace::within(self.timeout);
+        loop {
+            if let Outcome::Failed(reason) | Outcome::TimedOut(reason) = follow(self.ctx, pace, judge).await?
+            {
+                return Ok(Some(reason));
+            }
+            let (view, site) = (View::read(self.ctx).await?, planned::site(self.ctx).await);
+            let seen = view.clone();
+            let mut found = simulate(self.ctx, move || Ok(findings(&seen.cib, &site))).await?;
+            // Its other findings did not keep it from being the primary a moment ago.
+            found
+                .retain(|it| it.id.starts_with("replica-behind@") || it.id.starts_with("monitor-complains@"));
+            let reason = demoted(&view).iter().find_map(|home| plan::unfit(&view, &found, home));
+            if reason.is_none() || Instant::now() >= pace.deadline {
+                return Ok(reason);
+            }
+            tokio::time::sleep(pace.poll).await;
+        }
+    }
+}

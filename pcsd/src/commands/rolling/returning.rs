@@ -1,0 +1,142 @@
+//! `node return`: ends a standby, and lets the next node go once this one's instances are back.
+
+use super::follow::{Outcome, Pace, Progress, follow};
+use super::notes::{self, DRAIN, Drain, REASONS};
+use super::view::{Instance, View};
+use super::{background, own_name, start_state, timeout};
+use crate::commands::readiness::planned;
+use crate::commands::resource::simulate;
+use crate::commands::{Ctx, Done, lifecycle};
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, Role};
+use rhapsody_rest::cluster::Where;
+use rhapsody_rest::rolling::NodeReturn;
+use rhapsody_rest::wait::Wait;
+use std::time::Duration;
+use tokio::time::Instant;
+
+pub async fn command(ctx: &Ctx, params: NodeReturn) -> Done {
+    let (time, here) = (timeout(params.wait_timeout), own_name(&ctx.app).await);
+    let (pace, node) = (Pace::within(time), params.node.unwrap_or_else(|| here.clone()));
+    let (view, force) = (View::read(&background(&ctx.app)).await, params.force_flags.force());
+    if view.is_ok() {
+        planned::authorize(ctx).await?;
+    }
+    // After a reboot the cluster may not be enabled.
+    if !force
+        && view.map_or(node == here, |view| view.members().any(|it| it == node) && !view.is_online(&node))
+    {
+        let nodes = Vec::from_iter((node != here).then(|| node.clone()));
+        lifecycle::start(ctx, Where { nodes, wait: Wait::For(time), ..Where::default() }).await?;
+    }
+    planned::authorize(ctx).await?;
+    View::read(ctx).await?.require_member(ctx, &node)?;
+    if force {
+        let edit = |cib: &mut Cib| {
+            end_standby(cib, &node);
+            notes::set(cib, &node, DRAIN, "");
+            Ok(())
+        };
+        return View::update(ctx, edit).await;
+    }
+    run(ctx, &node, pace).await?;
+    ctx.info(messages::node_returned(&node));
+    Ok(())
+}
+
+pub(super) fn end_standby(cib: &mut Cib, node: &str) {
+    notes::set(cib, node, "standby", "");
+    notes::set(cib, node, REASONS[0].1, "");
+}
+
+pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
+    loop {
+        let view = View::read(ctx).await?;
+        // Its start state would put it in standby again.
+        let has_joined = view.node(node).is_some_and(|state| state.attr(start_state::ATTRIBUTE).is_none());
+        let is_there = has_joined && view.is_online(node) && view.cluster.observed.quorate;
+        if is_there && view.change(ctx, |cib| end_standby(cib, node)).await? {
+            return complete(ctx, node, pace).await;
+        }
+        if Instant::now() >= pace.deadline {
+            return Err(
+                ctx.stop(messages::node_return_failed(node, "it has not joined a partition with quorum"))
+            );
+        }
+        tokio::time::sleep(pace.poll).await;
+    }
+}
+
+/// Waits for a node whose standby has ended, and then removes its note.
+pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
+    loop {
+        let reason = match follow(ctx, pace, |view| judge(view, node)).await? {
+            Outcome::Failed(reason) | Outcome::TimedOut(reason) => reason,
+            Outcome::Reached => match lagging(ctx, node).await? {
+                None => break,
+                Some(reason) if Instant::now() >= pace.deadline => reason,
+                Some(_) => {
+                    tokio::time::sleep(pace.poll).await;
+                    continue;
+                }
+            },
+        };
+        return Err(ctx.stop(messages::node_return_failed(node, reason)));
+    }
+    let edit = |cib: &mut Cib| {
+        if !notes::is_on(cib, node, "standby") {
+            notes::set(cib, node, DRAIN, "");
+        }
+        Ok(())
+    };
+    View::update(ctx, edit).await
+}
+
+/// Some agents give a replica a promotion score although it lags, and say so elsewhere.
+async fn lagging(ctx: &Ctx, node: &str) -> Done<Option<String>> {
+    let (view, site, suffix) = (View::read(ctx).await?, planned::site(ctx).await, format!("@{node}"));
+    let findings = simulate(ctx, move || Ok(rhapsody_readiness::findings(&view.cib, &site))).await?;
+    let mut open = findings.into_iter().filter(|it| it.acknowledged.is_none());
+    Ok(open.find(|it| it.id.starts_with("replica-behind@") && it.id.ends_with(&suffix)).map(|it| it.text))
+}
+
+pub(super) fn judge(view: &View, node: &str) -> Progress {
+    let (config, note) = (&view.cluster.config, notes::read::<Drain>(&view.cib, node, DRAIN));
+    if notes::is_on(&view.cib, node, "standby") {
+        return Progress::Failed("it was put in standby again".to_owned());
+    }
+    if !view.is_online(node) {
+        return Progress::Waiting("it is offline".to_owned());
+    }
+    let Some(note) = note else { return Progress::Reached(Duration::ZERO) };
+    let instances: Vec<Instance> = view.instances().collect();
+    let runs_here = |id: &str| instances.iter().any(|it| it.id == id && it.node == node);
+    let mut failures = view.failures().into_iter();
+    if let Some((id, ..)) =
+        failures.find(|(id, at, time)| at == node && *time >= note.reason.since && !runs_here(id))
+    {
+        return Progress::Stuck(view.describe_failure(&id, node));
+    }
+    let mut hold = Duration::ZERO;
+    for (id, before) in &note.clones {
+        let unit = view.services().find(|&unit| config[unit].name == *id);
+        let Some(unit) = unit.filter(|&unit| config[unit].target_role != Some(Role::Stopped)) else {
+            continue;
+        };
+        let same = || instances.iter().filter(|it| it.id == id);
+        if !runs_here(id) && same().count() < before.running {
+            return Progress::Waiting(format!("{id} does not run on it"));
+        }
+        if !config.is_promotable(unit) {
+            continue;
+        }
+        // Some agents give only one replica a score at a time, and that may now be another one.
+        let promotable: Vec<&Instance> =
+            same().filter(|it| it.promoted || it.score >= before.score).collect();
+        if promotable.iter().all(|it| it.node != node) && promotable.len() < before.promotable {
+            return Progress::Waiting(format!("the replica of {id} has not caught up"));
+        }
+        hold = hold.max(view.score_time(unit));
+    }
+    Progress::Reached(hold)
+}

@@ -1,0 +1,52 @@
+//! `PCMK_node_start_state` on the embedded engine.
+//!
+//! The core joins with a transient `standby`, so that no resource starts before the configuration can be changed.
+//! This turns it into the permanent attribute that Pacemaker sets.
+
+use super::notes::{self, REASONS, Reason};
+use super::view::View;
+use super::{background, errors, now};
+use crate::app::App;
+use crate::commands::{Ctx, Done, cib, cluster};
+use rhapsody_engine::AttributeUpdate;
+use std::sync::Arc;
+
+/// The core sets it beside `standby`, to the same value.
+pub const ATTRIBUTE: &str = "#start-state";
+
+pub async fn apply(app: &Arc<App>) {
+    // A second caller could set it again after the administrator has changed it.
+    static ONE_AT_A_TIME: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    if app.engine().capabilities().external_daemons {
+        return;
+    }
+    let _alone = ONE_AT_A_TIME.lock().await;
+    let node = crate::cluster_files::own_name(app);
+    let values = app.engine().attribute(ATTRIBUTE.to_owned(), Some(node.clone())).await.unwrap_or_default();
+    let Some(value) = values.into_iter().find_map(|it| it.value) else { return };
+    let ctx = background(app);
+    if make_permanent(&ctx, &node, &value).await.is_err() {
+        tracing::debug!("PCMK_node_start_state is not stored yet: {}", errors(&ctx));
+    }
+}
+
+async fn make_permanent(ctx: &Ctx, node: &str, value: &str) -> Done {
+    let present = cib::whole(ctx).await?;
+    if !present.have_quorum() || notes::nodes(&present).all(|(name, _)| name != node) {
+        return Ok(());
+    }
+    let edit = |cib: &mut rhapsody_cib::Cib| {
+        if value == "on" && !notes::is_on(cib, node, "standby") {
+            let reason = Reason { by: "PCMK_node_start_state".to_owned(), since: now(), ..Reason::default() };
+            notes::write(cib, node, REASONS[0].1, &reason);
+        }
+        notes::set(cib, node, "standby", value);
+        Ok(())
+    };
+    View::update(ctx, edit).await?;
+    for name in ["standby", ATTRIBUTE] {
+        let update = AttributeUpdate { node: None, name: name.to_owned(), value: None, dampen_ms: None };
+        ctx.app.engine().set_attribute(update).await.map_err(|error| cluster::refused(ctx, &error))?;
+    }
+    Ok(())
+}

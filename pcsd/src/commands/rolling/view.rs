@@ -1,0 +1,257 @@
+//! One state of the cluster, and the questions that planned work has about it.
+
+use super::{notes, now};
+use crate::commands::live::{ATTEMPTS_MAX, apply};
+use crate::commands::resource::simulate;
+use crate::commands::{Ctx, Done, Stop, cib};
+use rhapsody_api::messages;
+use rhapsody_cib::{Cib, Role, Score};
+use rhapsody_scheduler::config::{Operation, Origin, ResourceIdx, Task};
+use rhapsody_scheduler::observe::{NodeState, Verdict};
+use rhapsody_scheduler::{Cluster, unpack};
+use rhapsody_status::Status;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+pub struct View {
+    pub cib: Cib,
+    pub cluster: Cluster,
+    /// Empty for a prediction.
+    text: Arc<str>,
+}
+
+/// Where clients reach a primitive or group, or the promoted role of a clone.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Place {
+    pub resource: String,
+    pub node: String,
+    pub promoted: bool,
+}
+
+/// A primitive, or an instance of it, that runs.
+pub struct Instance<'a> {
+    pub unit: ResourceIdx,
+    pub id: &'a str,
+    pub node: &'a str,
+    pub promoted: bool,
+    /// Its promotion score, or 0.
+    pub score: i32,
+}
+
+impl View {
+    pub fn new(cib: Cib) -> View {
+        let cluster = unpack(&cib.upgraded(), now());
+        View { cib, cluster, text: Arc::default() }
+    }
+
+    /// The whole CIB, whatever the ACLs say.
+    pub async fn read(ctx: &Ctx) -> Done<Arc<View>> {
+        let text = cib::snapshot(ctx).await?.cib;
+        simulate(ctx, move || {
+            let cib = Cib::parse(&text).map_err(|error| error.to_string())?;
+            Ok(Arc::new(View { text, ..View::new(cib) }))
+        })
+        .await
+    }
+
+    /// Whether the cluster has nothing left to do in this very state. It takes `timeout` to say no.
+    pub async fn is_idle(&self, ctx: &Ctx, timeout: Duration) -> bool {
+        let engine = ctx.app.engine();
+        engine.wait_idle(timeout).await.is_ok() && engine.snapshot().await.is_ok_and(|it| it.cib == self.text)
+    }
+
+    /// False if the configuration has changed since this view.
+    pub async fn change(&self, ctx: &Ctx, edit: impl FnOnce(&mut Cib)) -> Done<bool> {
+        let mut new = self.cib.clone();
+        edit(&mut new);
+        let applied = apply(ctx, &self.cib, new, false, true).await;
+        // The caller may wait long before its next attempt, and must not hold up other commands.
+        *ctx.turn.lock().await = None;
+        applied
+    }
+
+    /// Edits the latest CIB, and again if another change came first.
+    pub async fn update<T>(ctx: &Ctx, edit: impl Fn(&mut Cib) -> Done<T>) -> Done<T> {
+        for attempt in 1..=ATTEMPTS_MAX {
+            let old = cib::whole(ctx).await?;
+            let mut new = old.clone();
+            let result = edit(&mut new)?;
+            if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
+                return Ok(result);
+            }
+        }
+        Err(Stop)
+    }
+
+    pub fn node(&self, name: &str) -> Option<&NodeState> {
+        Some(&self.cluster.observed[self.cluster.config.node(name)?])
+    }
+
+    /// Those that are not remote or guest nodes.
+    pub fn members(&self) -> impl Iterator<Item = &str> {
+        let nodes = self.cluster.config.nodes.iter();
+        nodes.filter(|node| !node.is_remote() && !node.is_removed).map(|node| node.name.as_str())
+    }
+
+    pub fn require_member(&self, ctx: &Ctx, name: &str) -> Done {
+        match self.node(name) {
+            _ if self.members().any(|member| member == name) => Ok(()),
+            Some(_) => Err(ctx.stop(messages::request_refused(format!("'{name}' is not a cluster node")))),
+            None => Err(ctx.stop(messages::node_not_found(name))),
+        }
+    }
+
+    pub fn is_online(&self, name: &str) -> bool {
+        self.node(name).is_some_and(|it| it.online && !it.pending && !it.shutdown && !it.is_unclean())
+    }
+
+    /// Such as `n2 is offline`, for a node other than `except`.
+    pub fn offline(&self, except: &str) -> Option<String> {
+        self.members()
+            .find(|name| *name != except && !self.is_online(name))
+            .map(|it| format!("{it} is offline"))
+    }
+
+    /// A drain or a rehearsal, which nothing overrides.
+    pub fn work_in_progress(&self, except: &str) -> Option<String> {
+        let mut drains = notes::all::<notes::Drain>(&self.cib, notes::DRAIN).into_iter();
+        let drain = drains.find(|(node, _)| node != except);
+        let drain = drain.map(|(node, drain)| format!("{node} is {}", drain.state(&self.cib, &node)));
+        drain.or_else(|| notes::rehearsal(&self.cib).map(|_| "a rehearsal is under way".to_owned()))
+    }
+
+    /// Why no node but `except` may be drained now.
+    pub fn other_node_out(&self, except: &str, force: bool) -> Option<String> {
+        let set_aside = |name: &str| match self.node(name)? {
+            state if state.maintenance => Some(format!("{name} is in maintenance")),
+            state if state.standby => Some(format!("{name} is in standby")),
+            _ => None,
+        };
+        let out =
+            || self.offline(except).or_else(|| self.members().filter(|it| *it != except).find_map(set_aside));
+        self.work_in_progress(except).or_else(|| (!force).then(out).flatten())
+    }
+
+    /// The configured primitives and their instances, without fence devices.
+    pub fn services(&self) -> impl Iterator<Item = ResourceIdx> {
+        let config = &self.cluster.config;
+        config
+            .units()
+            .filter(|&unit| config[unit].origin == Origin::Configured && !config[unit].is_fence_device())
+    }
+
+    pub fn instances(&self) -> impl Iterator<Item = Instance<'_>> {
+        let Cluster { config, observed, .. } = &self.cluster;
+        let is_ready = move |unit: &ResourceIdx| {
+            let task = observed[*unit].pending.map(|pending| pending.task);
+            !observed[*unit].failed && !matches!(task, Some(Task::Start | Task::Promote | Task::MigrateFrom))
+        };
+        self.services().filter(is_ready).flat_map(move |unit| {
+            let nodes = observed[unit].active.iter().filter(move |&&at| observed[at].online);
+            nodes.map(move |&at| {
+                let score = [&config[unit].id, &config[unit].name]
+                    .into_iter()
+                    .find_map(|id| Score::parse(observed[at].attr(&format!("master-{id}"))?));
+                Instance {
+                    unit,
+                    id: &config[unit].name,
+                    node: &config[at].name,
+                    promoted: observed[unit].role == Role::Promoted,
+                    score: score.map_or(0, |score| score.0),
+                }
+            })
+        })
+    }
+
+    /// The enabled services that run nowhere, or are promoted nowhere.
+    pub fn down(&self) -> BTreeSet<String> {
+        let config = &self.cluster.config;
+        let serving = self.instances().filter(|it| it.promoted || !config.is_promotable(it.unit));
+        let serving: BTreeSet<&str> = serving.map(|it| it.id).collect();
+        let is_enabled = |unit: &ResourceIdx| config[*unit].target_role != Some(Role::Stopped);
+        let enabled = self.services().filter(is_enabled).map(|unit| config[unit].name.as_str());
+        enabled.filter(|id| !serving.contains(id)).map(str::to_owned).collect()
+    }
+
+    pub fn top(&self, unit: ResourceIdx) -> &str {
+        &self.cluster.config[self.cluster.config.outermost(unit)].name
+    }
+
+    pub fn places(&self) -> BTreeSet<Place> {
+        let config = &self.cluster.config;
+        let is_placed = |it: &Instance| {
+            config.bundle_of(it.unit).is_none() && (it.promoted || config.clone_of(it.unit).is_none())
+        };
+        let place = |it: Instance| Place {
+            resource: self.top(it.unit).to_owned(),
+            node: it.node.to_owned(),
+            promoted: it.promoted,
+        };
+        self.instances().filter(is_placed).map(place).collect()
+    }
+
+    /// The running instances of a top-level resource on a node, in any role.
+    pub fn instances_at<'a>(&'a self, place: &'a Place) -> impl Iterator<Item = Instance<'a>> {
+        self.instances().filter(move |it| it.node == place.node && self.top(it.unit) == place.resource)
+    }
+
+    fn monitors(&self, unit: ResourceIdx) -> impl Iterator<Item = &Operation> {
+        let operations = self.cluster.config[unit].operations.iter();
+        operations.filter(|op| op.enabled && op.name == "monitor" && op.interval_ms > 0)
+    }
+
+    /// Within this time an agent has replaced a promotion score from before the instance's start.
+    pub fn score_time(&self, unit: ResourceIdx) -> Duration {
+        let longest = self.monitors(unit).map(|op| op.interval_ms).max();
+        longest.map_or(Duration::ZERO, |ms| Duration::from_millis(ms.min(u32::MAX.into()) + 1000))
+    }
+
+    /// Whether the recurring monitor of its role has succeeded, if it has one.
+    pub fn is_monitored(&self, instance: &Instance) -> bool {
+        let Cluster { config, observed, .. } = &self.cluster;
+        let histories = observed[instance.unit].histories.iter();
+        let records =
+            histories.filter(|it| config[it.node].name == instance.node).flat_map(|it| observed.records(it));
+        let done: Vec<u64> =
+            records.filter(|it| it.result == Verdict::Done).map(|it| it.interval_ms.into()).collect();
+        let fits = |op: &&Operation| {
+            (op.role == Some(Role::Promoted)) == instance.promoted && op.role != Some(Role::Stopped)
+        };
+        let mut intervals = self.monitors(instance.unit).filter(fits).map(|op| op.interval_ms).peekable();
+        intervals.peek().is_none() || intervals.any(|interval| done.contains(&interval))
+    }
+
+    /// The services that have a fail count, each with its node and the time of the last failure.
+    pub fn failures(&self) -> BTreeSet<(String, String, i64)> {
+        let Cluster { config, observed, .. } = &self.cluster;
+        let of_unit = |unit: ResourceIdx| {
+            observed[unit].fail_counts.iter().filter(|count| count.effective > 0).map(move |count| {
+                (
+                    config[unit].name.to_string(),
+                    config[count.node].name.to_string(),
+                    count.last_failure.unwrap_or(0),
+                )
+            })
+        };
+        self.services().flat_map(of_unit).collect()
+    }
+
+    /// With the operation and the agent's reason, if the history has them.
+    pub fn describe_failure(&self, id: &str, node: &str) -> String {
+        let status = Status::new(&self.cib, now());
+        let failure = status.failures.iter().find(|failure| {
+            let key = failure.op_key.as_deref().unwrap_or(&failure.id);
+            let instance = key.rsplit_once(&format!("_{}_", failure.task)).map(|(instance, _)| instance);
+            failure.node == node && instance.and_then(|it| it.split(':').next()) == Some(id)
+        });
+        let Some(failure) = failure else { return format!("{id} failed on {node}") };
+        let result = match failure.exit_reason.as_str() {
+            "" if failure.status_code == 0 => failure.rc_text,
+            "" => failure.status,
+            reason => reason,
+        };
+        format!("the {} of {id} failed on {node} ({result})", failure.task)
+    }
+}

@@ -1,0 +1,118 @@
+//! Carries on the planned work that the CIB describes, whatever has become of its command.
+//!
+//! Every pcsd does this. Each step is one change of the configuration from a known version, so only one of them
+//! takes it. Without such work the cost is one query of that version each second.
+
+use super::follow::Pace;
+use super::notes::{self, DRAIN, Drain, REASONS};
+use super::view::View;
+use super::{background, drain, errors, now, own_name, reboot, rehearsal, returning, standby, start_state};
+use crate::app::App;
+use crate::commands::{Ctx, Done, cib};
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinHandle;
+
+const TICK: Duration = Duration::from_secs(1);
+/// A command that is alive gets this long to take a step itself, and to report it.
+const DELAY: Duration = Duration::from_secs(10);
+const RETRY: Duration = Duration::from_secs(5);
+
+#[derive(Default)]
+struct Watch {
+    /// The configuration's (admin_epoch, epoch) at the last look.
+    version: Option<(u64, u64)>,
+    /// When to look again without a change of it.
+    due: Option<i64>,
+    history: reboot::History,
+    jobs: HashMap<String, JoinHandle<()>>,
+}
+
+pub async fn run(app: Arc<App>) {
+    reboot::machine::start_after_reboot(&app).await;
+    let mut watch = Watch::default();
+    loop {
+        tokio::time::sleep(TICK).await;
+        let Ok(key) = app.engine().version().await else { continue };
+        start_state::apply(&app).await;
+        let version = key.map(|(admin_epoch, epoch, ..)| (admin_epoch, epoch));
+        if version.is_some() && version == watch.version && watch.due.is_none_or(|due| due > now()) {
+            continue;
+        }
+        let ctx = background(&app);
+        match watch.look(&ctx).await {
+            Ok(()) => watch.version = version,
+            Err(_) => tracing::debug!("cannot carry on planned work: {}", errors(&ctx)),
+        }
+    }
+}
+
+impl Watch {
+    async fn look(&mut self, ctx: &Ctx) -> Done {
+        let snapshot = cib::snapshot(ctx).await?;
+        let names = [DRAIN, notes::REBOOT, notes::REHEARSAL, REASONS[0].1, REASONS[1].1];
+        if !names.iter().any(|name| snapshot.cib.contains(name)) {
+            self.history = reboot::History::without_reboot(snapshot.key.map_or(0, |key| key.1));
+            self.due = None;
+            return Ok(());
+        }
+        let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
+        self.due = Some(0);
+        // Until then this node may have an old configuration.
+        if !view.cluster.observed.quorate || !view.is_online(&here) {
+            return Ok(());
+        }
+        let mut due = standby::due(&view.cib);
+        if due.is_some_and(|due| due <= now()) {
+            return view.change(ctx, |cib| standby::expire(cib, now())).await.map(drop);
+        }
+        for (node, note) in notes::all::<Drain>(&view.cib, DRAIN) {
+            let is_standby = notes::is_on(&view.cib, &node, "standby");
+            if !(is_standby && note.complete) {
+                due = Some(0);
+                self.spawn(ctx, format!("drain of {node}"), move |ctx| complete_drain(ctx, node, is_standby));
+            }
+        }
+        if notes::rehearsal(&view.cib).is_some() {
+            due = Some(0);
+            self.spawn(ctx, "rehearsal".to_owned(), |ctx| async move { rehearsal::recover(&ctx).await });
+        }
+        if let Some(run) = self.history.supervise(ctx, &view, &here).await? {
+            due = Some(0);
+            if run.node() == Some(&here) {
+                self.spawn(ctx, "rolling reboot".to_owned(), |ctx| reboot::take_step(ctx, run));
+            }
+        }
+        self.due = due;
+        Ok(())
+    }
+
+    /// Unless the job of this name still runs.
+    fn spawn<F>(&mut self, ctx: &Ctx, name: String, job: impl FnOnce(Ctx) -> F)
+    where
+        F: Future<Output = Done> + Send + 'static,
+    {
+        self.jobs.retain(|_, job| !job.is_finished());
+        if self.jobs.contains_key(&name) {
+            return;
+        }
+        let (ctx, what) = (background(&ctx.app), name.clone());
+        let job = job(ctx.clone());
+        let logged = async move {
+            if job.await.is_err() {
+                tracing::info!("{what}: {}", errors(&ctx));
+                tokio::time::sleep(RETRY).await;
+            }
+        };
+        self.jobs.insert(name, tokio::spawn(logged));
+    }
+}
+
+async fn complete_drain(ctx: Ctx, node: String, is_standby: bool) -> Done {
+    let pace = Pace { poll: TICK, delay: DELAY, ..Pace::within(super::timeout(0)) };
+    match is_standby {
+        true => drain::complete(&ctx, &node, pace).await,
+        false => returning::complete(&ctx, &node, pace).await,
+    }
+}

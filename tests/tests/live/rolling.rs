@@ -1,0 +1,26 @@
+//! Drain, return and a rehearsal without systemd. `make rolling` has the reboots, the kills and the other engine.
+
+use rhapsody_tests::{Cluster, can_run_live};
+
+#[test]
+fn a_node_is_drained_and_returned_and_a_failover_is_rehearsed() {
+    if !can_run_live() {
+        return;
+    }
+    let c = Cluster::start("rolling", 2, &[]);
+    c.ok("n1", "rhapsody property set stonith-enabled=false");
+    c.ok("n1", "rhapsody resource create job ocf:rhapsody:Dummy");
+    c.ok("n1", "rhapsody constraint location job prefers n1=50");
+    c.ok("n1", "rhapsody node drain --reason 'new disks'");
+    c.shows("n2", "rhapsody status", &["n1 is drained (by root since", ": new disks)", "Started n2"]);
+    c.refused("n2", "rhapsody node drain --wait=1", &["n1 is drained"]);
+    c.refused("n2", "rhapsody cluster rehearse --yes", &["n1 is drained"]);
+    c.ok("n2", "rhapsody node return n1");
+
+    let report = c.ok("n2", "rhapsody cluster rehearse --yes");
+    assert!(report.contains("n1 -> n2") && report.ends_with("Result: passed\n"), "{report}");
+    c.shows("n1", "rhapsody cluster check", &["job: proved on n2 on 20"]);
+    let cib = c.ok("n1", "rhapsody cluster cib");
+    assert!(!cib.contains("for-now") && !cib.contains("standby"), "{cib}");
+    c.refused("n1", "rhapsody cluster reboot --dry-run", &["does not run under systemd"]);
+}
