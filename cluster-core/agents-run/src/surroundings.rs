@@ -44,6 +44,15 @@ impl Surroundings {
         }
     }
 
+    /// The value of the node attribute `standby` that `PCMK_node_start_state` asks for.
+    pub fn standby_at_start(&self) -> Option<&'static str> {
+        match self.environment.get("PCMK_node_start_state")?.to_ascii_lowercase().as_str() {
+            "standby" => Some("on"),
+            "online" => Some("off"),
+            _ => None,
+        }
+    }
+
     /// As [`give`](Self::give). With `PCMK_service` fence-agents switch their own short timeouts off, so that the
     /// cluster's alone counts.
     pub fn give_to_fence_agent(&self, command: &mut Command) {

@@ -177,6 +177,7 @@ impl Shell {
 
     /// The first input, then the results that waited for us.
     fn begin(&mut self, stored: Start, greeting: Greeting) {
+        let is_fresh = !greeting.remembered.contains_key(&format!("{OWN}incarnation"));
         let mut remembered = greeting.remembered;
         remembered.retain(|key, _| !key.starts_with(OWN));
         let remembered = remembered
@@ -193,6 +194,12 @@ impl Shell {
         self.handle(Input::Start(Box::new(start)));
         for known in greeting.operations {
             self.finished_already(known);
+        }
+        // Before the node joins. pcsd then stores it in the configuration, as Pacemaker does.
+        let standby = self.agents.places().surroundings.standby_at_start().filter(|_| is_fresh);
+        for name in standby.iter().flat_map(|_| ["standby", "#start-state"]) {
+            let input = self.own_attribute(name, standby.map(str::to_owned));
+            self.handle(input);
         }
         self.machine.stopped().for_each(|resource| self.service_events.watch_stopped(&resource));
         self.machine.monitored().for_each(|(resource, params)| self.service_events.watch(resource, params));
