@@ -128,6 +128,10 @@ test-twin:
 recipes: programs
 	@tests/recipes/run $(BIN) $(ONLY)
 
+.PHONY: rolling
+rolling: programs
+	@tests/rolling/run $(BIN) $(ONLY)
+
 .PHONY: machines
 machines: $(if $(PROGRAMS),,build)
 	@tests/setup/packages --only mmdebstrap python3-pyghmi iproute2 util-linux e2fsprogs xz-utils dpkg-dev

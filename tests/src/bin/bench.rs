@@ -1,7 +1,7 @@
 //! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
 //! machine; only the ratio of two figures of one run says anything.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|check|ours|peer|api|console|machines|reboots|engines|split|watchdog|recovery|detection|pauses|start] [--shared FOLDER]` with the release
+//! Usage: `bench [--runs N] [--only files|input|scheduler|check|ours|peer|api|console|machines|reboots|rolling|engines|split|watchdog|recovery|detection|pauses|start] [--shared FOLDER]` with the release
 //! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
 //! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`;
 //! with `--only start`, the start of live clusters of `--sizes NODESxRESOURCES,...`.
@@ -32,6 +32,8 @@ mod machines;
 mod peer;
 #[path = "bench/recovery.rs"]
 mod recovery;
+#[path = "bench/rolling.rs"]
+mod rolling;
 #[path = "bench/scheduler.rs"]
 mod scheduler;
 #[path = "bench/start.rs"]
@@ -102,6 +104,9 @@ fn main() {
     }
     if wanted("start") {
         start::measure(&mut table, runs, &sizes, older.as_deref().map(std::path::Path::new));
+    }
+    if wanted("rolling") {
+        rolling::measure(&mut table, runs);
     }
     if wanted("api") {
         api::measure(&mut table, runs);
