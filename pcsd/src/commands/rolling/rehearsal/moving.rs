@@ -61,6 +61,7 @@ pub async fn there_and_back(
     let (here, pace) = (own_name(&ctx.app).await, Pace::within(timeout));
     let lock = lock(ctx).ok_or_else(|| refuse("a rehearsal is under way"))?;
     let mut mover = Mover { ctx, here, note: Rehearsal::default(), timeout, _lock: lock };
+    let asked = Instant::now();
     let (before, planned) = loop {
         let view = View::read(ctx).await?;
         require_calm(ctx, &view)?;
@@ -77,6 +78,10 @@ pub async fn there_and_back(
             simulate(ctx, move || Ok(plan::one(&seen, &site, &findings(&seen.cib, &site), &id, &to)));
         let planned = planned.await?.ok_or_else(|| refuse(&format!("{node} is no spare for {resource}")))?;
         if planned.report.result == MoveResult::Skipped {
+            if asked.elapsed() < reattach_time(&view).min(timeout / 2) {
+                tokio::time::sleep(pace.poll).await;
+                continue;
+            }
             return Ok(vec![planned.report]);
         }
         let reason = Reason { by: ctx.user.name.clone(), since: now(), ..Reason::default() };
@@ -108,6 +113,12 @@ pub async fn there_and_back(
         first.reason = first.reason.or(unrecorded);
     }
     Ok(vec![first, reported(reverse, &back, second_outage, MoveResult::Returned)])
+}
+
+/// After the previous switchover, a replica gets its promotion score back only with a later monitor.
+fn reattach_time(view: &View) -> Duration {
+    let promotable = view.services().filter(|&unit| view.cluster.config.is_promotable(unit));
+    promotable.map(|unit| view.score_time(unit)).max().unwrap_or_default() * 4
 }
 
 /// Takes over a rehearsal whose process or node is gone, and restores the placement.
