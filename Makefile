@@ -128,6 +128,10 @@ test-twin:
 recipes: programs
 	@tests/recipes/run $(BIN) $(ONLY)
 
+.PHONY: rolling
+rolling: programs
+	@tests/rolling/run $(BIN) $(ONLY)
+
 .PHONY: machines
 machines: $(if $(PROGRAMS),,build)
 	@tests/setup/packages --only mmdebstrap python3-pyghmi iproute2 util-linux e2fsprogs xz-utils dpkg-dev
@@ -160,6 +164,11 @@ watchdog: programs
 .PHONY: recovery
 recovery: setup programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits:: readiness:: secrets::
+
+.PHONY: services
+services: setup programs
+	@tests/setup/packages --only keepalived python3
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored services:: keepalived::
 
 witness: programs
 	@tests/witness $(BIN) $(ONLY)

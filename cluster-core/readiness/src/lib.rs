@@ -5,6 +5,7 @@
 //! [`Site`].
 
 pub mod acknowledged;
+mod alert_findings;
 mod baseline;
 mod causes;
 mod complaints;
@@ -13,9 +14,11 @@ mod fault;
 mod fencing;
 mod findings;
 mod layout;
+mod outlook;
 mod parts;
 mod prediction;
 mod probes;
+pub mod proofs;
 mod quorum;
 mod relations;
 mod service_findings;
@@ -30,6 +33,7 @@ pub use complaints::paths_in;
 pub use fencing::same_machine;
 pub use findings::{FILE_DIFFERS_FIX, warning};
 pub use layout::Layout;
+pub use outlook::{Outlook, findings, outlook};
 pub use probes::{Candidate, candidates, definitions};
 pub use rhapsody_api::readiness::*;
 pub use service_findings::stopped_replica;

@@ -8,6 +8,7 @@
 
 mod agents;
 mod booth;
+mod checks;
 mod cib;
 mod cluster;
 mod commands;
@@ -24,12 +25,14 @@ mod live;
 mod nodes;
 mod options;
 mod resources;
+mod rolling;
 mod setup;
 mod stonith;
 mod tags;
 
 pub use agents::*;
 pub use booth::*;
+pub use checks::*;
 pub use cib::*;
 pub use cluster::*;
 pub use commands::*;
@@ -46,6 +49,7 @@ pub use live::*;
 pub use nodes::*;
 pub use options::*;
 pub use resources::*;
+pub use rolling::*;
 pub use setup::*;
 pub use stonith::*;
 pub use tags::*;

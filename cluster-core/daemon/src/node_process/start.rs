@@ -171,6 +171,7 @@ impl Shell {
 
     /// The first input, then the results that waited for us.
     fn begin(&mut self, stored: Start, missed: Option<(u64, u64)>, greeting: Greeting) {
+        let is_fresh = !greeting.remembered.contains_key(&format!("{OWN_KEYS}incarnation"));
         let mut remembered = greeting.remembered;
         remembered.retain(|key, _| !key.starts_with(OWN_KEYS));
         let remembered = remembered
@@ -187,6 +188,12 @@ impl Shell {
         let mut start = Start { remembered, ..stored };
         start.set_sbd_disks(self.notices.sbd_disks.as_deref());
         self.driver.start(now(), start, missed);
+        // Before the node joins. pcsd then stores it in the configuration, as Pacemaker does.
+        let standby = self.agents.places().surroundings.standby_at_start().filter(|_| is_fresh);
+        for name in standby.iter().flat_map(|_| ["standby", "#start-state"]) {
+            let input = self.own_attribute(name, standby.map(str::to_owned));
+            self.driver.on_input(now(), input);
+        }
         self.carry_out_effects();
         self.take_known_results(greeting.operations);
         self.driver.node().stopped().for_each(|resource| self.service_events.watch_stopped(&resource));
