@@ -1,5 +1,5 @@
 # Rhapsody. `make demo` shows it, `make test` proves it; the rest is for people who work on it.
-# `make help` lists the everyday targets, and docs/testing.md the suites and their variables.
+# `make help` lists the everyday targets, and docs/internals/testing.md the suites and their variables.
 
 CARGO   ?= cargo
 PREFIX  ?= /usr

@@ -1,7 +1,7 @@
 //! Fencing without a power switch: a watchdog resets its own machine, and shared disks carry poison pills.
 //!
 //! [`feeder`], [`timing`] and [`format`] do no I/O, and the simulation runs the first two. [`device`], [`disk`],
-//! [`kernel`] and [`sysconfig`] access the machine. Nothing here knows views or the CIB; see `docs/protocol.md` for those.
+//! [`kernel`] and [`sysconfig`] access the machine. Nothing here knows views or the CIB; see `docs/internals/protocol.md` for those.
 
 pub mod device;
 pub mod disk;

@@ -1,7 +1,7 @@
 //! The witness of a cluster (a quorum device): corosync-qnetd's protocol, and both of its ends as state machines.
 //!
 //! There are no sockets, clocks or files here. `rhapsody-core` and the simulation pass in bytes and the time, and carry
-//! out the outputs. `docs/protocol.md` explains the leases, and the extension by which the witness remembers.
+//! out the outputs. `docs/internals/protocol.md` explains the leases, and the extension by which the witness remembers.
 
 pub mod client;
 pub mod message;

@@ -1,5 +1,5 @@
 //! `make differential`: our scheduler against Pacemaker's on generated clusters. Where the judges agree, we have
-//! to agree; `docs/scheduler.md` describes the method.
+//! to agree; `docs/internals/scheduler.md` describes the method.
 
 mod arbitrary;
 mod cluster;

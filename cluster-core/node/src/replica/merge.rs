@@ -1,6 +1,6 @@
 //! Merges the members' configurations and statuses for a new view, as pure functions.
 //!
-//! A copy outranks another only by what a quorum has acknowledged (`docs/protocol.md`, "Which copy wins").
+//! A copy outranks another only by what a quorum has acknowledged (`docs/internals/protocol.md`, "Which copy wins").
 
 use super::config::{Configuration, Stamp};
 use super::status::Status;

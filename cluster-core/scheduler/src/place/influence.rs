@@ -1,4 +1,4 @@
-//! What dependents prefer counts for their primary. `docs/scheduler.md` has the rules, under "Influence".
+//! What dependents prefer counts for their primary. `docs/internals/scheduler.md` has the rules, under "Influence".
 //!
 //! Each relative casts a vote: a score for each node, which does not depend on who receives it. A [`Count`] says
 //! how votes add up.

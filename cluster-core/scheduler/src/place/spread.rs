@@ -1,4 +1,4 @@
-//! The instances of a clone, and the containers of a bundle. `docs/scheduler.md` has the rules, under "Instances".
+//! The instances of a clone, and the containers of a bundle. `docs/internals/scheduler.md` has the rules, under "Instances".
 //!
 //! Nodes offer slots. An instance makes a [`Bid`] for them, which changes nothing until it is accepted.
 

@@ -1,4 +1,4 @@
-<!-- The worked example of docs/scheduler.md: a group leaves a node in standby, and what is ordered after it restarts. -->
+<!-- The worked example of docs/internals/scheduler.md: a group leaves a node in standby, and what is ordered after it restarts. -->
 <cib validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0" have-quorum="1" dc-uuid="1">
   <configuration>
     <crm_config>

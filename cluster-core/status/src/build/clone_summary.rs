@@ -1,4 +1,4 @@
-//! How a clone's status lists its instances. `docs/scheduler.md` has the rules, under "Clones in the status".
+//! How a clone's status lists its instances. `docs/internals/scheduler.md` has the rules, under "Clones in the status".
 
 use super::activity::is_active;
 use crate::types::Told;
