@@ -8,10 +8,10 @@ use crate::metadata::{Metadata, Parameter};
 use rhapsody_options::Setting;
 use std::sync::{Arc, OnceLock};
 
-/// Name, type (`select:a,b` lists the values), default, what it is about.
+/// The name, the type (`select:a,b` lists the values), the default and the description.
 type Row = (&'static str, &'static str, Option<&'static str>, &'static str);
 
-/// The table for one kind, made once.
+/// Returns the metadata of one kind of options. It is built on first use and cached.
 pub fn described(what: Described) -> Arc<Metadata> {
     static TABLES: [OnceLock<Arc<Metadata>>; 3] = [OnceLock::new(), OnceLock::new(), OnceLock::new()];
     let (at, name, about) = match what {

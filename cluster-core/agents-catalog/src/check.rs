@@ -1,19 +1,18 @@
-//! Checks of options against metadata, as reports.
+//! Checks options against an agent's metadata and returns reports.
 //!
-//! A check never decides whether it may be overridden alone: `force` turns what pcs lets users
-//! override into warnings.
+//! With `force`, the errors that pcs lets users override become warnings.
 
 use crate::metadata::{Metadata, Parameter};
 use rhapsody_api::{Report, messages};
 
-/// What is checked, in the words of the messages: `resource`, `stonith`, `cluster property`.
+/// The context of a check. `kind` names the options in messages: `resource`, `stonith` or `cluster property`.
 #[derive(Debug, Clone, Copy)]
 pub struct Subject<'a> {
     pub kind: &'a str,
     pub force: bool,
 }
 
-/// Options that are not among the allowed ones.
+/// Reports the `invalid` options, if there are any, and lists the allowed ones.
 pub fn invalid_options(subject: Subject<'_>, invalid: &[String], allowed: &[String]) -> Option<Report> {
     if invalid.is_empty() {
         return None;
@@ -36,7 +35,7 @@ pub fn new_options(
     reports
 }
 
-/// Options that the agent does not describe.
+/// Reports the given options that are neither in the metadata nor in `extra`.
 pub fn known_only(
     subject: Subject<'_>,
     metadata: &Metadata,
@@ -56,10 +55,10 @@ pub fn known_only(
     invalid_options(subject, &invalid, &allowed).into_iter().collect()
 }
 
-/// Deprecated options are named with what replaces them.
+/// Reports the given options that are deprecated, with their replacements.
 pub fn deprecated(subject: Subject<'_>, metadata: &Metadata, given: &[(String, String)]) -> Vec<Report> {
     let stonith = subject.kind == "stonith";
-    // What a fence device does is the cluster's choice: `action` is neither to be set nor recommended.
+    // The cluster chooses a fence device's action, so `action` must not be set or recommended as a replacement.
     let about_action = |old: &Parameter| {
         stonith && (old.name == "action" || old.deprecated_by.iter().any(|new| new == "action"))
     };
@@ -76,7 +75,7 @@ pub fn deprecated(subject: Subject<'_>, metadata: &Metadata, given: &[(String, S
     reports
 }
 
-/// Required options that are missing; a deprecated name stands in for its replacement.
+/// Reports missing required options. A deprecated name satisfies the requirement for its replacement.
 pub fn required(subject: Subject<'_>, metadata: &Metadata, has: impl Fn(&str) -> bool) -> Vec<Report> {
     let mut missing: Vec<String> = Vec::new();
     let mut reports: Vec<Report> = Vec::new();
@@ -100,14 +99,14 @@ pub fn required(subject: Subject<'_>, metadata: &Metadata, has: impl Fn(&str) ->
             messages::required_option_of_alternatives_is_missing(subject.kind, &parameter.name, &old);
         reports.push(Report::unless_forced(subject.force, message));
     }
-    // Nobody can give a required option that is deprecated without a replacement other than itself.
-    let lost = metadata.parameters.iter().filter(|parameter| {
+    // A required option that is deprecated but has no replacement must still be given under its own name.
+    let unreplaced = metadata.parameters.iter().filter(|parameter| {
         parameter.required
             && parameter.deprecated
             && parameter.deprecated_by.is_empty()
             && !has(&parameter.name)
     });
-    missing.extend(lost.map(|parameter| parameter.name.clone()));
+    missing.extend(unreplaced.map(|parameter| parameter.name.clone()));
     if missing.is_empty() {
         return reports;
     }

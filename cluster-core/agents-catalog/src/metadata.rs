@@ -1,4 +1,4 @@
-//! The metadata of an agent that is known by its name.
+//! Re-exports the metadata parser, and lets it take an `AgentName`.
 
 use crate::AgentName;
 pub use rhapsody_agents_metadata::*;
@@ -26,7 +26,7 @@ mod tests {
 <actions><action name="monitor" interval="10s" timeout="20s" role="Master" depth="0"/><action name="notify"/></actions></resource-agent>"#;
 
     #[test]
-    fn an_old_agent_is_understood() {
+    fn ocf_1_0_metadata_is_parsed() {
         let metadata = Metadata::parse(&AgentName::parse("ocf:x:Thing").unwrap(), OLD).unwrap();
         assert_eq!(metadata.longdesc.as_deref(), Some("Long"));
         let ip = metadata.parameter("ip").unwrap();
@@ -38,7 +38,7 @@ mod tests {
     }
 
     #[test]
-    fn what_replaces_an_option_is_known() {
+    fn obsoleted_fence_options_name_their_replacement() {
         let text = r#"<resource-agent name="fence_x"><parameters>
             <parameter name="action" required="1"><content type="string" default="reboot"/></parameter>
             <parameter name="plug" required="1" obsoletes="port"><content type="string"/></parameter>
@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused() {
+    fn malformed_metadata_is_refused() {
         assert!(Metadata::parse_any("").is_err());
         assert!(Metadata::parse_any("<a/>").is_err());
         assert!(Metadata::parse_any("<!DOCTYPE a [<!ENTITY x 'y'>]><resource-agent/>").is_err());

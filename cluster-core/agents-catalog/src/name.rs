@@ -27,7 +27,7 @@ impl AgentName {
         AgentName::new("stonith", None, kind)
     }
 
-    /// A full name. A colon may be part of a systemd or service template instance (`name@a:b`).
+    /// Parses a full name. A colon may be part of a systemd or service template instance (`name@a:b`).
     pub fn parse(text: &str) -> Result<Self, Message> {
         let malformed = || messages::invalid_resource_agent_name(text);
         let (standard, rest) = text.split_once(':').ok_or_else(malformed)?;
@@ -42,7 +42,7 @@ impl AgentName {
             return Ok(AgentName::new(standard, Some(provider), kind));
         }
         let is_unit = matches!(standard, "systemd" | "service");
-        // Of any other name systemd says that it is not valid.
+        // systemd rejects unit names with any other character.
         let fits = |c: char| c.is_ascii_alphanumeric() || ":-_.\\@".contains(c);
         if (rest.contains(':') && !(is_unit && rest.contains('@'))) || (is_unit && !rest.chars().all(fits)) {
             return Err(malformed());
@@ -50,8 +50,8 @@ impl AgentName {
         Ok(AgentName::new(standard, None, rest))
     }
 
-    /// A full name, or the type alone when exactly one installed OCF agent has it, whatever the case.
-    /// The flag says whether it was guessed.
+    /// Resolves a full name, or a bare type that exactly one installed OCF agent has, ignoring case. The returned
+    /// flag is true if the name was deduced from a bare type.
     pub fn find(text: &str, installed: impl FnOnce() -> Vec<AgentName>) -> Result<(Self, bool), Message> {
         if text.contains(':') {
             return AgentName::parse(text).map(|name| (name, false));
@@ -61,7 +61,8 @@ impl AgentName {
             .filter(|name| name.standard == "ocf" && name.kind.eq_ignore_ascii_case(text))
             .collect();
         found.sort_by_key(ToString::to_string);
-        // Ours do not make a name ambiguous that means one agent everywhere else.
+        // Agents of other providers take precedence over Rhapsody's, so that a short name that is unambiguous with
+        // pcs is unambiguous here too.
         let ours = |name: &AgentName| name.provider.as_deref() == Some("rhapsody");
         if found.iter().any(|name| !ours(name)) {
             found.retain(|name| !ours(name));

@@ -1,6 +1,7 @@
-//! Agent metadata: OCF 1.0 and 1.1, fence agents, and what Pacemaker says about its own options.
+//! Parses agent metadata: OCF 1.0 and 1.1, fence agents, and Pacemaker's descriptions of its own options. Start
+//! reading at [`Metadata::parse`].
 //!
-//! It is apart from the catalog so that the node does not depend on the wording of reports.
+//! This crate is separate from the catalog so that the node does not depend on the wording of reports.
 
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
@@ -21,7 +22,7 @@ pub struct Metadata {
     pub ocf_1_1: bool,
 }
 
-/// One option of an agent; the fields are those of pcs's answers.
+/// One option of an agent. The fields are those of pcs's responses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Parameter {
     pub name: String,
@@ -63,7 +64,7 @@ pub trait Named: std::fmt::Display {
 }
 
 impl Metadata {
-    /// Reads what an agent printed. `name` says which agent it was.
+    /// Parses the metadata that the agent `name` printed, and adjusts it to the agent's standard and provider.
     pub fn parse(name: &impl Named, text: &str) -> Result<Metadata, MetadataError> {
         let mut metadata = Metadata::parse_any(text)?;
         metadata.name = name.to_string();
@@ -78,7 +79,7 @@ impl Metadata {
         Ok(metadata)
     }
 
-    /// The shell functions that agents of these providers share obey two more options.
+    /// Adds the two tracing options that the shared shell functions of the heartbeat and pacemaker agents implement.
     fn add_tracing(&mut self) {
         for (name, kind, default, desc) in [
             ("trace_ra", "integer", "0", "1 writes down every step of the agent (much output)"),
@@ -89,7 +90,7 @@ impl Metadata {
                     name: name.to_owned(),
                     shortdesc: Some(desc.to_owned()),
                     kind: kind.to_owned(),
-                    default: filled(Some(default)),
+                    default: non_empty(Some(default)),
                     advanced: true,
                     ..Parameter::default()
                 });
@@ -97,7 +98,7 @@ impl Metadata {
         }
     }
 
-    /// Reads metadata whoever printed them; also Pacemaker's lists of its own options.
+    /// Parses metadata without adjustments for a particular agent. Also accepts Pacemaker's lists of its own options.
     pub fn parse_any(text: &str) -> Result<Metadata, MetadataError> {
         let text = without_doctype(text);
         let doc = Document::parse(text).map_err(|error| MetadataError(error.to_string()))?;
@@ -120,7 +121,7 @@ impl Metadata {
         let described = description(&doc, agent, "shortdesc");
         Ok(Metadata {
             name: doc.attr(agent, "name").unwrap_or_default().to_owned(),
-            shortdesc: described.or_else(|| filled(doc.attr(agent, "shortdesc"))),
+            shortdesc: described.or_else(|| non_empty(doc.attr(agent, "shortdesc"))),
             longdesc: description(&doc, agent, "longdesc"),
             parameters,
             actions,
@@ -128,8 +129,8 @@ impl Metadata {
         })
     }
 
-    /// Fence agents: the cluster passes `action` and the name of the target itself, and there is
-    /// nothing to reload.
+    /// Adjusts the parameters of a fence agent. The cluster passes `action` and the target's name itself, so they are
+    /// not required. No parameter has to be unique.
     fn as_fence_agent(&mut self) {
         let mut target = vec!["port".to_owned(), "plug".to_owned()];
         let mut at = 0;
@@ -160,7 +161,7 @@ impl Metadata {
         self.actions.iter().any(|action| action.name == name)
     }
 
-    /// A fence device that must run `on` on a node before it may run resources.
+    /// Whether the fence device must run `on` on a node before that node may run resources.
     pub fn provides_unfencing(&self) -> bool {
         self.actions.iter().any(|action| action.name == "on" && action.on_target && action.automatic)
     }
@@ -205,7 +206,7 @@ fn read_parameter(doc: &Document, element: Element, name: &str, ocf_1_1: bool) -
     });
     let unique_group = match (doc.attr(element, "unique-group"), ocf_1_1) {
         (Some(group), _) if !group.is_empty() => Some(group.to_owned()),
-        // In 1.0 the attribute meant what its name says; in 1.1 it says what can be reloaded.
+        // In OCF 1.0, `unique` demands a unique value. In 1.1, `unique-group` does that instead.
         (_, false) if flag("unique") => Some(format!("__pcs_unique_group_{name}")),
         _ => None,
     };
@@ -233,7 +234,7 @@ fn read_parameter(doc: &Document, element: Element, name: &str, ocf_1_1: bool) -
 }
 
 fn read_action(doc: &Document, element: Element) -> Option<Action> {
-    let text = |name: &str| filled(doc.attr(element, name));
+    let text = |name: &str| non_empty(doc.attr(element, name));
     Some(Action {
         name: text("name")?,
         timeout: text("timeout"),
@@ -246,7 +247,7 @@ fn read_action(doc: &Document, element: Element) -> Option<Action> {
     })
 }
 
-/// `Master` and `Slave` are what old agents still say.
+/// Normalizes a role name. Old agents still use `Master` and `Slave`.
 pub fn role_of_today(role: &str) -> String {
     match role.to_ascii_lowercase().as_str() {
         "master" | "promoted" => "Promoted",
@@ -258,7 +259,7 @@ pub fn role_of_today(role: &str) -> String {
     .to_owned()
 }
 
-fn filled(text: Option<&str>) -> Option<String> {
+fn non_empty(text: Option<&str>) -> Option<String> {
     text.filter(|text| !text.is_empty()).map(str::to_owned)
 }
 
@@ -268,7 +269,7 @@ fn description(doc: &Document, element: Element, name: &str) -> Option<String> {
     (!text.is_empty()).then(|| text.to_owned())
 }
 
-/// Old agents print a DOCTYPE with a file name; it says nothing that we need.
+/// Strips the XML declaration and the DOCTYPE that old agents print, which only names a DTD file.
 fn without_doctype(text: &str) -> &str {
     let text = text.trim_start_matches('\u{feff}').trim_start();
     let body = match text.strip_prefix("<?xml") {
@@ -278,7 +279,7 @@ fn without_doctype(text: &str) -> &str {
     if !body.starts_with("<!DOCTYPE") {
         return body;
     }
-    // A declaration with an internal subset is left to the parser, which refuses it by name.
+    // A DOCTYPE with an internal subset is left to the parser, which refuses it with a specific error.
     match (body.find('>'), body.find('[')) {
         (Some(end), bracket) if bracket.is_none_or(|bracket| bracket > end) => body[end + 1..].trim_start(),
         _ => body,

@@ -2,7 +2,7 @@
 //! operations and `pcmk_*` parameters, each with its default, its meaning and whether it is supported.
 //!
 //! This crate only holds the data. `conf` and `cib` compare a configuration with it, `agents-catalog` describes
-//! the settings to users, and `docs/reference/options.md` is generated from it.
+//! the settings to users, and `docs/reference/options.md` is generated from it. Start reading at [`Setting`].
 //!
 //! ```
 //! use rhapsody_options::{Support, corosync_option};
@@ -38,7 +38,7 @@ pub enum Support {
 pub struct Setting {
     /// In corosync.conf the dotted path; a final `*` stands for everything in that section.
     pub name: &'static str,
-    /// The name that Pacemaker 2 uses. It counts where `name` is not set.
+    /// The name that Pacemaker 2 uses. It applies if `name` is not set.
     pub former_name: Option<&'static str>,
     /// The type in agent metadata (`select:a,b` lists the values). Empty for corosync.conf, and for settings
     /// that commands do not offer.
@@ -46,7 +46,8 @@ pub struct Setting {
     pub default: Option<&'static str>,
     pub meaning: &'static str,
     pub support: Support,
-    /// What happens here, and what to do about it. Whole sentences; messages quote them.
+    /// Describes how Rhapsody treats the setting and what the user can do instead. It consists of whole sentences,
+    /// because messages quote it.
     pub note: &'static str,
     /// Values of an unsupported setting that ask for nothing and are therefore accepted.
     pub neutral: &'static [&'static str],

@@ -80,7 +80,7 @@ pub const CLONE_META: &[Setting] = &[
         .formerly("master-node-max"),
 ];
 
-/// Those that only groups or only fence devices have.
+/// Meta attributes that only groups or only fence devices have.
 pub const OTHER_META: &[Setting] = &[
     Setting::new("collocated", "boolean", "true", "The members of a group run on the same node"),
     Setting::new(

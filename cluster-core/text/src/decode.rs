@@ -1,4 +1,4 @@
-//! From the bytes that an editor has saved to UTF-8.
+//! Decodes the bytes of an input file to UTF-8.
 //!
 //! The encoding comes from a byte order mark, the zero bytes of UTF-16 or an XML declaration, in that
 //! order; the default is UTF-8. An undeclared legacy encoding is ambiguous, so it is accepted only in
@@ -49,7 +49,7 @@ fn is_utf_32(bytes: &[u8]) -> bool {
     bytes.starts_with(b"\xff\xfe\0\0") || bytes.starts_with(b"\0\0\xfe\xff")
 }
 
-/// Without a mark, UTF-16 shows by the zero bytes of its first two characters, which are ASCII.
+/// Without a byte order mark, UTF-16 is recognized by the zero bytes of the first two characters, which are ASCII.
 fn utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
     match bytes {
         [0xff, 0xfe, ..] | [1..=0x7f, 0, 1..=0x7f, 0, ..] => Some(UTF_16LE),
@@ -91,7 +91,7 @@ fn encoding_label(declaration: &str) -> Option<Range<usize>> {
     Some(start..start + value[1..].find(quote)?)
 }
 
-/// Makes the XML declaration the first thing in the text, and makes it say UTF-8. Blank lines move behind
+/// Moves the XML declaration to the start of the text and sets its encoding to UTF-8. Leading blank lines move behind
 /// it, so that errors keep their line numbers.
 fn fix_declaration(text: &mut String) {
     let blank = text.len() - text.trim_start().len();
@@ -148,7 +148,7 @@ fn ends_in_comment(line: &str) -> bool {
     })
 }
 
-/// A CR alone ends a line. CR CR LF, which a repeated conversion leaves, ends one line.
+/// Replaces each bare CR with LF. CR CR LF, which a repeated conversion leaves, counts as one line end.
 fn without_bare_cr(text: String) -> String {
     if text.match_indices('\r').all(|(at, _)| text[at + 1..].starts_with('\n')) {
         return text;

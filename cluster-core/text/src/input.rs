@@ -11,7 +11,7 @@ const CIB_BYTES_MAX: u64 = 512 << 20;
 const COMMANDS_BYTES_MAX: u64 = 64 << 20;
 const SETTINGS_BYTES_MAX: u64 = 1 << 20;
 
-/// What an input holds. This decides its size limit and whether CRLF is preserved.
+/// The kind of input, which decides its size limit and whether CRLF is preserved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// A CIB or a part of one. CRLF is preserved, because the file may be written back.

@@ -1,4 +1,4 @@
-//! Users' text on its way in and out.
+//! Reads and decodes users' input files, and escapes their text for output. Start reading at [`input`].
 //!
 //! - [`input`]: the reader for every input file and standard input, with size limits
 //! - [`typography`]: names the dashes, quotes and spaces that web pages and word processors substitute

@@ -11,7 +11,7 @@ enum Unit {
 }
 use Unit::{Bytes, Count};
 
-/// What is limited, the unit, and the constant as `file:NAME`.
+/// Each row has the description of a limit, its unit, and its constant as `file:NAME`.
 #[rustfmt::skip]
 const LIMITS: &[(&str, Unit, &str)] = &[
     ("CIB or other XML, from a file or standard input, after decompression", Bytes, "cluster-core/text/src/input.rs:CIB_BYTES_MAX"),

@@ -10,12 +10,12 @@ pub fn is_unprintable(c: char) -> bool {
     (c.is_control() && c != '\t') || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// For a value, or for a text that must stay one line.
+/// Escapes a value, or any text that must stay on one line.
 pub fn line(text: &str) -> Cow<'_, str> {
     escape(text, |_, c| is_unprintable(c))
 }
 
-/// For a text whose line ends (LF or CRLF) are its own.
+/// Escapes a text of several lines, and preserves its line ends (LF or CRLF).
 pub fn lines(text: &str) -> Cow<'_, str> {
     escape(text, |at, c| is_unprintable(c) && c != '\n' && !text[at..].starts_with("\r\n"))
 }

@@ -30,7 +30,7 @@ pub enum Finding {
     Warning(String),
 }
 
-/// Judges the unquoted character `c`, which follows `word`, the part of its word read so far.
+/// Classifies the unquoted character `c`. `word` is the part of the current word that precedes it.
 pub fn in_word(word: &str, c: char) -> Option<Finding> {
     let found = describe(c)?;
     Some(match word.split_once('=') {
@@ -50,7 +50,8 @@ pub fn in_argument(argument: &str) -> Option<String> {
     in_name.chain(value.chars().take(usize::from(is_pair))).find_map(describe)
 }
 
-/// What to append to a syntax error in `line`: its first look-alike with the column, or nothing.
+/// Returns a suffix for a syntax error in `line` that names its first look-alike and the column. The suffix is empty
+/// if the line has none.
 pub fn hint(line: &str) -> String {
     let mut columns = line.trim_start_matches('\u{feff}').chars().zip(1..);
     let found = columns.find_map(|(c, column)| Some((describe(c)?, column)));
