@@ -3,7 +3,7 @@
 //! A message can only be made with a constant of this table. The class belongs to the code and is not serialized,
 //! so it is also known for a report from an older node.
 
-/// What kind of fault a message describes when it is an error.
+/// The kind of fault that a message describes when it is an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Class {
     /// Progress or a result, and never an error.

@@ -1,20 +1,21 @@
-//! The answer of `cluster check`, and what the probes on the nodes contribute to it.
+//! The result of `cluster check`, and the evidence that the probes on the nodes contribute to it.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Followed by an id, the cluster property that holds the reason why that loss or finding is accepted.
+/// The prefix of the cluster properties that hold acknowledgements. The id of a loss or finding follows it, and the
+/// value is the reason for accepting that.
 pub const ACKNOWLEDGED_PREFIX: &str = "rhapsody-acknowledged-";
 
-/// What each failure would do to the services.
+/// The predicted effect of each failure on the services.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Readiness {
     /// No failure loses a service and no finding is an error, except for what is acknowledged.
     pub ready: bool,
     pub failures: Vec<PredictedFailure>,
     pub findings: Vec<Finding>,
-    /// What could not be checked.
+    /// The checks that could not be made.
     pub unchecked: Vec<String>,
     pub witness: Option<WitnessState>,
     pub watchdogs: Vec<WatchdogState>,
@@ -29,7 +30,7 @@ pub struct Readiness {
 pub enum FailureKind {
     #[default]
     Node,
-    /// It fails on its node, and does not start there again.
+    /// A resource fails on its node, and does not start there again.
     Resource,
     Link,
     Witness,
@@ -45,13 +46,13 @@ pub enum FailureKind {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PredictedFailure {
     pub kind: FailureKind,
-    /// Of the node, resource, link (`0`, or `n1/0` on one node), witness, disk or device.
+    /// The name of the node, resource, link (`0`, or `n1/0` on one node), witness, disk or device.
     pub name: String,
     /// Such as `If n1 fails`.
     pub title: String,
     /// The primitives that would then run nowhere, or be promoted nowhere.
     pub lost: Vec<String>,
-    /// Those of them whose loss is acknowledged, with the reason.
+    /// The lost primitives whose loss is acknowledged, each with the reason.
     pub acknowledged: BTreeMap<String, String>,
     pub causes: Vec<LossCause>,
     pub recoveries: Vec<Recovery>,
@@ -61,7 +62,7 @@ pub struct PredictedFailure {
     pub down: Vec<String>,
     /// Other consequences.
     pub notes: Vec<String>,
-    /// What the prediction assumes, because a probe could not tell.
+    /// The assumptions that the prediction makes because a probe was inconclusive.
     pub unknown: Vec<String>,
     /// Where each primitive runs once the cluster has settled; only those that change.
     pub placement: BTreeMap<String, Vec<String>>,
@@ -69,7 +70,7 @@ pub struct PredictedFailure {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LossCause {
-    /// `None`: it concerns all that are lost.
+    /// Absent if the cause applies to all lost resources.
     pub resource: Option<String>,
     pub node: Option<String>,
     /// Such as `quorum`, `fencing`, `location` or `probe`.
@@ -112,7 +113,7 @@ pub struct WitnessState {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WatchdogState {
     pub node: String,
-    /// `None`: it is not armed.
+    /// Absent if the watchdog is not armed.
     pub timeout_s: Option<u32>,
     pub disks: usize,
     pub readable_disks: usize,
@@ -127,7 +128,7 @@ pub struct CertificateExpiry {
     pub expires_at: i64,
 }
 
-/// What the probes have found.
+/// The results of the probes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Evidence {
@@ -149,9 +150,9 @@ pub struct NodeEvidence {
     pub resources: BTreeMap<String, ResourceProblem>,
     /// Digests of the configuration files that resources name; empty for one that is missing.
     pub files: BTreeMap<String, String>,
-    /// Whether it has the witness's vote, where the CIB does not say.
+    /// Whether the node has the witness's vote, if the CIB does not record that.
     pub has_witness_vote: Option<bool>,
-    /// Of an sbd daemon, in the form of the attribute `#watchdog`.
+    /// The state of an sbd daemon, in the format of the attribute `#watchdog`.
     pub watchdog: Option<String>,
     pub sbd_disks: Vec<String>,
     /// The watchdog fires when the disks are lost, even with quorum (`SBD_PACEMAKER=no`).
@@ -167,7 +168,7 @@ pub enum ResourceProblem {
     Missing { text: String, fix: String },
     /// The agent's `validate-all` has failed.
     Invalid { rc: i32, text: String },
-    /// The probe has not come to an end.
+    /// The probe did not finish.
     Unknown { text: String },
 }
 

@@ -46,13 +46,13 @@ pub struct Context {
 pub struct Report {
     pub severity: Severity,
     pub message: Message,
-    /// The node it is about, where it is about one.
+    /// The node that the report concerns, if any.
     #[serde(default)]
     pub context: Option<Context>,
 }
 
 impl Message {
-    /// What happened, in one sentence. Its fields follow with [`Message::with`].
+    /// Creates a message with a one-sentence text. Add its fields with [`Message::with`].
     pub(crate) fn new(code: Code, text: impl Into<String>) -> Self {
         Message { code: code.as_str().to_owned(), message: text.into(), payload: Map::new() }
     }
@@ -86,7 +86,7 @@ impl Report {
         Self::new(Level::Deprecation, message)
     }
 
-    /// For those who ask for it, and for programs.
+    /// A report for programs, which users see only on request.
     pub fn debug(message: Message) -> Self {
         Self::new(Level::Debug, message)
     }
@@ -106,7 +106,7 @@ impl Report {
         self
     }
 
-    /// Says which node it is about.
+    /// Sets the node that the report concerns.
     pub fn on_node(mut self, node: impl Into<String>) -> Self {
         self.context = Some(Context { node: node.into() });
         self

@@ -1,9 +1,9 @@
-//! Agents: their names, their metadata, and what they say of options.
+//! Messages about agents: their names, their metadata, and their validation of options.
 
 use crate::Message;
 use crate::code;
 
-/// Only the type was given, and one agent has it.
+/// The user gave only the type, and exactly one agent has it.
 pub fn agent_name_guessed(entered: &str, guessed: &str) -> Message {
     let text = format!("Assumed agent name '{guessed}' (deduced from '{entered}')");
     Message::new(code::AGENT_NAME_GUESSED, text).with("entered_name", entered).with("guessed_name", guessed)
@@ -26,7 +26,7 @@ pub fn agent_name_guess_found_more_than_one(agent: &str, possible: &[String]) ->
         .with("possible_agents", possible)
 }
 
-/// A unit that systemd makes others of.
+/// The name is that of a systemd template unit, without an instance.
 pub fn agent_name_is_template(agent: &str) -> Message {
     let text = format!("'{agent}' is a template of units: name one, as in '{agent}NAME'");
     Message::new(code::AGENT_NAME_IS_TEMPLATE, text).with("agent", agent)
@@ -52,7 +52,7 @@ pub fn unable_to_get_agent_metadata(agent: &str, reason: &str) -> Message {
     Message::new(code::UNABLE_TO_GET_AGENT_METADATA, text).with("agent", agent).with("reason", reason)
 }
 
-/// What the agent said of its options.
+/// `output` is the output of the agent's `validate-all` action.
 pub fn agent_self_validation_result(output: &str) -> Message {
     let lines: Vec<String> = output.lines().map(|line| format!("  {line}")).collect();
     let text = format!("Validation result from agent:\n{}", lines.join("\n"));
@@ -65,7 +65,7 @@ pub fn agent_self_validation_auto_on_with_warnings() -> Message {
     Message::new(code::AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS, text)
 }
 
-/// `output` is what the agent said of the options as they were.
+/// `output` is the agent's validation output for the options before the change.
 pub fn agent_self_validation_skipped_updated_resource_misconfigured(output: &str) -> Message {
     let text = format!(
         "The agent does not check the new options, because it already rejects the current ones:\n  {}",
@@ -75,7 +75,7 @@ pub fn agent_self_validation_skipped_updated_resource_misconfigured(output: &str
         .with("result", output)
 }
 
-/// A batch has used up the validations that it runs without being asked to.
+/// A batch has reached its limit of automatic validations.
 pub fn agent_self_validation_limit_reached(limit: usize) -> Message {
     let message = format!(
         "Agents validated the options of the first {limit} resources only; a command with --agent-validation is \
@@ -84,7 +84,7 @@ pub fn agent_self_validation_limit_reached(limit: usize) -> Message {
     Message { message, ..agent_self_validation_auto_on_with_warnings() }
 }
 
-/// A fence agent reads one option a line. The value is left out, because it may be a password.
+/// A fence agent reads one option per line. The value is omitted, because it may be a password.
 pub fn fence_option_has_line_break(name: &str) -> Message {
     let text = format!("the value of '{name}' has a line break, which a fence agent cannot be given");
     Message::new(code::INVALID_OPTION_VALUE, text).with("option_name", name)

@@ -1,4 +1,4 @@
-//! Booth: its sites and arbitrators, its tickets, and its resources in the CIB.
+//! Messages about booth: its sites, arbitrators and tickets, and its resources in the CIB.
 
 use super::{list, quoted};
 use crate::Message;
@@ -11,7 +11,7 @@ pub fn booth_invalid_name(name: &str) -> Message {
     Message::new(code::BOOTH_INVALID_NAME, text).with("name", name).with("forbidden_characters", characters)
 }
 
-/// `min`: how many sites there must be.
+/// `min` is the required number of sites.
 pub fn booth_lack_of_sites(sites: &[impl AsRef<str>], min: usize) -> Message {
     let have = if sites.is_empty() { "missing".to_owned() } else { quoted(sites) };
     let text = format!("lack of sites for booth configuration (need {min} at least): sites {have}");

@@ -1,4 +1,4 @@
-//! Health checks, and the test of alerts.
+//! Messages about health checks and tests of alerts.
 
 use crate::Message;
 use crate::code;
@@ -9,7 +9,7 @@ pub fn check_not_possible(id: &str, reason: &str) -> Message {
         .with("reason", reason)
 }
 
-/// `results` are nodes, each with the reason of its failure.
+/// Each entry of `results` names a node and the reason why the check failed there.
 pub fn check_fails_now(id: &str, results: &[String]) -> Message {
     let text = format!(
         "the check '{id}' would stop a running resource, because it fails now ({})",

@@ -1,4 +1,4 @@
-//! The CIB as a whole: properties, defaults, what is removed from it, and whether it takes a change.
+//! Messages about the CIB as a whole: properties, defaults, removal of elements, and rejected changes.
 
 use super::{list, plural, quoted};
 use crate::Message;
@@ -10,7 +10,7 @@ pub fn cib_element_description_not_supported(id: &str, what: &str) -> Message {
     Message::new(code::CIB_ELEMENT_DESCRIPTION_NOT_SUPPORTED, text).with("id", id).with("current_type", what)
 }
 
-/// The first problems that a change would bring.
+/// `problems` are the first schema violations that the change would introduce.
 pub fn cib_push_error_problems(problems: &[String]) -> Message {
     let text = format!(
         "Unable to update cib: the update does not conform to the configured schema\n  {}",
@@ -23,7 +23,7 @@ pub fn cib_upgrade_successful() -> Message {
     Message::new(code::CIB_UPGRADE_SUCCESSFUL, "CIB has been upgraded to the latest schema version.")
 }
 
-/// The address of a recipient has no name.
+/// `name` is empty if the secret is the address of an alert recipient.
 pub fn secret_is_hidden(name: &str, owner: &str) -> Message {
     let what = if name.is_empty() { "the address of a recipient" } else { name };
     let text = format!(
@@ -102,7 +102,7 @@ pub fn cannot_check_resources_stopped_before_deletion(ids: &[String]) -> Message
     Message::new(code::CANNOT_CHECK_RESOURCES_STOPPED_BEFORE_DELETION, text).with("resource_id_list", ids)
 }
 
-/// Ids with what they belong to, in people's words: `resource`, `constraint`.
+/// `elements` maps each id to its type as users know it, such as `resource` or `constraint`.
 pub fn cib_remove_dependant_elements(elements: &BTreeMap<String, String>) -> Message {
     let mut names: Vec<String> = elements.iter().map(|(id, what)| format!("{what} '{id}'")).collect();
     names.sort();
@@ -131,7 +131,7 @@ pub fn cib_push_error_scope_and_diff() -> Message {
     Message::new(code::CIB_PUSH_ERROR, "Cannot use both scope and diff-against")
 }
 
-/// `what`: "new cib".
+/// `what` names the input, such as "new cib".
 pub fn cib_push_error_unreadable(what: &str, reason: &str) -> Message {
     Message::new(code::CIB_PUSH_ERROR, format!("unable to parse {what}: {reason}"))
         .with("file", what)
@@ -148,7 +148,7 @@ pub fn cib_push_error_scope_missing(scope: &str) -> Message {
     Message::new(code::CIB_PUSH_ERROR, text).with("scope", scope)
 }
 
-/// Versions are the first two numbers: "0.12".
+/// The versions have the form `admin_epoch.epoch`, such as "0.12".
 pub fn cib_push_error_older(pushed: &str, existing: &str) -> Message {
     let text = format!(
         "Unable to push the CIB: its version ({pushed}) is older than the cluster's ({existing}). Repeat \
@@ -158,7 +158,7 @@ pub fn cib_push_error_older(pushed: &str, existing: &str) -> Message {
     Message::new(code::CIB_PUSH_ERROR, text).with("pushed_version", pushed).with("current_version", existing)
 }
 
-/// Times are those of the CIB: when the cluster last wrote its configuration, now and in the copy.
+/// `now` and `copied` are the times of the last write, as recorded in the live CIB and in the copy.
 pub fn cib_push_error_changed_meanwhile(now: &str, copied: &str) -> Message {
     let text = format!(
         "Unable to push the CIB: the cluster's configuration changed ({now}) after this copy was taken \

@@ -1,12 +1,12 @@
-//! The cluster as a whole: started and stopped, waited for, quorum, fencing, and what it refuses.
+//! Messages about the cluster as a whole: start and stop, waiting, quorum, fencing, and refused requests.
 
 use super::{because, listed};
 use crate::Message;
 use crate::code::{self, Code};
 use std::fmt::Display;
 
-/// A node has done what it was asked for and says so in its own words; `code` is
-/// `CLUSTER_ENABLE_SUCCESS` or another of this kind.
+/// Wraps the text that a node returned for a successful request. `code` is a success code such as
+/// `CLUSTER_ENABLE_SUCCESS`.
 pub fn done_by_node(code: &str, said: &str) -> Message {
     Message { code: code.to_owned(), message: said.trim().to_owned(), payload: Default::default() }
 }
@@ -16,7 +16,7 @@ pub fn node_not_found_in_cluster(nodes: &[&str], known: &[String]) -> Message {
     Message::new(code::NODE_NOT_FOUND, text).with("nodes", nodes).with("known", known)
 }
 
-// Starting and stopping. Without hosts it is this node.
+// Starting and stopping. An empty list of hosts means the local node.
 
 pub fn cluster_start_started(hosts: &[String]) -> Message {
     let text = match hosts {
@@ -26,7 +26,7 @@ pub fn cluster_start_started(hosts: &[String]) -> Message {
     Message::new(code::CLUSTER_START_STARTED, text).with("host_name_list", hosts)
 }
 
-/// It was waited for.
+/// Reported after a successful wait for the start.
 pub fn cluster_start_success() -> Message {
     Message::new(code::CLUSTER_START_SUCCESS, "Cluster started")
 }
@@ -45,7 +45,7 @@ pub fn cluster_start_still_waiting(units: &[String]) -> Message {
     cluster_start_failed(reason).with("units", units)
 }
 
-/// Clients of pcs know two services, which are one of ours.
+/// pcs's clients expect this message for each of two services, although Rhapsody runs only one.
 pub fn cluster_stop_started(service: &str) -> Message {
     stopping(code::CLUSTER_STOP_STARTED, service)
 }
@@ -90,8 +90,8 @@ pub fn cluster_destroy_failed(reason: impl Display) -> Message {
 // Waiting.
 
 pub fn wait_for_node_startup_started(nodes: &[String]) -> Message {
-    let nodes_ = if nodes.is_empty() { String::new() } else { format!(": {}", listed(nodes)) };
-    Message::new(code::WAIT_FOR_NODE_STARTUP_STARTED, format!("Waiting for node(s) to start{nodes_}..."))
+    let suffix = if nodes.is_empty() { String::new() } else { format!(": {}", listed(nodes)) };
+    Message::new(code::WAIT_FOR_NODE_STARTUP_STARTED, format!("Waiting for node(s) to start{suffix}..."))
         .with("node_name_list", nodes)
 }
 
@@ -106,7 +106,7 @@ pub fn wait_for_node_startup_timed_out(nodes: &[String]) -> Message {
     Message::new(code::WAIT_FOR_NODE_STARTUP_TIMED_OUT, text).with("node_name_list", nodes)
 }
 
-/// `timeout` is in seconds, where there is one.
+/// `timeout` is in seconds. `None` means no limit.
 pub fn wait_for_idle_started(timeout: Option<u64>) -> Message {
     let limit = match timeout {
         None => String::new(),
@@ -153,7 +153,7 @@ pub fn no_quorum() -> Message {
     Message::new(code::NO_QUORUM, text)
 }
 
-/// There seems to be nothing to change.
+/// The request changes nothing in the local copy of the CIB, but that copy may be stale.
 pub fn no_quorum_to_be_sure() -> Message {
     let text = "this node's copy of the configuration needs no change, but without quorum it may be out \
                 of date; bring more nodes up";
@@ -187,7 +187,7 @@ pub fn fencing_failed(reason: &str) -> Message {
     because(code::FENCING_FAILED, "fencing failed: ", reason)
 }
 
-/// Without a node: of all.
+/// `None` stands for all nodes.
 pub fn fence_history_cleaned_up(node: Option<&str>) -> Message {
     let text = format!("cleaning up fencing-history for node {}", node.unwrap_or("*"));
     Message::new(code::FENCE_HISTORY_CLEANED_UP, text).with("node", node)
@@ -197,7 +197,7 @@ pub fn fence_history_command_error(reason: impl Display) -> Message {
     because(code::FENCE_HISTORY_COMMAND_ERROR, "Unable to clean up the fencing history: ", reason)
 }
 
-// What the running cluster refuses.
+// Requests that the running cluster refuses.
 
 pub fn cluster_not_running() -> Message {
     let text = "the cluster is not running on this node; start it with 'rhapsody cluster start'";
@@ -208,18 +208,18 @@ pub fn cluster_not_ready(reason: &str) -> Message {
     because(code::CLUSTER_NOT_READY, "the cluster is not ready yet: ", reason)
 }
 
-/// Whoever asks again may have it done twice.
+/// The request may have taken effect, so a retry may apply it twice.
 pub fn cluster_outcome_unknown(reason: &str) -> Message {
     because(code::CLUSTER_OUTCOME_UNKNOWN, "the outcome is unknown: ", reason)
 }
 
-/// It did not answer.
+/// The cluster sent no response in time.
 pub fn cluster_timed_out(seconds: u64) -> Message {
     Message::new(code::CLUSTER_TIMED_OUT, format!("the cluster did not answer within {seconds} s"))
         .with("timeout", seconds)
 }
 
-/// It answered that it needs longer than it was given.
+/// The cluster responded, but had not finished within the timeout.
 pub fn cluster_timed_out_before_done() -> Message {
     Message::new(code::CLUSTER_TIMED_OUT, "timed out waiting for the cluster")
 }
@@ -237,7 +237,7 @@ pub fn cluster_request_failed_unsupported() -> Message {
     because(code::CLUSTER_REQUEST_FAILED, "", reason)
 }
 
-/// The version is what it is now.
+/// `admin_epoch` and `epoch` are the CIB's current version.
 pub fn cib_changed_meanwhile(admin_epoch: u64, epoch: u64) -> Message {
     let text = format!(
         "the configuration was changed concurrently (its version is {admin_epoch}.{epoch} now); try again"

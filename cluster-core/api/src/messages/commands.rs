@@ -1,4 +1,4 @@
-//! Commands: unknown, misunderstood or not permitted; and the permissions that decide that.
+//! Messages about unknown, malformed and forbidden commands, and about permissions.
 
 use super::because;
 use crate::Message;
@@ -32,7 +32,7 @@ pub fn command_invalid_payload_wait() -> Message {
     because(code::COMMAND_INVALID_PAYLOAD, "", reason)
 }
 
-/// `other` says who does what, and where.
+/// `other` describes the running change: its user, its command and its node.
 pub fn another_change_in_progress(other: &str) -> Message {
     let text = format!(
         "another command is changing cluster-wide files ({other}); nothing was changed, try again when \
@@ -45,14 +45,14 @@ pub fn internal_error() -> Message {
     Message::new(code::INTERNAL_ERROR, "internal error; see the log of rhapsody-pcsd")
 }
 
-// Not permitted.
+// Authorization failures.
 
 pub fn not_authorized(user: &str, command: &str) -> Message {
     let text = format!("user '{user}' is not permitted to run '{command}'");
     Message::new(code::NOT_AUTHORIZED, text).with("user", user).with("command", command)
 }
 
-/// As [`not_authorized`], for what the low-level tools ask the cluster itself.
+/// As [`not_authorized`], for requests that the low-level tools send directly to the cluster.
 pub fn not_authorized_to_ask(user: &str) -> Message {
     let text = format!("Permission denied: user '{user}' may not ask the cluster for this");
     Message::new(code::NOT_AUTHORIZED, text).with("user", user)
@@ -67,7 +67,7 @@ pub fn not_authorized_to_grant_full() -> Message {
     Message::new(code::NOT_AUTHORIZED, text)
 }
 
-/// What the ACLs say of it.
+/// `reason` is the error of the ACL check.
 pub fn not_authorized_by_acls(reason: impl Display) -> Message {
     because(code::NOT_AUTHORIZED, "", reason)
 }
@@ -94,7 +94,7 @@ pub fn permissions_not_saved(reason: impl Display) -> Message {
     because(code::PERMISSIONS_NOT_SAVED, "", reason)
 }
 
-/// The request for a node to take them had no success; `why` says more.
+/// Sending the permissions to a node failed. `why` is the error of that request.
 pub fn permissions_not_sent(mut why: Message) -> Message {
     why.message.push_str("; it keeps the old permissions until it receives the new ones");
     why
@@ -141,7 +141,7 @@ fn without_effect(kind: &str, name: &str, text: String) -> Message {
     Message::new(code::PERMISSIONS_WITHOUT_EFFECT, text).with("kind", kind).with("name", name)
 }
 
-/// A user has more by a group than what is said of him.
+/// The user gets more permissions from a group than from the user's own entry.
 pub fn permissions_of_group(user: &str, group: &str, allow: &[String]) -> Message {
     let text = format!("user '{user}' is in the group '{group}', whose members may {}", allow.join(", "));
     Message::new(code::PERMISSIONS_OF_GROUP, text)

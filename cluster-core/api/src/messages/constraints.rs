@@ -1,4 +1,4 @@
-//! Constraints and their rules: what they cannot say, and what is said already.
+//! Messages about invalid, missing and duplicate constraints, and about their rules.
 
 use super::quoted;
 use crate::Message;
@@ -26,7 +26,7 @@ pub fn order_does_not_await_clone(id: &str) -> Message {
     Message::new(code::ORDER_DOES_NOT_AWAIT_CLONE, text).with("resource_id", id)
 }
 
-/// `weight` is the kind or the score, with its name in front.
+/// `weight` is the name and value of the constraint's kind or score.
 pub fn constraint_adding(first: &str, then: &str, weight: (&str, &str), options: &[(&str, &str)]) -> Message {
     let words: Vec<String> = options.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let (name, value) = weight;
@@ -56,7 +56,7 @@ pub fn duplicate_constraints_exist(ids: &[String]) -> Message {
         .with("constraint_ids", ids)
 }
 
-/// As [`duplicate_constraints_exist`], with a line for each of them.
+/// As [`duplicate_constraints_exist`], with one line for each duplicate.
 pub fn duplicate_constraints_exist_shown(ids: &[String], lines: &[String]) -> Message {
     let text = format!("duplicate constraint already exists\n  {}", lines.join("\n  "));
     Message { message: text, ..duplicate_constraints_exist(ids) }
@@ -83,8 +83,8 @@ pub fn resource_for_constraint_is_multiinstance(resource: &str, parent_type: &st
         .with("parent_id", parent)
 }
 
-/// `expression_type` as constraints are told as data: `RSC_EXPRESSION`, `OP_EXPRESSION`, or `EXPRESSION` for
-/// what asks for attributes of nodes.
+/// `expression_type` is the type's name in the JSON form of constraints: `RSC_EXPRESSION`, `OP_EXPRESSION`, or
+/// `EXPRESSION` for a test of a node attribute.
 pub fn rule_expression_not_allowed(expression_type: &str) -> Message {
     let keywords = match expression_type {
         "RSC_EXPRESSION" => " 'resource'",
@@ -100,7 +100,7 @@ pub fn rule_expression_options_duplication(names: &[&String]) -> Message {
     Message::new(code::RULE_EXPRESSION_OPTIONS_DUPLICATION, text).with("duplicate_option_list", names)
 }
 
-/// With the rule, and a mark below the place; columns begin at 1.
+/// The text shows the rule with a caret under the error. Columns are counted from 1.
 pub fn rule_expression_parse_error(rule: &str, column: usize) -> Message {
     const SHOWN_CHARS_MAX: usize = 200;
     let length = rule.chars().count();

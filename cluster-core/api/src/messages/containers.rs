@@ -1,4 +1,4 @@
-//! Groups, clones and bundles: resources that hold others.
+//! Messages about groups, clones and bundles.
 
 use super::{plural, quoted, words};
 use crate::Message;
@@ -6,8 +6,8 @@ use crate::code::{self, Code};
 
 // Groups.
 
-/// What is wrong with the members that a group is to get.
-fn of_group(code: Code, group: &str, text: String) -> Message {
+/// Builds a message about a change of a group's members.
+fn group_message(code: Code, group: &str, text: String) -> Message {
     Message::new(code, text)
         .with("container_type", "group")
         .with("item_type", "resource")
@@ -16,34 +16,35 @@ fn of_group(code: Code, group: &str, text: String) -> Message {
 
 pub fn add_remove_items_not_specified(group: &str) -> Message {
     let text = format!("Cannot modify group '{group}', no resources to add or remove specified");
-    of_group(code::ADD_REMOVE_ITEMS_NOT_SPECIFIED, group, text)
+    group_message(code::ADD_REMOVE_ITEMS_NOT_SPECIFIED, group, text)
 }
 
 pub fn add_remove_items_duplication(group: &str, resources: &[String]) -> Message {
     let text = format!("Resources specified more than once: {}", quoted(resources));
-    of_group(code::ADD_REMOVE_ITEMS_DUPLICATION, group, text).with("duplicate_items_list", resources)
+    group_message(code::ADD_REMOVE_ITEMS_DUPLICATION, group, text).with("duplicate_items_list", resources)
 }
 
 pub fn add_remove_cannot_add_items_already_in_the_container(group: &str, resources: &[String]) -> Message {
     let text = format!("Cannot add resources already in group '{group}': {}", quoted(resources));
-    of_group(code::ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER, group, text)
+    group_message(code::ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER, group, text)
         .with("item_list", resources)
 }
 
-/// `adjacent` is the member beside which others are to be put.
+/// `adjacent` is the member next to which the resources were to be placed.
 pub fn add_remove_adjacent_item_not_in_the_container(group: &str, adjacent: &str) -> Message {
     let text =
         format!("There is no resource '{adjacent}' in the group '{group}', cannot add resources next to it");
-    of_group(code::ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER, group, text)
+    group_message(code::ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER, group, text)
         .with("adjacent_item_id", adjacent)
 }
 
 pub fn add_remove_cannot_put_item_next_to_itself(group: &str, adjacent: &str) -> Message {
     let text = format!("Cannot put resource '{adjacent}' next to itself");
-    of_group(code::ADD_REMOVE_CANNOT_PUT_ITEM_NEXT_TO_ITSELF, group, text).with("adjacent_item_id", adjacent)
+    group_message(code::ADD_REMOVE_CANNOT_PUT_ITEM_NEXT_TO_ITSELF, group, text)
+        .with("adjacent_item_id", adjacent)
 }
 
-/// `parent` is id and type of what is around the resource, where that is the reason.
+/// `parent` is the id and type of the resource's parent, if the parent is the reason for the refusal.
 pub fn cannot_group_resource_wrong_type(id: &str, what: &str, parent: Option<(&str, &str)>) -> Message {
     let text = match parent {
         None => {
@@ -84,7 +85,7 @@ pub fn cannot_remove_all_from_cloned_group(group: &str) -> Message {
     Message::new(code::CANNOT_REMOVE_ALL_FROM_CLONED_GROUP, text).with("group_id", group)
 }
 
-/// A constraint goes with the resource that it is about.
+/// A constraint is removed together with the resource that it refers to.
 pub fn cib_remove_dependant_constraint(constraint: &str) -> Message {
     Message::new(code::CIB_REMOVE_DEPENDANT_ELEMENTS, format!("Removing Constraint - {constraint}"))
         .with("constraint_id", constraint)
@@ -92,7 +93,7 @@ pub fn cib_remove_dependant_constraint(constraint: &str) -> Message {
 
 // Clones.
 
-/// `parent` is the type of what is around the resource.
+/// `parent` is the type of the resource's parent.
 pub fn cannot_clone(id: &str, parent: &str) -> Message {
     let text = match parent {
         "bundle" => "cannot clone bundle resource".to_owned(),
@@ -102,7 +103,7 @@ pub fn cannot_clone(id: &str, parent: &str) -> Message {
     Message::new(code::CANNOT_CLONE, text).with("resource_id", id).with("parent_type", parent)
 }
 
-/// `group` is where the resource is, if it is in one.
+/// `group` is the group that contains the resource, if any.
 pub fn clone_incompatible_meta_attributes(
     attribute: &str,
     agent: &str,
@@ -168,7 +169,7 @@ pub fn resource_in_bundle_not_accessible(bundle: &str, resource: &str) -> Messag
         .with("inner_resource_id", resource)
 }
 
-/// An option that no schema knows was forced.
+/// The user forced an option that no schema allows.
 pub fn cib_push_error_schema() -> Message {
     let text = "Unable to update cib: the update does not conform to the configured schema";
     Message::new(code::CIB_PUSH_ERROR, text)

@@ -1,4 +1,4 @@
-//! corosync.conf: its options, its links, its quorum device, and its way to the nodes.
+//! Messages about corosync.conf: its options, links and quorum device, and its distribution to the nodes.
 
 use super::{list, listed, plural, quoted};
 use crate::Message;
@@ -9,7 +9,7 @@ pub fn parse_error_corosync_conf(reason: &str) -> Message {
     Message::new(code::PARSE_ERROR_COROSYNC_CONF, reason).with("reason", reason)
 }
 
-/// As [`parse_error_corosync_conf`], of the file itself.
+/// As [`parse_error_corosync_conf`], with the path of the file.
 pub fn parse_error_corosync_conf_file(path: &str, reason: &str) -> Message {
     Message::new(code::PARSE_ERROR_COROSYNC_CONF, format!("Unable to parse {path}: {reason}"))
         .with("file_path", path)
@@ -59,7 +59,7 @@ pub fn cluster_uuid_already_set() -> Message {
     Message::new(code::CLUSTER_UUID_ALREADY_SET, "Cluster UUID has already been set")
 }
 
-/// `kind`: the options that only other transports have.
+/// `kind` names the group of options that only other transports support.
 pub fn corosync_transport_unsupported_options(kind: &str, actual: &str, required: &[&str]) -> Message {
     let text = format!(
         "The {actual} transport does not support '{kind}' options, use {} transport",
@@ -71,7 +71,7 @@ pub fn corosync_transport_unsupported_options(kind: &str, actual: &str, required
         .with("required_transports", required)
 }
 
-/// `line`: none where something is missing rather than wrong.
+/// `line` is `None` if the problem is a missing setting.
 pub fn corosync_config_invalid(line: Option<usize>, reason: &str) -> Message {
     in_corosync_conf(code::COROSYNC_CONFIG_INVALID, line, reason)
 }
@@ -87,7 +87,7 @@ fn in_corosync_conf(code: Code, line: Option<usize>, reason: &str) -> Message {
         .with("reason", reason)
 }
 
-/// What no node would take was not sent to any.
+/// The file is invalid, so it was not sent to any node.
 pub fn corosync_config_invalid_not_sent(reason: &str) -> Message {
     Message::new(code::COROSYNC_CONFIG_INVALID, format!("nothing was changed: {reason}"))
         .with("reason", reason)
@@ -176,7 +176,7 @@ pub fn corosync_cannot_add_remove_links_bad_transport(actual: &str, add: bool) -
         .with("add_or_not_remove", add)
 }
 
-/// `change`: how many come or go; `new`: how many there would be.
+/// `change` is the number of links to add or remove, and `new` is the resulting number.
 pub fn corosync_cannot_add_remove_links_too_many_few_links(
     change: usize,
     new: usize,
@@ -188,9 +188,9 @@ pub fn corosync_cannot_add_remove_links_too_many_few_links(
         1 => "1 link".to_owned(),
         count => format!("{count} links"),
     };
-    let (add_, more) = if add { ("add", "more") } else { ("remove", "less") };
+    let (verb, more) = if add { ("add", "more") } else { ("remove", "less") };
     let text = format!(
-        "Cannot {add_} {}, there would be {} defined which is {more} than allowed number of {}",
+        "Cannot {verb} {}, there would be {} defined which is {more} than allowed number of {}",
         links(change),
         links(new),
         links(limit)
@@ -202,7 +202,7 @@ pub fn corosync_cannot_add_remove_links_too_many_few_links(
         .with("add_or_not_remove", add)
 }
 
-/// `expected`: the kind of addresses that the link uses, `IPv4` or `IPv6`.
+/// `expected` is the address family of the link: `IPv4` or `IPv6`.
 pub fn corosync_address_ip_version_wrong_for_link(address: &str, expected: &str, link: &str) -> Message {
     let text = format!(
         "Address '{address}' cannot be used in link '{link}' because the link uses {expected} addresses"
@@ -221,7 +221,7 @@ pub fn corosync_ip_version_mismatch_in_links(links: &[impl AsRef<str>]) -> Messa
     Message::new(code::COROSYNC_IP_VERSION_MISMATCH_IN_LINKS, text).with("link_numbers", list(links))
 }
 
-/// `min` and `max`: how many addresses a node may have.
+/// `min` and `max` bound the number of addresses of a node.
 pub fn corosync_bad_node_addresses_count(node: &str, actual: usize, min: usize, max: usize) -> Message {
     let addresses = |count| format!("{count} {}", plural(count, "address", "addresses"));
     let allowed = match min == max {
@@ -237,7 +237,7 @@ pub fn corosync_bad_node_addresses_count(node: &str, actual: usize, min: usize, 
         .with("node_name", node)
 }
 
-/// `counts`: how many addresses each node has.
+/// `counts` has each node with its number of addresses.
 pub fn corosync_node_address_count_mismatch(counts: &[(&str, usize)]) -> Message {
     let mut by_count: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
     for (node, count) in counts {
@@ -256,7 +256,7 @@ pub fn corosync_node_address_count_mismatch(counts: &[(&str, usize)]) -> Message
 
 // The quorum device.
 
-/// No longer reported; kept for programs written against 0.1.0.
+/// No command reports this. It exists for programs written against 0.1.0.
 pub fn qdevice_not_built() -> Message {
     let text = "Quorum devices are not built yet: its votes would never come, and the loss of a node could stop the \
                 cluster. Add a third node instead";
@@ -282,9 +282,9 @@ pub fn corosync_quorum_heuristics_enabled_with_no_exec() -> Message {
     Message::new(code::COROSYNC_QUORUM_HEURISTICS_ENABLED_WITH_NO_EXEC, text)
 }
 
-// On its way to the nodes.
+// Distribution to the nodes.
 
-/// `changes`: what members cannot agree on one after the other.
+/// `changes` are the settings that running members cannot adopt one after another.
 pub fn corosync_not_running_check_finished_running(
     changes: &[impl AsRef<str>],
     running: &[impl AsRef<str>],
@@ -309,7 +309,7 @@ pub fn corosync_config_differs_newer(host: &str) -> Message {
     Message::new(code::COROSYNC_CONFIG_DIFFERS, text).with("host", host)
 }
 
-/// The node has another file than `host`, and neither is newer.
+/// The node's file differs from that of `host`, and neither is newer.
 pub fn corosync_config_differs(host: &str) -> Message {
     let text = format!(
         "corosync.conf differs between this node and {host}; run 'rhapsody cluster sync corosync' on the \
@@ -318,7 +318,7 @@ pub fn corosync_config_differs(host: &str) -> Message {
     Message::new(code::COROSYNC_CONFIG_DIFFERS, text).with("host", host)
 }
 
-/// The node keeps what it has got while the change was on its way.
+/// The node received another file while this change was being distributed, and keeps that file.
 pub fn corosync_config_differs_meanwhile(reason: &str) -> Message {
     unable_to_set(code::COROSYNC_CONFIG_DIFFERS, reason)
 }
@@ -339,7 +339,7 @@ fn unable_to_set(code: Code, reason: &str) -> Message {
     Message::new(code, format!("Unable to set corosync config: {reason}")).with("reason", reason)
 }
 
-/// As [`corosync_config_distribution_node_error`], on the node itself.
+/// As [`corosync_config_distribution_node_error`], for the local node.
 pub fn corosync_config_distribution_node_error_here(reason: &str) -> Message {
     let text = format!("Unable to write corosync.conf: {reason}");
     Message::new(code::COROSYNC_CONFIG_DISTRIBUTION_NODE_ERROR, text).with("reason", reason)
@@ -350,10 +350,10 @@ pub fn corosync_config_distribution_failed() -> Message {
     Message::new(code::COROSYNC_CONFIG_DISTRIBUTION_FAILED, text)
 }
 
-/// The nodes that took the file got back what they had, but for those of `left`. `destroyed`: nodes that
-/// left the cluster before.
+/// The nodes that accepted the file were rolled back, except those in `left`. `destroyed` lists the nodes on which
+/// the command had already destroyed the cluster.
 pub fn corosync_config_distribution_failed_given_back(destroyed: &[String], left: &[String]) -> Message {
-    given_back(code::COROSYNC_CONFIG_DISTRIBUTION_FAILED, destroyed, left)
+    rolled_back(code::COROSYNC_CONFIG_DISTRIBUTION_FAILED, destroyed, left)
 }
 
 pub fn corosync_config_leaves_out_members(nodes: &[impl AsRef<str>]) -> Message {
@@ -390,12 +390,12 @@ pub fn corosync_config_reload_not_possible() -> Message {
     Message::new(code::COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE, text)
 }
 
-/// As [`corosync_config_distribution_failed_given_back`]; the running cluster did not take the file.
+/// As [`corosync_config_distribution_failed_given_back`], when the running cluster did not reload the file.
 pub fn corosync_config_reload_not_possible_given_back(destroyed: &[String], left: &[String]) -> Message {
-    given_back(code::COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE, destroyed, left)
+    rolled_back(code::COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE, destroyed, left)
 }
 
-fn given_back(code: Code, destroyed: &[String], left: &[String]) -> Message {
+fn rolled_back(code: Code, destroyed: &[String], left: &[String]) -> Message {
     let text = if !left.is_empty() {
         format!(
             "these nodes have the new corosync.conf, all others the old one: {}; \
@@ -420,7 +420,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sentences_fit_the_numbers() {
+    fn texts_use_singular_and_plural_correctly() {
         let count = |actual, min, max| corosync_bad_node_addresses_count("n", actual, min, max).message;
         assert_eq!(
             count(0, 1, 1),
@@ -441,12 +441,12 @@ mod tests {
             links(2, 0, 1, false),
             "Cannot remove 2 links, there would be no links defined which is less than allowed number of 1 link"
         );
-        let told = corosync_node_address_count_mismatch(&[("b", 2), ("c", 1), ("a", 2)]);
+        let mismatch = corosync_node_address_count_mismatch(&[("b", 2), ("c", 1), ("a", 2)]);
         assert_eq!(
-            told.message,
+            mismatch.message,
             "All nodes must have the same number of addresses; \
              node 'c' has 1 address; nodes 'a', 'b' have 2 addresses"
         );
-        assert_eq!(told.payload["node_addr_count"]["c"], 1);
+        assert_eq!(mismatch.payload["node_addr_count"]["c"], 1);
     }
 }

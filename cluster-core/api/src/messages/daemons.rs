@@ -1,4 +1,4 @@
-//! The daemons beside the engine: the quorum device and its server, sbd, and pacemaker-remote.
+//! Messages about the daemons beside the engine: the quorum device and its server, sbd, and pacemaker-remote.
 
 use super::because;
 use crate::Message;
@@ -45,7 +45,7 @@ pub fn qdevice_already_initialized() -> Message {
         .with("model", "net")
 }
 
-/// `command` is the one that sets it up.
+/// `command` is the command that sets up the quorum device.
 pub fn qdevice_not_initialized(command: &str) -> Message {
     let text = format!("The quorum device is not set up on this host; run 'rhapsody {command}'");
     Message::new(code::QDEVICE_NOT_INITIALIZED, text).with("model", "net")

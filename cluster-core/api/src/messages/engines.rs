@@ -1,24 +1,24 @@
-//! The switch between engines.
+//! Messages about switching between engines.
 
 use crate::Message;
 use crate::code::{self, Code};
 use std::fmt::Display;
 
-fn about(code: Code, engine: impl Display + Copy, text: String) -> Message {
+fn engine_message(code: Code, engine: impl Display + Copy, text: String) -> Message {
     Message::new(code, text).with("engine", engine.to_string())
 }
 
 pub fn engine_switch_refused(engine: impl Display + Copy, reason: &str) -> Message {
-    about(code::ENGINE_SWITCH_REFUSED, engine, format!("Cannot switch to {engine}: {reason}"))
+    engine_message(code::ENGINE_SWITCH_REFUSED, engine, format!("Cannot switch to {engine}: {reason}"))
         .with("reason", reason)
 }
 
 pub fn engine_switch_caveat(engine: impl Display + Copy, text: String) -> Message {
-    about(code::ENGINE_SWITCH_CAVEAT, engine, text)
+    engine_message(code::ENGINE_SWITCH_CAVEAT, engine, text)
 }
 
 pub fn engine_switch_possible(engine: impl Display + Copy) -> Message {
-    about(
+    engine_message(
         code::ENGINE_SWITCH_POSSIBLE,
         engine,
         format!("All checks passed. The switch to {engine} would take these steps:"),
@@ -31,7 +31,8 @@ pub fn engine_switch_step(
     count: usize,
     description: &str,
 ) -> Message {
-    about(code::ENGINE_SWITCH_STEP, engine, format!("[{number}/{count}] {description}")).with("step", number)
+    engine_message(code::ENGINE_SWITCH_STEP, engine, format!("[{number}/{count}] {description}"))
+        .with("step", number)
 }
 
 pub fn engine_switch_unfinished(engine: impl Display + Copy, previous: impl Display + Copy) -> Message {
@@ -39,7 +40,7 @@ pub fn engine_switch_unfinished(engine: impl Display + Copy, previous: impl Disp
         "The switch is not finished, and resources may be unmanaged. Run 'rhapsody cluster engine switch {engine}' to continue, \
          or 'rhapsody cluster engine switch {previous}' to go back"
     );
-    about(code::ENGINE_SWITCH_UNFINISHED, engine, text)
+    engine_message(code::ENGINE_SWITCH_UNFINISHED, engine, text)
 }
 
 pub fn engine_switch_in_progress(consequence: &str) -> Message {
@@ -51,7 +52,7 @@ pub fn engine_switch_in_progress(consequence: &str) -> Message {
 }
 
 pub fn engine_in_use(engine: impl Display + Copy) -> Message {
-    about(code::ENGINE_IN_USE, engine, format!("The cluster runs on the {engine} engine"))
+    engine_message(code::ENGINE_IN_USE, engine, format!("The cluster runs on the {engine} engine"))
 }
 
 pub fn needs_pacemaker_engine(subject: &str, feature: &str) -> Message {

@@ -1,4 +1,4 @@
-//! Files: those of nodes, sent, removed or not read; backups, checkpoints and reports; disaster recovery.
+//! Messages about files: their distribution to nodes, backups, checkpoints, reports and disaster recovery.
 
 use super::{because, listed};
 use crate::Message;
@@ -40,7 +40,7 @@ pub fn unable_to_read_corosync_config_to_send(file: &str) -> Message {
     Message::new(code::UNABLE_TO_READ_COROSYNC_CONFIG, text).with("file_description", file)
 }
 
-/// That of another host has no nodes.
+/// The corosync.conf of another host lists no nodes.
 pub fn unable_to_read_corosync_config_of(host: &str) -> Message {
     let text = format!("the corosync.conf of '{host}' names no nodes");
     Message::new(code::UNABLE_TO_READ_COROSYNC_CONFIG, text).with("host_name", host)
@@ -67,7 +67,7 @@ pub fn unable_to_get_sbd_config(reason: impl Display) -> Message {
     because(code::UNABLE_TO_GET_SBD_CONFIG, "unable to get SBD configuration: ", reason)
 }
 
-// The CIB, and what it was.
+// The CIB and its history.
 
 pub fn cib_load_error(reason: impl Display) -> Message {
     because(code::CIB_LOAD_ERROR, "the live CIB cannot be read: ", reason)
@@ -88,7 +88,7 @@ pub fn cib_seen_in_part(user: &str) -> Message {
     Message::new(code::CIB_SEEN_IN_PART, text).with("user", user)
 }
 
-/// `hidden` is what stands in place of a secret.
+/// `hidden` is the placeholder that replaces a secret.
 pub fn secrets_are_hidden(hidden: &str) -> Message {
     let text = format!(
         "'{hidden}' stands in place of passwords and other secrets, which only users with write \
@@ -112,7 +112,7 @@ pub fn checkpoint_unreadable(number: u64, reason: impl Display) -> Message {
         .with("number", number)
 }
 
-/// Not even which there are is known.
+/// The checkpoints cannot be listed.
 pub fn checkpoints_unreadable(reason: impl Display) -> Message {
     because(code::CHECKPOINT_UNREADABLE, "", reason)
 }
@@ -131,7 +131,7 @@ pub fn config_restore_failed(reason: impl Display) -> Message {
     because(code::CONFIG_RESTORE_FAILED, "unable to restore the cluster: ", reason)
 }
 
-/// It has to be stopped to restore its files.
+/// The cluster must be stopped before its files are restored.
 pub fn cluster_is_running() -> Message {
     let text = "the cluster is running on this node, stop it in order to restore the configuration";
     Message::new(code::CLUSTER_IS_RUNNING, text)

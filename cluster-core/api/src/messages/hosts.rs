@@ -1,4 +1,4 @@
-//! Other hosts: which are known, how they authenticate, and requests to them that had no success.
+//! Messages about other hosts: known hosts, authentication, and failed requests.
 
 use super::{because, listed, plural};
 use crate::Message;
@@ -13,7 +13,7 @@ pub fn unable_to_save_known_hosts(reason: impl Display) -> Message {
     because(code::UNABLE_TO_SAVE_KNOWN_HOSTS, "", reason)
 }
 
-/// One node goes on with those that it has.
+/// One node did not receive the update and keeps its previous list of known hosts.
 pub fn unable_to_synchronize_known_hosts(reason: impl Display) -> Message {
     because(code::UNABLE_TO_SYNCHRONIZE_KNOWN_HOSTS, "the known hosts were not sent to this node: ", reason)
 }
@@ -29,21 +29,21 @@ pub fn host_not_found(hosts: &[&str]) -> Message {
     Message::new(code::HOST_NOT_FOUND, text).with("host_list", hosts)
 }
 
-/// Hosts that are to be forgotten.
+/// The hosts to deauthenticate are not known.
 pub fn host_not_found_to_deauth(hosts: &[&str], known: &[&str]) -> Message {
     let text =
         format!("Following hosts are not known: {}; known are: {}", hosts.join(", "), known.join(", "));
     Message::new(code::HOST_NOT_FOUND, text).with("host_list", hosts).with("known", known)
 }
 
-/// Nodes of the two sites of a disaster recovery.
+/// Nodes of the two disaster-recovery sites are not known.
 pub fn host_not_found_of_sites(hosts: &[&str]) -> Message {
-    let hosts_ = hosts.join(", ");
-    let text = format!("this host is not authenticated to: {hosts_}; run 'rhapsody host auth' for them");
+    let names = hosts.join(", ");
+    let text = format!("this host is not authenticated to: {names}; run 'rhapsody host auth' for them");
     Message::new(code::HOST_NOT_FOUND, text).with("host_list", hosts)
 }
 
-/// A node that was to be asked for something.
+/// The target of a request is not known.
 pub fn host_not_found_to_ask(host: &str) -> Message {
     let text = format!("this host is not authenticated to it; run 'rhapsody host auth {host}'");
     Message::new(code::HOST_NOT_FOUND, text).with("host_list", [host])
@@ -51,7 +51,7 @@ pub fn host_not_found_to_ask(host: &str) -> Message {
 
 // Authentication.
 
-/// None, or too many, to authenticate to at once.
+/// The request names no host, or more than `max`.
 pub fn invalid_hosts(max: usize) -> Message {
     let text = format!("name between 1 and {max} hosts to authenticate");
     Message::new(code::INVALID_HOSTS, text).with("max", max)
@@ -110,7 +110,7 @@ pub fn pcsd_certificate_changed() -> Message {
     Message::new(code::PCSD_CERTIFICATE_CHANGED, text)
 }
 
-// Requests: `command` is what was asked for.
+// Failed requests. `command` is the name of the request.
 
 pub fn node_communication_error_unable_to_connect(command: &str, reason: &str) -> Message {
     because(code::NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT, "cannot connect: ", reason)
@@ -132,7 +132,7 @@ pub fn node_communication_error_permission_denied(command: &str) -> Message {
         .with("command", command)
 }
 
-/// It answered, and what it was asked for failed there.
+/// The node responded that the request failed there.
 pub fn node_communication_command_unsuccessful(command: &str, reason: &str) -> Message {
     because(code::NODE_COMMUNICATION_COMMAND_UNSUCCESSFUL, "", reason.trim()).with("command", command)
 }

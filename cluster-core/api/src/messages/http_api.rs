@@ -1,4 +1,4 @@
-//! Requests to the `/v1` API, and its tokens.
+//! Messages about requests to the `/v1` API, and about its tokens.
 
 use super::because;
 use crate::Message;
@@ -9,7 +9,7 @@ pub fn not_authenticated() -> Message {
     Message::new(code::NOT_AUTHENTICATED, "the token is missing, unknown, expired or revoked")
 }
 
-/// For faults at the level of HTTP: the path, the method, a header, the size.
+/// Reports a fault at the HTTP level, such as a bad path, method, header or size.
 pub fn request_refused(reason: impl Display) -> Message {
     because(code::REQUEST_REFUSED, "", reason)
 }

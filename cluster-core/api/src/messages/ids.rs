@@ -1,13 +1,13 @@
-//! Ids: malformed, taken, of something else, of nothing.
+//! Messages about ids that are malformed, already in use, of the wrong type, or unknown.
 //!
-//! Types are the names of elements in the CIB (`primitive`), as programs know them; sentences have the
-//! words that people use (`resource`).
+//! The fields name types by their CIB element (`primitive`), for programs. The texts use the users' term
+//! (`resource`).
 
 use super::{list, plural, quoted};
 use crate::Message;
 use crate::code;
 
-/// The word for an element, with its article.
+/// Returns the article and the users' term for an element name.
 fn word(element: &str) -> (&'static str, &str) {
     match element {
         "primitive" => ("a", "resource"),
@@ -20,7 +20,7 @@ fn word(element: &str) -> (&'static str, &str) {
     }
 }
 
-/// "bundle / clone / group / resource"
+/// Joins the users' terms for these element names, as in "bundle / clone / group / resource".
 pub fn words(types: &[&str]) -> String {
     let mut words: Vec<&str> = types.iter().map(|element| word(element).1).collect();
     words.sort_unstable();
@@ -36,7 +36,7 @@ pub fn id_not_found(id: &str, types: &[&str]) -> Message {
         .with("expected_types", types)
 }
 
-/// `what` is what the id belongs to today: an element's name.
+/// `what` is the name of the element that has the id.
 pub fn id_belongs_to_unexpected_type(id: &str, types: &[&str], what: &str) -> Message {
     let first = types.iter().map(|element| word(element)).min_by_key(|(_, word)| *word);
     let article = first.map_or("a", |(article, _)| article);
@@ -50,7 +50,7 @@ pub fn id_already_exists(id: &str) -> Message {
     Message::new(code::ID_ALREADY_EXISTS, format!("'{id}' already exists")).with("id", id)
 }
 
-/// `what` the id is meant to be: "resource name".
+/// `what` describes the id, such as "resource name".
 pub fn invalid_id_is_empty(what: &str) -> Message {
     Message::new(code::INVALID_ID_IS_EMPTY, format!("{what} cannot be empty")).with("id_description", what)
 }
@@ -65,13 +65,13 @@ pub fn invalid_id_bad_char(id: &str, what: &str, character: char, is_first: bool
         .with("is_first_char", is_first)
 }
 
-/// A node that the configuration does not have.
+/// The node is not in the configuration.
 pub fn node_not_found(node: &str) -> Message {
     let text = format!("Node '{node}' does not appear to exist in configuration");
     Message::new(code::NODE_NOT_FOUND, text).with("node", node)
 }
 
-/// Several things where one was meant.
+/// A search that needs exactly one result found several.
 pub fn multiple_results_found(what: &str, of: &str, found: &[impl AsRef<str>]) -> Message {
     let text = format!("more than one {what} for '{of}' found: {}", quoted(found));
     let found: Vec<&str> = found.iter().map(AsRef::as_ref).collect();
@@ -81,24 +81,24 @@ pub fn multiple_results_found(what: &str, of: &str, found: &[impl AsRef<str>]) -
         .with("result_identifier_list", found)
 }
 
-/// A remote or guest node (`kind`) that the configuration does not have.
+/// The node is not in the configuration. `kind` says whether a remote or a guest node was expected.
 pub fn node_not_found_of_kind(node: &str, kind: &str) -> Message {
     let text = format!("{kind} node '{node}' does not appear to exist in configuration");
     Message::new(code::NODE_NOT_FOUND, text).with("node", node).with("searched_types", [kind])
 }
 
-/// A node that was to get an attribute.
+/// The node on which an attribute was to be set does not exist.
 pub fn node_not_found_for_attribute(node: &str, attribute: &str) -> Message {
     let text = format!("unable to set attribute {attribute}: there is no node {node} in the configuration");
     Message::new(code::NODE_NOT_FOUND, text).with("node", node).with("attribute", attribute)
 }
 
-/// A node that was to get utilization attributes.
+/// The node on which utilization attributes were to be set does not exist.
 pub fn node_not_found_for_utilization(node: &str) -> Message {
     Message::new(code::NODE_NOT_FOUND, format!("Unable to find a node: {node}")).with("node", node)
 }
 
-/// A resource that was to get utilization attributes.
+/// The resource on which utilization attributes were to be set does not exist.
 pub fn id_not_found_for_utilization(id: &str) -> Message {
     Message::new(code::ID_NOT_FOUND, format!("Unable to find a resource: {id}"))
         .with("id", id)
@@ -109,7 +109,7 @@ pub fn id_not_found_of_resource(id: &str) -> Message {
     Message { message: format!("Resource '{id}' does not exist"), ..id_not_found(id, &["primitive"]) }
 }
 
-/// An id that a user chose.
+/// As [`id_already_exists`], for an id that the user chose.
 pub fn id_already_exists_specify_another(id: &str) -> Message {
     let text = format!("id '{id}' is already in use, please specify another one");
     Message { message: text, ..id_already_exists(id) }
@@ -119,7 +119,7 @@ pub fn node_not_found_for_constraint(node: &str) -> Message {
     Message { message: format!("Node '{node}' does not seem to be in the cluster"), ..node_not_found(node) }
 }
 
-/// As `id_belongs_to_unexpected_type`; the type may be right, and it is in another section.
+/// As [`id_belongs_to_unexpected_type`], for an element that is in the wrong section. Its type may be right.
 pub fn id_belongs_to_unexpected_section(id: &str, what: &str, section: &str) -> Message {
     let text = format!("{what} '{id}' exists but does not belong to '{section}'");
     Message::new(code::ID_BELONGS_TO_UNEXPECTED_TYPE, text)
@@ -128,13 +128,13 @@ pub fn id_belongs_to_unexpected_section(id: &str, what: &str, section: &str) -> 
         .with("expected_context_type", section)
 }
 
-/// An id that should be of one of these types, and is of nothing or of `what`.
+/// The id does not belong to any of `types`. `what` is its actual type, or `None` if it does not exist.
 pub fn id_is_not_of(id: &str, types: &[&str], what: Option<&str>) -> Message {
     let message = match what {
         None => id_not_found(id, types),
         Some(what) => id_belongs_to_unexpected_type(id, types, what),
     };
-    // This goes when `word` has them.
+    // The function `word` has no term for these types.
     let word = match types {
         ["acl_permission"] => "ACL permission",
         ["meta_attributes"] => "options set",
@@ -148,7 +148,7 @@ pub fn id_is_not_of(id: &str, types: &[&str], what: Option<&str>) -> Message {
     Message { message: text, ..message }
 }
 
-/// Of a resource that is to be changed.
+/// The resource to update does not exist.
 pub fn id_not_found_to_update(id: &str) -> Message {
     Message { message: format!("Unable to find resource: {id}"), ..id_not_found(id, &["primitive"]) }
 }
@@ -178,7 +178,7 @@ pub fn id_not_found_in_bundle(id: &str, what: &str, bundle: &str) -> Message {
         .with("context_id", bundle)
 }
 
-/// A bundle that is configured, and that the cluster cannot reach into to run `resources`.
+/// The bundle is configured, but the cluster cannot connect to it to run `resources`.
 pub fn id_not_found_closed_bundle(bundle: &str, resources: &[String]) -> Message {
     let text = format!(
         "bundle '{bundle}' does not exist for the cluster: to run {} inside it needs 'ip-range-start' or 'control-port' \

@@ -1,6 +1,6 @@
-//! Resources of the running cluster: where they are, and moving, restarting, stopping, cleaning them up.
+//! Messages about resources of the running cluster: their location, moves, restarts, stops and cleanups.
 //!
-//! `nodes` are where a resource is active.
+//! A parameter `nodes` lists the nodes on which a resource is active.
 
 use super::{because, listed, plural, quoted};
 use crate::Message;
@@ -9,17 +9,17 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-/// `node 'n1'`, `nodes 'n1', 'n2'`
+/// Formats a list as `node 'n1'` or `nodes 'n1', 'n2'`.
 fn on_nodes(nodes: &BTreeSet<String>) -> String {
     format!("{} {}", plural(nodes.len(), "node", "nodes"), quoted(nodes))
 }
 
-/// A message whose first field is the resource.
-fn of_resource(code: Code, id: &str, text: impl Into<String>) -> Message {
+/// Builds a message with the field `resource_id`.
+fn resource_message(code: Code, id: &str, text: impl Into<String>) -> Message {
     Message::new(code, text).with("resource_id", id)
 }
 
-/// The nodes are those of `Promoted`, `Unpromoted` and `Started` instances.
+/// `by_role` lists the nodes of the `Promoted`, `Unpromoted` and `Started` instances.
 pub fn resource_running_on_nodes(id: &str, by_role: &[(&str, BTreeSet<String>)]) -> Message {
     let part = |(role, nodes): &(&str, BTreeSet<String>)| {
         let role = match *role {
@@ -32,7 +32,7 @@ pub fn resource_running_on_nodes(id: &str, by_role: &[(&str, BTreeSet<String>)])
     let parts: Vec<String> = by_role.iter().map(part).collect();
     let by_role: BTreeMap<&str, &BTreeSet<String>> =
         by_role.iter().map(|(role, nodes)| (*role, nodes)).collect();
-    of_resource(code::RESOURCE_RUNNING_ON_NODES, id, format!("resource '{id}' is {}", parts.join("; ")))
+    resource_message(code::RESOURCE_RUNNING_ON_NODES, id, format!("resource '{id}' is {}", parts.join("; ")))
         .with("roles_with_nodes", by_role)
 }
 
@@ -41,7 +41,7 @@ pub fn resource_does_not_run_after_start(id: &str) -> Message {
 }
 
 pub fn resource_does_not_run(id: &str) -> Message {
-    of_resource(code::RESOURCE_DOES_NOT_RUN, id, format!("resource '{id}' is not running on any node"))
+    resource_message(code::RESOURCE_DOES_NOT_RUN, id, format!("resource '{id}' is not running on any node"))
 }
 
 /// A wait has failed. `place` is the message that reports where the resource is.
@@ -58,12 +58,12 @@ pub fn cib_simulate_error(reason: impl Display) -> Message {
 
 pub fn resource_move_constraint_created_for_now(id: &str) -> Message {
     let text = format!("Location constraint to move resource '{id}' has been created");
-    of_resource(code::RESOURCE_MOVE_CONSTRAINT_CREATED_FOR_NOW, id, text)
+    resource_message(code::RESOURCE_MOVE_CONSTRAINT_CREATED_FOR_NOW, id, text)
 }
 
 pub fn resource_move_constraint_removed(id: &str) -> Message {
     let text = format!("Location constraint created to move resource '{id}' has been removed");
-    of_resource(code::RESOURCE_MOVE_CONSTRAINT_REMOVED, id, text)
+    resource_message(code::RESOURCE_MOVE_CONSTRAINT_REMOVED, id, text)
 }
 
 pub fn resource_move_did_not_succeed(id: &str, nodes: &BTreeSet<String>) -> Message {
@@ -72,17 +72,17 @@ pub fn resource_move_did_not_succeed(id: &str, nodes: &BTreeSet<String>) -> Mess
         _ => format!("running on {}", on_nodes(nodes)),
     };
     let text = format!("resource '{id}' is {place}; it did not stay where it was to go");
-    of_resource(code::RESOURCE_MOVE_DID_NOT_SUCCEED, id, text).with("nodes", nodes)
+    resource_message(code::RESOURCE_MOVE_DID_NOT_SUCCEED, id, text).with("nodes", nodes)
 }
 
 pub fn cannot_move_resource_not_running(id: &str) -> Message {
     let text = format!("It is not possible to move resource '{id}' as it is not running on any node");
-    of_resource(code::CANNOT_MOVE_RESOURCE_NOT_RUNNING, id, text)
+    resource_message(code::CANNOT_MOVE_RESOURCE_NOT_RUNNING, id, text)
 }
 
 pub fn resource_already_running_on_node(id: &str, nodes: &BTreeSet<String>) -> Message {
     let text = format!("resource '{id}' is already running on {}, nothing was changed", on_nodes(nodes));
-    of_resource(code::RESOURCE_ALREADY_RUNNING_ON_NODE, id, text).with("nodes", nodes)
+    resource_message(code::RESOURCE_ALREADY_RUNNING_ON_NODE, id, text).with("nodes", nodes)
 }
 
 pub fn resource_move_not_affecting_resource(id: &str) -> Message {
@@ -90,18 +90,18 @@ pub fn resource_move_not_affecting_resource(id: &str) -> Message {
         "A location constraint would not move resource '{id}': another constraint probably keeps it in \
          place"
     );
-    of_resource(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
+    resource_message(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
 }
 
 pub fn resource_move_not_affecting_resource_again(id: &str) -> Message {
     let text =
         format!("there is a constraint that moves resource '{id}' already; see 'rhapsody resource clear'");
-    of_resource(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
+    resource_message(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
 }
 
 pub fn resource_move_affects_other_resources(id: &str, others: &BTreeSet<String>) -> Message {
     let text = format!("Moving resource '{id}' affects resources: {}", quoted(others));
-    of_resource(code::RESOURCE_MOVE_AFFECTS_OTHER_RESOURCES, id, text).with("affected_resources", others)
+    resource_message(code::RESOURCE_MOVE_AFFECTS_OTHER_RESOURCES, id, text).with("affected_resources", others)
 }
 
 pub fn resource_move_autoclean_simulation_failure(id: &str) -> Message {
@@ -109,7 +109,7 @@ pub fn resource_move_autoclean_simulation_failure(id: &str) -> Message {
         "Resource '{id}' would move back once the temporary constraint is removed; 'rhapsody resource \
          move-with-constraint' moves it and keeps the constraint"
     );
-    of_resource(code::RESOURCE_MOVE_AUTOCLEAN_SIMULATION_FAILURE, id, text)
+    resource_message(code::RESOURCE_MOVE_AUTOCLEAN_SIMULATION_FAILURE, id, text)
 }
 
 pub fn resource_relocate_nothing_to_do() -> Message {
@@ -118,30 +118,30 @@ pub fn resource_relocate_nothing_to_do() -> Message {
 
 pub fn resource_relocate_constraint_created(id: &str, node: &str) -> Message {
     let text = format!("Creating location constraint: {id} prefers {node}=INFINITY");
-    of_resource(code::RESOURCE_RELOCATE_CONSTRAINT_CREATED, id, text).with("node", node)
+    resource_message(code::RESOURCE_RELOCATE_CONSTRAINT_CREATED, id, text).with("node", node)
 }
 
 // Restarting.
 
 pub fn resource_restarted(id: &str) -> Message {
-    of_resource(code::RESOURCE_RESTARTED, id, format!("{id} successfully restarted"))
+    resource_message(code::RESOURCE_RESTARTED, id, format!("{id} successfully restarted"))
 }
 
-/// Nowhere, or not on the one node where it was to be restarted.
+/// The resource runs nowhere, or not on the `node` on which it was to be restarted.
 pub fn resource_not_running(id: &str, node: Option<&str>) -> Message {
     let place = node.map(|node| format!(" on node '{node}'")).unwrap_or_default();
     let text = format!("resource '{id}' is not running{place} and so cannot be restarted");
-    of_resource(code::RESOURCE_NOT_RUNNING, id, text).with("node", node)
+    resource_message(code::RESOURCE_NOT_RUNNING, id, text).with("node", node)
 }
 
 pub fn resource_restart_error_not_stopped(id: &str, nodes: &BTreeSet<String>) -> Message {
     let text = format!("resource '{id}' did not stop on {}; nothing was restarted", on_nodes(nodes));
-    of_resource(code::RESOURCE_RESTART_ERROR, id, text).with("nodes", nodes)
+    resource_message(code::RESOURCE_RESTART_ERROR, id, text).with("nodes", nodes)
 }
 
 pub fn resource_restart_error_not_started(id: &str) -> Message {
     let text = format!("resource '{id}' was stopped and did not start again");
-    of_resource(code::RESOURCE_RESTART_ERROR, id, text)
+    resource_message(code::RESOURCE_RESTART_ERROR, id, text)
 }
 
 pub fn resource_restart_node_is_for_multiinstance_only() -> Message {
@@ -151,7 +151,7 @@ pub fn resource_restart_node_is_for_multiinstance_only() -> Message {
 
 pub fn resource_restart_using_parent_resource(id: &str, parent: &str) -> Message {
     let text = format!("using '{parent}', because '{id}' runs in it as one of several instances");
-    of_resource(code::RESOURCE_RESTART_USING_PARENT_RESOURCE, id, text).with("parent_id", parent)
+    resource_message(code::RESOURCE_RESTART_USING_PARENT_RESOURCE, id, text).with("parent_id", parent)
 }
 
 pub fn invalid_option_value_timeout(value: &Value) -> Message {
@@ -162,7 +162,7 @@ pub fn invalid_option_value_timeout(value: &Value) -> Message {
 
 // Stopping.
 
-/// `simulated` is what the cluster would do.
+/// `simulated` describes the transition that the cluster would run.
 pub fn resource_disable_affects_other_resources(
     disabled: &[String],
     affected: &[String],
@@ -198,7 +198,7 @@ pub fn cannot_remove_resources_not_stopped(ids: &BTreeSet<String>, nodes: &BTree
         .with("nodes", nodes)
 }
 
-// Cleaning up: of one resource or of all, on some nodes or (where none is named) on all.
+// Cleanup and refresh. No resource means all resources, and no nodes means all nodes.
 
 pub fn resource_cleanup_done(resource: Option<&str>, nodes: &[String]) -> Message {
     cleaned_up(code::RESOURCE_CLEANUP_DONE, resource, nodes)
@@ -220,8 +220,8 @@ pub fn resource_refresh_done(resource: Option<&str>, nodes: &[String]) -> Messag
 }
 
 fn cleaned_up(code: Code, resource: Option<&str>, nodes: &[String]) -> Message {
-    let where_ = if nodes.is_empty() { "all nodes".to_owned() } else { nodes.join(", ") };
-    let text = format!("Cleaned up {} on {where_}", resource.unwrap_or("all resources"));
+    let location = if nodes.is_empty() { "all nodes".to_owned() } else { nodes.join(", ") };
+    let text = format!("Cleaned up {} on {location}", resource.unwrap_or("all resources"));
     Message::new(code, text).with("resource", resource).with("nodes", nodes)
 }
 
@@ -249,7 +249,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn where_it_runs_is_told_by_role() {
+    fn nodes_are_listed_by_role() {
         let nodes = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>();
         let by_role = [("Promoted", nodes(&["n1"])), ("Unpromoted", nodes(&["n3", "n2"]))];
         let message = resource_running_on_nodes("a", &by_role);

@@ -58,7 +58,7 @@ use crate::Message;
 use crate::code::Code;
 use std::fmt::Display;
 
-/// Names quoted and joined as sentences list them, sorted.
+/// Quotes the names, sorts them, removes duplicates and joins them with commas.
 pub fn quoted<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
     let mut names: Vec<String> = names.into_iter().map(|name| format!("'{}'", name.as_ref())).collect();
     names.sort();
@@ -66,24 +66,24 @@ pub fn quoted<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
     names.join(", ")
 }
 
-/// `one` where there is one, otherwise `more`.
+/// Returns `one` if `count` is 1, otherwise `more`.
 pub fn plural<'a>(count: usize, one: &'a str, more: &'a str) -> &'a str {
     if count == 1 { one } else { more }
 }
 
-/// What happened, and why: `reason` ends the sentence, or is all of it.
+/// Builds a message with the text `what` followed by `reason`, and the field `reason`. `what` may be empty.
 pub(super) fn because(code: Code, what: &str, reason: impl Display) -> Message {
-    // An anyhow::Error tells its causes only so.
+    // An `anyhow::Error` prints its causes only in the alternate format.
     let reason = format!("{reason:#}");
     Message::new(code, format!("{what}{reason}")).with("reason", reason)
 }
 
-/// Names quoted and joined in the order in which they were given.
+/// Quotes the names and joins them in the given order.
 pub(super) fn listed(names: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     names.into_iter().map(|name| format!("'{}'", name.as_ref())).collect::<Vec<_>>().join(", ")
 }
 
-/// Names as a field has them.
+/// Converts the names to a list that can be serialized as a field.
 pub(super) fn list(names: &[impl AsRef<str>]) -> Vec<&str> {
     names.iter().map(AsRef::as_ref).collect()
 }

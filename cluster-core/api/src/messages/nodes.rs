@@ -1,4 +1,4 @@
-//! Nodes: who comes and who goes, what they are called, where they are, and what is said of them in the CIB.
+//! Messages about nodes: their names and addresses, adding and removing them, and their attributes in the CIB.
 
 use super::{list, listed, plural, quoted};
 use crate::Message;
@@ -41,7 +41,7 @@ pub fn node_addresses_already_exist(addresses: &[impl AsRef<str>]) -> Message {
     Message::new(code::NODE_ADDRESSES_ALREADY_EXIST, text).with("address_list", list(addresses))
 }
 
-/// As [`node_addresses_already_exist`], of the one address of a remote or guest node.
+/// As [`node_addresses_already_exist`], for the single address of a remote or guest node.
 pub fn node_addresses_already_exist_remote(address: &str) -> Message {
     let text =
         format!("Node address '{address}' is already used by existing nodes; please, use other address");
@@ -58,7 +58,7 @@ pub fn using_default_address_for_host(host: &str, address: &str) -> Message {
     Message::new(code::USING_DEFAULT_ADDRESS_FOR_HOST, text).with("host_name", host).with("address", address)
 }
 
-// Nodes that come and go.
+// Adding and removing nodes.
 
 pub fn cluster_destroy_started(hosts: &[impl AsRef<str>]) -> Message {
     let text = format!("Destroying cluster on hosts: {}...", listed(hosts));
@@ -71,14 +71,14 @@ pub fn files_distribution_started(files: &[impl AsRef<str>], nodes: &[impl AsRef
         .with("node_list", list(nodes))
 }
 
-/// This node cannot read what it is to send.
+/// The local node cannot read the file that it must send.
 pub fn file_distribution_error_unreadable(path: &str, reason: &str) -> Message {
     Message::new(code::FILE_DISTRIBUTION_ERROR, format!("Unable to read {path}: {reason}"))
         .with("file_path", path)
         .with("reason", reason)
 }
 
-/// `left`: hosts that were begun to be made nodes, and could not be told to forget it.
+/// `left` lists the hosts that were partly set up as nodes and could not be rolled back.
 pub fn cluster_node_add_failed(left: &[impl AsRef<str>]) -> Message {
     let text = match left.is_empty() {
         true => "no node was added; the same command can be repeated".to_owned(),
@@ -124,17 +124,17 @@ pub fn nodes_to_remove_unreachable(nodes: &[impl AsRef<str>]) -> Message {
     Message::new(code::NODES_TO_REMOVE_UNREACHABLE, text).with("node_list", list(nodes))
 }
 
-/// Nobody is there who could be told that nodes go.
+/// None of the remaining nodes is reachable, so the removal cannot be applied anywhere.
 pub fn nodes_to_remove_unreachable_as_all_others() -> Message {
     Message::new(code::NODES_TO_REMOVE_UNREACHABLE, "none of the nodes that stay answers")
 }
 
-/// What the node that was to do it says.
+/// `reason` is the error of the node that tried to remove the entry from the CIB.
 pub fn node_remove_in_pacemaker_failed(reason: &str) -> Message {
     Message::new(code::NODE_REMOVE_IN_PACEMAKER_FAILED, reason).with("reason", reason)
 }
 
-/// No node could do it.
+/// No node could remove the entries from the CIB.
 pub fn node_remove_in_pacemaker_failed_everywhere(nodes: &[impl AsRef<str>]) -> Message {
     still_in_cib(code::NODE_REMOVE_IN_PACEMAKER_FAILED, nodes)
 }
@@ -166,13 +166,13 @@ pub fn node_to_clear_is_still_in_cluster(node: &str) -> Message {
     Message::new(code::NODE_TO_CLEAR_IS_STILL_IN_CLUSTER, text).with("node", node)
 }
 
-/// As [`node_to_clear_is_still_in_cluster`]; it even runs.
+/// As [`node_to_clear_is_still_in_cluster`], for a node that is also online.
 pub fn node_to_clear_is_still_in_cluster_online(node: &str) -> Message {
     let text = format!("node '{node}' is a member of the cluster: stop it and remove it first");
     Message::new(code::NODE_TO_CLEAR_IS_STILL_IN_CLUSTER, text).with("node", node)
 }
 
-/// `element`: what had the old name (`rsc_location`), and its id.
+/// `element` and `id` identify the element that contained the old name, such as an `rsc_location`.
 pub fn cib_node_rename_element_updated(element: &str, id: &str, old: &str, new: &str) -> Message {
     let what = match element {
         "rsc_location" => format!("Location constraint '{id}': node"),
@@ -198,17 +198,17 @@ pub fn corosync_node_conflict_check_skipped() -> Message {
     Message::new(code::COROSYNC_NODE_CONFLICT_CHECK_SKIPPED, text)
 }
 
-/// Why nothing is sent to a node and nothing started there.
-fn not_done(live: bool) -> &'static str {
+/// The reason why no files are sent to a node and no services are started there.
+fn skip_reason(live: bool) -> &'static str {
     match live {
         true => "only the configuration was changed",
         false => "the command works on a file",
     }
 }
 
-/// `live`: there is a cluster, and it is not done for another reason.
+/// `live` is true if the step was skipped on a live cluster, and false if the command works on a file.
 pub fn files_distribution_skipped(files: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
-    let reason = not_done(live);
+    let reason = skip_reason(live);
     let text = format!("Copy {} to {} yourself: {reason}", quoted(files), quoted(nodes));
     Message::new(code::FILES_DISTRIBUTION_SKIPPED, text)
         .with("reason", reason)
@@ -218,7 +218,7 @@ pub fn files_distribution_skipped(files: &[&str], nodes: &[impl AsRef<str>], liv
 
 /// `live`: as for [`files_distribution_skipped`].
 pub fn files_remove_from_nodes_skipped(files: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
-    let reason = not_done(live);
+    let reason = skip_reason(live);
     let text = format!("Delete {} from {} yourself: {reason}", quoted(files), quoted(nodes));
     Message::new(code::FILES_REMOVE_FROM_NODES_SKIPPED, text)
         .with("reason", reason)
@@ -228,7 +228,7 @@ pub fn files_remove_from_nodes_skipped(files: &[&str], nodes: &[impl AsRef<str>]
 
 /// `live`: as for [`files_distribution_skipped`].
 pub fn service_commands_on_nodes_skipped(actions: &[&str], nodes: &[impl AsRef<str>], live: bool) -> Message {
-    let reason = not_done(live);
+    let reason = skip_reason(live);
     let text = format!("Run {} on {} yourself: {reason}", quoted(actions), quoted(nodes));
     Message::new(code::SERVICE_COMMANDS_ON_NODES_SKIPPED, text)
         .with("reason", reason)
@@ -241,7 +241,7 @@ pub fn resource_is_guest_node_already(resource: &str) -> Message {
     Message::new(code::RESOURCE_IS_GUEST_NODE_ALREADY, text).with("resource_id", resource)
 }
 
-// What is said of nodes in the CIB.
+// Node attributes.
 
 pub fn attribute_does_not_exist(attribute: &str, node: &str) -> Message {
     let text = format!("attribute: '{attribute}' doesn't exist for node: '{node}'");

@@ -1,6 +1,7 @@
-//! `name=value` options: which there are, and what values they have.
+//! Messages about the names and values of `name=value` options.
 //!
-//! `kind` says whose options they are (`totem`, `cluster property`), and is empty where that is clear.
+//! A parameter `kind` names the group of options (`totem`, `cluster property`). It is empty if the context makes that
+//! clear.
 
 use super::{list, quoted};
 use crate::Message;
@@ -8,12 +9,12 @@ use crate::code::{self, Code};
 use serde::Serialize;
 use std::borrow::Cow;
 
-/// What a value may be.
+/// The values that an option allows.
 #[derive(Debug, Clone, Serialize)]
 #[serde(untagged)]
 pub enum Allowed<'a> {
     OneOf(&'a [&'a str]),
-    /// In words: "a positive integer".
+    /// A description, such as "a positive integer".
     Described(Cow<'a, str>),
 }
 
@@ -41,17 +42,17 @@ impl<'a, const N: usize> From<&'a [&'a str; N]> for Allowed<'a> {
     }
 }
 
-/// A kind in front of the word "option".
-fn before(kind: &str) -> String {
+/// Formats `kind` as a prefix for the word "option".
+fn kind_prefix(kind: &str) -> String {
     if kind.is_empty() { String::new() } else { format!("{kind} ") }
 }
 
-/// Options that are not among the allowed ones.
+/// The `invalid` options are not among the `allowed` ones.
 pub fn invalid_options(kind: &str, invalid: &[impl AsRef<str>], allowed: &[impl AsRef<str>]) -> Message {
     let names = quoted(invalid);
     let begin = match invalid.len() {
-        1 => format!("invalid {}option {names}", before(kind)),
-        _ => format!("invalid {}options: {names}", before(kind)),
+        1 => format!("invalid {}option {names}", kind_prefix(kind)),
+        _ => format!("invalid {}options: {names}", kind_prefix(kind)),
     };
     let text = match allowed.len() {
         0 => format!("{begin}, there are no options allowed"),
@@ -64,7 +65,7 @@ pub fn invalid_options(kind: &str, invalid: &[impl AsRef<str>], allowed: &[impl 
         .with("option_type", kind)
 }
 
-/// As [`invalid_options`]; the pattern is told beside the names that are allowed.
+/// As [`invalid_options`], and also lists the pattern of further allowed names.
 pub fn invalid_options_or_patterns(
     kind: &str,
     invalid: &[impl AsRef<str>],
@@ -76,7 +77,7 @@ pub fn invalid_options_or_patterns(
     message
 }
 
-/// Names that nobody can write.
+/// The names of user-defined options contain forbidden characters.
 pub fn invalid_userdefined_options(kind: &str, names: &[impl AsRef<str>]) -> Message {
     let (s, colon) = if names.len() == 1 { ("", "") } else { ("s", ":") };
     let characters = "a-z A-Z 0-9 /_-";
@@ -100,48 +101,48 @@ pub fn invalid_option_value<'a>(name: &str, value: &str, allowed: impl Into<Allo
         .with("allowed_values", allowed)
 }
 
-/// An option that is given without a value.
+/// The option was given without a value.
 pub fn option_cannot_be_empty(name: &str) -> Message {
     invalid_value_text(name, "", format!("{name} cannot be empty")).with("cannot_be_empty", true)
 }
 
-/// As [`option_cannot_be_empty`], with what would be right.
+/// As [`option_cannot_be_empty`], with a hint at the valid values.
 pub fn option_cannot_be_empty_use(name: &str, hint: &str) -> Message {
     invalid_value_text(name, "", format!("{name} cannot be empty, use {hint}"))
         .with("cannot_be_empty", true)
         .with("allowed_values", hint)
 }
 
-/// Characters that would end a line or a section of a file.
+/// The value contains characters that would end a line or a section of a file.
 pub fn option_cannot_contain(name: &str, value: &str, characters: &str) -> Message {
     invalid_value_text(name, value, format!("{name} cannot contain {characters} characters"))
         .with("forbidden_characters", characters)
 }
 
-/// For the few values whose sentence is of its own kind.
+/// Builds an `INVALID_OPTION_VALUE` message with the given text.
 fn invalid_value_text(name: &str, value: &str, text: String) -> Message {
     Message::new(code::INVALID_OPTION_VALUE, text).with("option_name", name).with("option_value", value)
 }
 
 pub fn required_options_are_missing(kind: &str, names: &[impl AsRef<str>]) -> Message {
-    let kind_ = before(kind);
+    let prefix = kind_prefix(kind);
     let text = match names.len() {
-        1 => format!("required {kind_}option {} is missing", quoted(names)),
-        _ => format!("required {kind_}options {} are missing", quoted(names)),
+        1 => format!("required {prefix}option {} is missing", quoted(names)),
+        _ => format!("required {prefix}options {} are missing", quoted(names)),
     };
     Message::new(code::REQUIRED_OPTIONS_ARE_MISSING, text)
         .with("option_names", list(names))
         .with("option_type", kind)
 }
 
-/// One of several would do, the deprecated ones too.
+/// Neither the required option nor one of its deprecated names was given.
 pub fn required_option_of_alternatives_is_missing(
     kind: &str,
     name: &str,
     deprecated: &[impl AsRef<str>],
 ) -> Message {
     let old: Vec<String> = deprecated.iter().map(|old| format!("'{}' (deprecated)", old.as_ref())).collect();
-    let text = format!("{}option '{name}' or {} has to be specified", before(kind), old.join(" or "));
+    let text = format!("{}option '{name}' or {} has to be specified", kind_prefix(kind), old.join(" or "));
     Message::new(code::REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING, text)
         .with("option_names", [name])
         .with("deprecated_names", list(deprecated))
@@ -149,7 +150,7 @@ pub fn required_option_of_alternatives_is_missing(
 }
 
 pub fn mutually_exclusive_options(kind: &str, names: &[impl AsRef<str>]) -> Message {
-    let text = format!("Only one of {}options {} can be used", before(kind), quoted(names));
+    let text = format!("Only one of {}options {} can be used", kind_prefix(kind), quoted(names));
     Message::new(code::MUTUALLY_EXCLUSIVE_OPTIONS, text)
         .with("option_names", list(names))
         .with("option_type", kind)
@@ -160,7 +161,7 @@ pub fn deprecated_option(kind: &str, name: &str, replaced_by: &[impl AsRef<str>]
         0 => String::new(),
         _ => format!(", use {} instead", quoted(replaced_by)),
     };
-    let text = format!("{}option '{name}' is deprecated{instead}", before(kind));
+    let text = format!("{}option '{name}' is deprecated{instead}", kind_prefix(kind));
     Message::new(code::DEPRECATED_OPTION, text)
         .with("option_name", name)
         .with("replaced_by", list(replaced_by))
@@ -172,24 +173,24 @@ pub fn invalid_score(score: &str) -> Message {
     Message::new(code::INVALID_SCORE, text).with("score", score)
 }
 
-/// As [`invalid_option_value`], in the words of the commands for two resources.
+/// As [`invalid_option_value`], in the wording of the commands that constrain two resources.
 pub fn invalid_option_value_allowed(name: &str, value: &str, allowed: &[&str]) -> Message {
     let text = format!("invalid {name} value '{value}', allowed values are: {}", quoted(allowed));
     Message { message: text, ..invalid_option_value(name, value, allowed) }
 }
 
-/// As [`option_cannot_be_empty`], in the words of the commands for two resources.
+/// As [`option_cannot_be_empty`], in the wording of the commands that constrain two resources.
 pub fn option_cannot_be_empty_value(name: &str) -> Message {
     Message { message: format!("value of '{name}' option is empty"), ..option_cannot_be_empty(name) }
 }
 
-/// As [`mutually_exclusive_options`], of two.
+/// As [`mutually_exclusive_options`], for exactly two options.
 pub fn mutually_exclusive_pair(kind: &str, one: &str, other: &str) -> Message {
     let text = format!("Only one of {kind} options '{one}' and '{other}' can be used");
     Message { message: text, ..mutually_exclusive_options(kind, &[one, other]) }
 }
 
-/// A role as it was called before Pacemaker 2.1.
+/// `role` is a role name from before Pacemaker 2.1.
 pub fn deprecated_option_value_role(role: &str, replaced_by: &str) -> Message {
     let text = format!("role '{role}' is the old name of '{replaced_by}', please use '{replaced_by}'");
     Message::new(code::DEPRECATED_OPTION_VALUE, text)
@@ -205,7 +206,7 @@ pub fn deprecated_option_value_to_be_removed(name: &str, value: &str) -> Message
         .with("deprecated_value", value)
 }
 
-/// The device has a model of its own; the generic options cannot name another.
+/// The quorum device's model is a separate parameter, so the generic options must not contain one.
 pub fn invalid_options_generic_model() -> Message {
     Message::new(code::INVALID_OPTIONS, "Model cannot be specified in generic options")
         .with("option_names", ["model"])
@@ -251,14 +252,14 @@ fn prerequisite_option(code: Code, [is, must]: [&str; 2], kind: &str, name: &str
         .with("prerequisite_type", kind)
 }
 
-/// The address of a site or an arbitrator, with what is odd in it made visible.
+/// The address of a booth site or arbitrator is invalid. The text escapes its unprintable characters.
 pub fn invalid_option_value_no_address(address: &str) -> Message {
     Message::new(code::INVALID_OPTION_VALUE, format!("'{}' is not an address", address.escape_debug()))
         .with("option_name", "address")
         .with("option_value", address)
 }
 
-/// A value that nobody can say a better one for.
+/// As [`invalid_option_value`], for an option whose valid values cannot be described.
 pub fn invalid_option_value_without_hint(name: &str, value: &str) -> Message {
     Message::new(code::INVALID_OPTION_VALUE, format!("'{value}' is not a valid {name} value"))
         .with("option_name", name)
@@ -273,7 +274,7 @@ pub fn deprecated_option_value(name: &str, value: &str, replaced_by: &str) -> Me
         .with("replaced_by", replaced_by)
 }
 
-/// One of several has to be there, whichever.
+/// Exactly one of the options is required.
 pub fn required_options_of_alternatives_missing(kind: &str, names: &[&str]) -> Message {
     let text = format!("exactly one of {kind} options {} has to be specified", quoted(names));
     Message::new(code::REQUIRED_OPTIONS_OF_ALTERNATIVES_MISSING, text)
@@ -281,7 +282,7 @@ pub fn required_options_of_alternatives_missing(kind: &str, names: &[&str]) -> M
         .with("option_type", kind)
 }
 
-/// `name` cannot be set beside `other`.
+/// `name` cannot be set together with `other`.
 pub fn prerequisite_option_must_not_be_set(kind: &str, name: &str, other: &str) -> Message {
     let text = format!("Cannot set {kind} option '{name}' because {kind} option '{other}' is already set");
     prerequisite(code::PREREQUISITE_OPTION_MUST_NOT_BE_SET, text, kind, name, other)

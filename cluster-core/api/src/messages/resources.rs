@@ -1,6 +1,6 @@
-//! Resources and fence devices: made, changed, switched, moved; and their operations.
+//! Messages about creating, updating, enabling and moving resources and fence devices, and about their operations.
 //!
-//! Types are those of `ids.rs`, and `stonith` for a fence device.
+//! Types are named as in `ids.rs`, with `stonith` for a fence device.
 
 use super::{listed, plural, quoted, words};
 use crate::Message;
@@ -8,7 +8,7 @@ use crate::code;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// `instead` is the command that takes fence devices, where it has another name.
+/// `instead` is the equivalent command for fence devices, if it has another name.
 pub fn resource_does_not_accept_stonith(instead: Option<&str>) -> Message {
     let text = match instead {
         None => "This command does not accept stonith resources.".to_owned(),
@@ -21,7 +21,7 @@ pub fn resource_does_not_accept_stonith(instead: Option<&str>) -> Message {
     Message::new(code::RESOURCE_DOES_NOT_ACCEPT_STONITH, text).with("command_to_use_instead", instead)
 }
 
-/// `resources` have the same values for `options`, which the agent wants to be unique together.
+/// `resources` have the same values for `options`, whose combination the agent declares unique.
 pub fn resource_instance_attr_value_not_unique(
     options: &[(String, String)],
     agent: &str,
@@ -47,30 +47,30 @@ pub fn resource_instance_attr_value_not_unique(
     .with("instance_attrs_map", options.iter().cloned().collect::<BTreeMap<_, _>>())
 }
 
-/// Of resources of these types nobody knows which meta attributes there are.
+/// There is no list of valid meta attributes for resources of these types.
 pub fn meta_attrs_not_validated_unsupported_type(types: &[&str]) -> Message {
     let text = format!("Meta attributes of {} are not validated", words(types));
     Message::new(code::META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE, text).with("types", types)
 }
 
-/// `noun` is `resource` or `stonith`: whose command checks them.
+/// `noun` is `resource` or `stonith`, and selects the command that does check them.
 pub fn meta_attrs_not_validated_by_command(noun: &str) -> Message {
     let text = format!("This command does not check meta attributes; 'rhapsody {noun} meta' does");
     Message::new(code::META_ATTRS_NOT_VALIDATED_BY_COMMAND, text).with("command", format!("{noun} meta"))
 }
 
-/// Pacemaker takes them and does nothing with them.
+/// Pacemaker accepts the `unknown` meta attributes but ignores them.
 pub fn meta_attrs_unknown_to_pcmk(
     types: &[&str],
     unknown: &[impl AsRef<str> + Serialize],
     known: &[impl AsRef<str> + Serialize],
 ) -> Message {
-    let mut whose = words(types);
-    if let Some(first) = whose.get_mut(..1) {
+    let mut type_names = words(types);
+    if let Some(first) = type_names.get_mut(..1) {
         first.make_ascii_uppercase();
     }
     let text = format!(
-        "{whose} meta {} {} {} no effect; the cluster knows these: {}",
+        "{type_names} meta {} {} {} no effect; the cluster knows these: {}",
         plural(unknown.len(), "attribute", "attributes"),
         quoted(unknown),
         plural(unknown.len(), "has", "have"),
@@ -106,10 +106,10 @@ pub fn guest_node_name_already_exists(node: &str) -> Message {
 
 // Operations.
 
-/// The attributes of an operation, its id among them.
+/// The attributes of an operation, including its id.
 pub type OpAttributes<'a> = BTreeMap<&'a str, &'a str>;
 
-/// A line for each: "monitor interval=10s timeout=20s (r-monitor-interval-10s)".
+/// Formats one line for each operation: "monitor interval=10s timeout=20s (r-monitor-interval-10s)".
 fn operations(all: &[OpAttributes<'_>]) -> String {
     let lines = all.iter().map(|operation| {
         let get = |name: &str| operation.get(name).copied().unwrap_or_default();
@@ -133,7 +133,7 @@ pub fn operation_already_exists(resource: &str, name: &str, same: &[OpAttributes
         .with("operations", same)
 }
 
-/// As [`operation_already_exists`]; the interval is the same too, which nothing can force.
+/// As [`operation_already_exists`], when the interval is the same too. This cannot be forced.
 pub fn operation_already_exists_with_interval(
     resource: &str,
     name: &str,
@@ -147,17 +147,17 @@ pub fn operation_already_exists_with_interval(
     Message { message: text, ..operation_already_exists(resource, name, same) }.with("interval", seconds)
 }
 
-/// `options` are what the operation should have besides its name.
+/// `options` are the attributes that were searched for, besides the name.
 pub fn operation_not_found(resource: &str, name: &str, options: &[(&str, &str)]) -> Message {
-    let options_ = options.iter().map(|(name, value)| format!(" {name}={value}"));
-    let text = format!("Unable to find operation matching: {name}{}", options_.collect::<String>());
+    let pairs = options.iter().map(|(name, value)| format!(" {name}={value}"));
+    let text = format!("Unable to find operation matching: {name}{}", pairs.collect::<String>());
     Message::new(code::OPERATION_NOT_FOUND, text)
         .with("resource_id", resource)
         .with("operation_name", name)
         .with("options", options.iter().copied().collect::<BTreeMap<_, _>>())
 }
 
-/// Operations with their intervals, which all mean the same time.
+/// `repeated` has each operation name with the spellings of its duplicated interval.
 pub fn resource_operation_interval_duplication(repeated: &[(String, Vec<String>)]) -> Message {
     let mut duplications: BTreeMap<&str, Vec<&[String]>> = BTreeMap::new();
     let mut text = String::from("multiple specification of the same operation with the same interval:");
@@ -178,7 +178,7 @@ pub fn resource_operation_interval_adapted(operation: &str, original: &str, adap
         .with("adapted_interval", adapted)
 }
 
-// Switching and moving.
+// Enabling, managing and moving.
 
 pub fn resource_is_unmanaged(id: &str) -> Message {
     Message::new(code::RESOURCE_IS_UNMANAGED, format!("'{id}' is unmanaged")).with("resource_id", id)
@@ -207,7 +207,7 @@ pub fn resource_constraint_lifetime(end: &str) -> Message {
         .with("end", end)
 }
 
-/// `promoted`: the resource may run on the node, but not in that role.
+/// With `promoted`, the resource may still run on the node, but not in the promoted role.
 pub fn resource_ban_constraint_created(id: &str, node: &str, constraint: &str, promoted: bool) -> Message {
     let what = if promoted { "being promoted" } else { "running" };
     let text = format!(

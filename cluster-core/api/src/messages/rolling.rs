@@ -1,4 +1,4 @@
-//! Drains, rolling reboots and rehearsals.
+//! Messages about drains, rolling reboots and rehearsals.
 
 use super::because;
 use crate::{Message, code};

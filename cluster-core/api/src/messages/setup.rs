@@ -1,4 +1,4 @@
-//! A new cluster: its hosts are looked at, cleaned up and given their files; or it is taken back.
+//! Messages about cluster setup: checks of the hosts, distribution of the files, and rollback.
 
 use super::{because, listed};
 use crate::Message;
@@ -13,7 +13,7 @@ pub fn corosync_nodes_missing_or_too_many(max: usize) -> Message {
     Message::new(code::COROSYNC_NODES_MISSING, format!("name between 1 and {max} nodes")).with("max", max)
 }
 
-// What a host lacks, or has too much.
+// Checks of the hosts.
 
 /// The addresses in corosync.conf are not those of the host.
 pub fn node_addresses_elsewhere(addresses: &[&str]) -> Message {
@@ -55,9 +55,9 @@ pub fn cluster_will_be_destroyed() -> Message {
     Message::new(code::CLUSTER_WILL_BE_DESTROYED, text)
 }
 
-// How it goes.
+// Progress and rollback.
 
-/// `key`: `corosync authkey`
+/// `key` names the key, such as `corosync authkey`.
 pub fn unable_to_make_key(key: &str, reason: impl Display) -> Message {
     because(code::UNABLE_TO_MAKE_KEY, &format!("no random numbers for the {key}: "), reason).with("key", key)
 }
@@ -75,7 +75,7 @@ pub fn cluster_setup_rollback_success() -> Message {
     Message::new(code::CLUSTER_SETUP_ROLLBACK_SUCCESS, "the files of this setup were removed")
 }
 
-/// `left` are the nodes that have still files of it.
+/// `left` lists the nodes that still have files of the failed setup.
 pub fn cluster_setup_failed(left: &[String]) -> Message {
     let text = match left {
         [] => "no node is in the new cluster; the same command can be repeated".to_owned(),

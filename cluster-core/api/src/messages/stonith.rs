@@ -1,4 +1,4 @@
-//! Fence devices and fencing levels.
+//! Messages about fence devices and fencing levels.
 
 use super::{deprecated_option, listed};
 use crate::Message;
@@ -40,7 +40,7 @@ pub fn stonith_resources_do_not_exist(ids: &[String]) -> Message {
     Message::new(code::STONITH_RESOURCES_DO_NOT_EXIST, text).with("stonith_ids", ids)
 }
 
-/// `target` is its type (`node`, `pattern`, `attribute`) and its value.
+/// `target` is the type (`node`, `pattern` or `attribute`) and the value of the level's target.
 pub fn cib_fencing_level_already_exists(level: &str, target: (&str, &str), devices: &[String]) -> Message {
     fencing_level(
         code::CIB_FENCING_LEVEL_ALREADY_EXISTS,
@@ -51,7 +51,7 @@ pub fn cib_fencing_level_already_exists(level: &str, target: (&str, &str), devic
     )
 }
 
-/// With what was asked for.
+/// The text repeats the search criteria that were given.
 pub fn cib_fencing_level_does_not_exist(
     level: Option<&str>,
     target: Option<(&str, &str)>,

@@ -1,10 +1,10 @@
-//! Tags, access control lists and alerts.
+//! Messages about tags, access control lists and alerts.
 
 use super::{plural, quoted};
 use crate::Message;
 use crate::code;
 
-/// `verb` is `add` or `remove`.
+/// `add` is true for the ids to add, and false for the ids to remove.
 pub fn tag_add_remove_ids_duplication(ids: &[&String], add: bool) -> Message {
     let verb = if add { "add" } else { "remove" };
     let text = format!("Ids to {verb} must be unique, duplicate ids: {}", quoted(ids));
