@@ -1,10 +1,12 @@
-//! How fast and how small: `cargo run --release -p rhapsody-cib --example speed -- CIB.xml`
+//! Measures the time and memory of common CIB operations: `cargo run --release -p rhapsody-cib --example speed --
+//! CIB.xml`
 
 use rhapsody_cib::{Cib, digest, patch};
 use std::time::Instant;
 
-/// Seconds this process was really computing: other programs on the machine do not count.
-fn busy(since: Instant) -> f64 {
+/// The CPU time of this process in seconds, which other load on the machine does not affect. Falls back to the wall
+/// time.
+fn cpu_seconds(since: Instant) -> f64 {
     let nanoseconds = std::fs::read_to_string("/proc/self/schedstat")
         .ok()
         .and_then(|text| text.split_whitespace().next()?.parse::<f64>().ok());
@@ -26,14 +28,14 @@ fn main() {
     let megabytes = text.len() as f64 / 1e6;
     let time = |what: &str, run: &mut dyn FnMut()| {
         let since = Instant::now();
-        let start = busy(since);
+        let start = cpu_seconds(since);
         let mut rounds = 0;
-        // The kernel's clock of a process is coarse: a fifth of a second makes it fine enough.
-        while rounds < 3 || busy(since) - start < 0.2 {
+        // The kernel's accounting of CPU time is coarse, so measure for at least 0.2 s.
+        while rounds < 3 || cpu_seconds(since) - start < 0.2 {
             run();
             rounds += 1;
         }
-        let each = (busy(since) - start) / f64::from(rounds);
+        let each = (cpu_seconds(since) - start) / f64::from(rounds);
         println!("{what:<10} {:>9.2} ms  {:>6.0} MB/s", each * 1e3, megabytes / each);
     };
     let cib = match Cib::parse(&text) {

@@ -1,9 +1,8 @@
-//! Access control lists: which elements of a CIB a user may see and change, as Pacemaker judges it.
+//! Access control lists: which elements of a CIB a user may see and change, by Pacemaker's rules.
 //!
-//! Permissions mark the elements that they name. An element follows the nearest mark at itself or
-//! above it; of several marks at one element `deny` counts before `write`, and `write` before
-//! `read`. Without any mark there is no access. All of this holds only while the property
-//! `enable-acl` is on, and never for root and hacluster.
+//! Permissions mark the elements that they select. An element gets the mark of itself or of its nearest marked
+//! ancestor. If one element has several marks, `deny` overrides `write`, and `write` overrides `read`. Without a mark
+//! there is no access. ACLs apply only while the property `enable-acl` is on, and never to root and hacluster.
 
 use crate::{Cib, boolean};
 use rhapsody_xml::xpath::{Xpath, path_of};
@@ -11,7 +10,7 @@ use rhapsody_xml::{Document, Element};
 use rustc_hash::FxHashMap;
 use thiserror::Error;
 
-/// For whom something is done.
+/// The user, with groups, on whose behalf the CIB is accessed.
 #[derive(Debug, Clone, Copy)]
 pub struct Who<'a> {
     pub user: &'a str,
@@ -25,7 +24,7 @@ pub struct Denied {
     pub path: String,
 }
 
-/// In the order in which they count.
+/// The variants are in ascending order of precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Mark {
     Read,
@@ -33,8 +32,8 @@ enum Mark {
     Deny,
 }
 
-/// What the cluster itself writes at the root; it is no change of anybody's.
-pub(crate) const KEPT_BY_THE_CLUSTER: &[&str] = &[
+/// Attributes of the root element that the cluster writes itself. They do not count as a user's change.
+pub(crate) const CLUSTER_MANAGED_ATTRIBUTES: &[&str] = &[
     "epoch",
     "num_updates",
     "cib-last-written",
@@ -46,44 +45,50 @@ pub(crate) const KEPT_BY_THE_CLUSTER: &[&str] = &[
     "execution-date",
 ];
 
-/// Whether ACLs decide what this user may do.
+/// Whether ACLs apply to this user.
 pub fn concern(cib: &Cib, user: &str) -> bool {
     !matches!(user, "" | "root" | "hacluster") && enabled(cib)
 }
 
-/// Whether `enable-acl` is on at any time. Access is also checked where there is no clock, so a rule never opens it.
+/// Whether `enable-acl` is on at any time. Access is also checked by code that has no clock, so a date rule never
+/// disables ACLs.
 pub fn enabled(cib: &Cib) -> bool {
     crate::ClusterOptions::possible_values(cib, "enable-acl").into_iter().any(boolean::is_true)
 }
 
-/// What a user sees; `None` when that is nothing. Of elements that only lead to visible ones there
-/// are names and ids.
+/// Returns the part of the CIB that a user may read, or `None` if there is none. Unreadable ancestors of readable
+/// elements keep only their names and ids.
 pub fn visible(cib: &Cib, who: Who) -> Option<Document> {
     visible_by(cib, cib, who)
 }
 
-/// What a user sees of a CIB by the ACLs of another one: of today, where it is an earlier one.
+/// As [`visible`], but with the ACLs of the CIB `acls`. This applies the current ACLs to an earlier CIB.
 pub fn visible_by(acls: &Cib, cib: &Cib, who: Who) -> Option<Document> {
     let marks = Marks::of(cib, &permissions(acls, who));
     let mut doc = cib.document().clone();
     let root = doc.root();
-    keep(&mut doc, root, &marks.marked, None).then_some(doc)
+    retain_visible(&mut doc, root, &marks.marked, None).then_some(doc)
 }
 
-fn keep(doc: &mut Document, e: Element, marked: &FxHashMap<Element, Mark>, above: Option<Mark>) -> bool {
+fn retain_visible(
+    doc: &mut Document,
+    e: Element,
+    marked: &FxHashMap<Element, Mark>,
+    above: Option<Mark>,
+) -> bool {
     let mark = marked.get(&e).copied().or(above);
     let children: Vec<Element> = doc.children(e).collect();
-    let mut leads_on = false;
+    let mut has_visible_child = false;
     for child in children {
-        match keep(doc, child, marked, mark) {
-            true => leads_on = true,
+        match retain_visible(doc, child, marked, mark) {
+            true => has_visible_child = true,
             false => doc.remove(child),
         }
     }
     if matches!(mark, Some(Mark::Read | Mark::Write)) {
         return true;
     }
-    if leads_on {
+    if has_visible_child {
         let hidden: Vec<String> =
             doc.attrs(e).map(|(name, _)| name.to_owned()).filter(|name| name != "id").collect();
         for name in hidden {
@@ -94,29 +99,32 @@ fn keep(doc: &mut Document, e: Element, marked: &FxHashMap<Element, Mark>, above
             doc.remove(comment);
         }
     }
-    leads_on
+    has_visible_child
 }
 
-/// Whether a user may make `new` of `old`. The ACLs of `old` decide, so that nobody gives himself
-/// what he needs.
+/// Checks that a user may change `old` into `new`. The ACLs of `old` decide, so that a change cannot grant the
+/// permissions that it needs.
 pub fn check(old: &Cib, new: &Cib, who: Who) -> Result<(), Denied> {
     let permissions = permissions(old, who);
-    let judge =
-        Judge { old: Marks::of(old, &permissions), new: Marks::of(new, &permissions), user: who.user };
+    let checker = ChangeChecker {
+        old: Marks::of(old, &permissions),
+        new: Marks::of(new, &permissions),
+        user: who.user,
+    };
     let at_root = |doc| -> Vec<(&str, &str)> {
         let all = attributes(doc, doc.root());
-        all.into_iter().filter(|(name, _)| !KEPT_BY_THE_CLUSTER.contains(name)).collect()
+        all.into_iter().filter(|(name, _)| !CLUSTER_MANAGED_ATTRIBUTES.contains(name)).collect()
     };
     let mut changed = at_root(old.document()) != at_root(new.document());
     if changed {
-        judge.may_write(&judge.new, new.root())?;
+        checker.may_write(&checker.new, new.root())?;
     }
     match (old.configuration(), new.configuration()) {
-        (Some(before), Some(after)) => changed |= judge.compare(before, after)?,
-        _ => judge.may_write(&judge.new, new.root())?,
+        (Some(before), Some(after)) => changed |= checker.compare(before, after)?,
+        _ => checker.may_write(&checker.new, new.root())?,
     }
-    // A new version without a change is work for all nodes, and nobody's business but a writer's.
-    if changed { Ok(()) } else { judge.may_write(&judge.new, new.root()) }
+    // An empty change still creates a new version on all nodes, so it requires write access to the root.
+    if changed { Ok(()) } else { checker.may_write(&checker.new, new.root()) }
 }
 
 /// Whether a user may change the section that a path names (`/cib/status`).
@@ -127,10 +135,10 @@ pub fn may_write(cib: &Cib, who: Who, path: &str) -> Result<(), Denied> {
     if allowed { Ok(()) } else { Err(Denied { user: who.user.to_owned(), path: path.to_owned() }) }
 }
 
-/// Marks and the paths of what they mark, of all roles of the user and his groups.
+/// Returns the mark and the XPath of each permission in the roles of the user and of the user's groups.
 fn permissions(cib: &Cib, who: Who) -> Vec<(Mark, String)> {
     let Some(section) = cib.acls() else { return Vec::new() };
-    let is_his = |e: &Element| {
+    let is_assigned = |e: &Element| {
         let name = cib.attr(*e, "name").or_else(|| cib.attr(*e, "id"));
         match cib.name(*e) {
             "acl_target" => name == Some(who.user),
@@ -138,7 +146,7 @@ fn permissions(cib: &Cib, who: Who) -> Vec<(Mark, String)> {
             _ => false,
         }
     };
-    let roles = cib.children(section).filter(is_his).flat_map(|e| cib.children_named(e, "role"));
+    let roles = cib.children(section).filter(is_assigned).flat_map(|e| cib.children_named(e, "role"));
     let ids: Vec<&str> = roles.filter_map(|role| cib.attr(role, "id")).collect();
     let mut found = Vec::new();
     for role in cib.children_named(section, "acl_role") {
@@ -177,7 +185,7 @@ impl<'a> Marks<'a> {
         for (mark, path) in permissions {
             let found = match Xpath::parse(path) {
                 Ok(path) => path.select(doc),
-                // What is denied by a path that is not understood could be anything.
+                // A denial with an unparsable path could mean any element, so it applies to all.
                 Err(_) if *mark == Mark::Deny => doc.descendants(doc.root()).collect(),
                 Err(_) => Vec::new(),
             };
@@ -201,13 +209,13 @@ impl<'a> Marks<'a> {
     }
 }
 
-struct Judge<'a> {
+struct ChangeChecker<'a> {
     old: Marks<'a>,
     new: Marks<'a>,
     user: &'a str,
 }
 
-impl Judge<'_> {
+impl ChangeChecker<'_> {
     fn may_write(&self, marks: &Marks, e: Element) -> Result<(), Denied> {
         match marks.at(e) {
             Some(Mark::Write) => Ok(()),
@@ -215,53 +223,53 @@ impl Judge<'_> {
         }
     }
 
-    /// Whether anything differs at an element or below it; all of that must be his to change.
+    /// Returns whether the element or a descendant differs. Fails if the user may not make one of these changes.
     fn compare(&self, before: Element, after: Element) -> Result<bool, Denied> {
         let (old, new) = (self.old.doc, self.new.doc);
         let text = |doc: &Document, e| if doc.has_text(e) { doc.text(e) } else { String::new() };
-        let mut itself =
+        let mut own_change =
             attributes(old, before) != attributes(new, after) || text(old, before) != text(new, after);
         let mut below = false;
-        let mut there: FxHashMap<Key, (usize, Element)> =
+        let mut old_children: FxHashMap<Key, (usize, Element)> =
             keyed(old, before).enumerate().map(|(at, (key, e))| (key, (at, e))).collect();
         let mut last = 0;
         for (key, e) in keyed(new, after) {
-            match there.remove(&key) {
+            match old_children.remove(&key) {
                 Some((at, was)) => {
-                    // Another order may be another meaning.
-                    itself |= at < last;
+                    // The order of children can be significant, so a reordering is a change of the parent.
+                    own_change |= at < last;
                     last = last.max(at);
                     below |= self.compare(was, e)?;
                 }
                 None => {
-                    self.may_make(e)?;
+                    self.may_create(e)?;
                     below = true;
                 }
             }
         }
-        let mut gone: Vec<Element> = there.into_values().map(|(_, e)| e).collect();
+        let mut gone: Vec<Element> = old_children.into_values().map(|(_, e)| e).collect();
         gone.sort();
         for e in gone {
             self.may_write(&self.old, e)?;
             below = true;
         }
-        if itself {
+        if own_change {
             self.may_write(&self.new, after)?;
         }
-        Ok(itself || below)
+        Ok(own_change || below)
     }
 
-    /// Elements that have nothing but an id only hold others, and come along with what he may make
-    /// in them.
-    fn may_make(&self, e: Element) -> Result<(), Denied> {
+    /// Checks the creation of an element. One that has children and no attribute but an id is only a container, and
+    /// is allowed if the user may create its children.
+    fn may_create(&self, e: Element) -> Result<(), Denied> {
         let doc = self.new.doc;
-        let mut holds = false;
+        let mut has_children = false;
         for child in doc.children(e) {
-            self.may_make(child)?;
-            holds = true;
+            self.may_create(child)?;
+            has_children = true;
         }
         let bare = doc.attrs(e).all(|(name, _)| name == "id");
-        if holds && bare { Ok(()) } else { self.may_write(&self.new, e) }
+        if has_children && bare { Ok(()) } else { self.may_write(&self.new, e) }
     }
 }
 
@@ -271,7 +279,7 @@ fn attributes(doc: &Document, e: Element) -> Vec<(&str, &str)> {
     attributes
 }
 
-/// Name, id, and how many of the same are in front of it.
+/// The element name, the id, and the number of the occurrence among siblings that share both.
 type Key<'a> = (&'a str, &'a str, usize);
 
 fn keyed<'a>(doc: &'a Document, parent: Element) -> impl Iterator<Item = (Key<'a>, Element)> {

@@ -1,6 +1,6 @@
 //! Booleans as Pacemaker reads them.
 
-/// `true`, `yes`, `on`, `y`, `1` and their opposites, in any case.
+/// Parses `true`, `yes`, `on`, `y`, `1` and their opposites, ignoring case.
 pub fn parse(text: &str) -> Option<bool> {
     const TRUE: [&str; 5] = ["true", "on", "yes", "y", "1"];
     const FALSE: [&str; 5] = ["false", "off", "no", "n", "0"];
@@ -13,7 +13,7 @@ pub fn parse(text: &str) -> Option<bool> {
     }
 }
 
-/// Anything that does not say yes means no.
+/// As [`parse`], but treats an invalid value as false.
 pub fn is_true(text: &str) -> bool {
     parse(text) == Some(true)
 }

@@ -1,4 +1,4 @@
-//! A document that is known to be a CIB.
+//! The `Cib` type: an XML document with accessors for the CIB's version and sections.
 
 use crate::Version;
 use rhapsody_xml::{Document, Element, ParseError};
@@ -15,7 +15,7 @@ pub enum CibError {
     NoConfiguration,
 }
 
-/// A CIB. Everything of [`Document`] works on it too.
+/// A CIB. It dereferences to its [`Document`].
 #[derive(Debug, Clone)]
 pub struct Cib {
     doc: Document,
@@ -39,12 +39,12 @@ impl DerefMut for Cib {
 const SECTIONS: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
 
 impl Cib {
-    /// Looks at syntax and the root element only.
+    /// Checks only the XML syntax, the root element and the presence of `<configuration>`.
     pub fn parse(text: &str) -> Result<Cib, CibError> {
         Cib::try_from(Document::parse(text)?)
     }
 
-    /// What a new cluster begins with.
+    /// The initial CIB of a new cluster.
     pub fn empty() -> Cib {
         let mut doc = Document::new("cib");
         let root = doc.root();
@@ -95,10 +95,11 @@ impl Cib {
         self.set_attr(root, "num_updates", &version.num_updates.to_string());
     }
 
-    /// Attributes of the root that tell one write of a cluster from every other, also in a copy that was edited.
+    /// Attributes of the root that together identify one write by the cluster, even in a copy that a user has edited.
     pub const LAST_WRITE: [&str; 2] = ["cib-last-written", "update-client"];
 
-    /// Notes who has made this epoch. The number goes with the name, for times are in whole seconds.
+    /// Records the client that made this epoch. The epoch is appended to the name, because `cib-last-written` only
+    /// has whole seconds.
     pub fn set_client(&mut self, name: &str) {
         let (root, epoch) = (self.root(), self.version().epoch);
         self.set_attr(root, "update-client", &format!("{name}#{epoch}"));
@@ -109,7 +110,7 @@ impl Cib {
         self.attr(self.root(), "update-client")?.split('#').next()
     }
 
-    /// `pacemaker-3.9` and the like.
+    /// The value of `validate-with`, such as `pacemaker-3.9`.
     pub fn schema(&self) -> Option<&str> {
         self.attr(self.root(), "validate-with")
     }
@@ -171,7 +172,7 @@ impl Cib {
         self.section("fencing-topology")
     }
 
-    // ---- the same, created when absent
+    // The `_mut` accessors create the section if it is absent.
 
     pub fn configuration_mut(&mut self) -> Element {
         match self.configuration() {

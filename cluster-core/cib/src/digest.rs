@@ -17,8 +17,8 @@ pub fn op_digest<'a>(params: impl IntoIterator<Item = (&'a str, &'a str)>) -> St
     md5_hex(text.as_bytes())
 }
 
-/// Does this parameter count in the digest of an operation? Meta-attributes do not, but for the
-/// timeout of a recurring operation.
+/// Whether this parameter is part of an operation's digest. Meta attributes are not, except for the timeout of a
+/// recurring operation.
 pub fn in_op_digest(name: &str, recurring: bool) -> bool {
     const NEVER: [&str; 6] =
         ["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
@@ -28,7 +28,7 @@ pub fn in_op_digest(name: &str, recurring: bool) -> bool {
     !name.starts_with("CRM_meta_") || (recurring && name == "CRM_meta_timeout")
 }
 
-/// As `cibadmin --md5-sum`: what is beside a CIB on disk.
+/// The digest of `cibadmin --md5-sum`, which Pacemaker stores next to a CIB file.
 pub fn cib_file_digest(doc: &Document) -> String {
     let mut text = String::with_capacity(doc.memory() / 2);
     text.push(' ');
@@ -37,8 +37,8 @@ pub fn cib_file_digest(doc: &Document) -> String {
     md5_hex(text.as_bytes())
 }
 
-/// As `cibadmin --md5-sum-versioned`: what nodes compare and patches carry. Who changed the CIB
-/// and when does not count, nor where in the code a status came from.
+/// The digest of `cibadmin --md5-sum-versioned`, which nodes compare and patches carry. It excludes the author and
+/// time of the last change, and `crm-debug-origin`.
 pub fn cib_digest(doc: &Document) -> String {
     const SKIPPED: [&str; 5] =
         ["cib-last-written", "update-origin", "update-client", "update-user", "crm-debug-origin"];
@@ -97,7 +97,7 @@ fn dump(doc: &Document, out: &mut String, keep: impl Fn(&str) -> bool) {
     }
 }
 
-/// Special characters as Pacemaker 2.1 writes them, which is not how XML would.
+/// Appends an attribute. Special characters are escaped as in Pacemaker 2.1, which differs from XML's escaping.
 fn push_attr(out: &mut String, name: &str, value: &str) {
     out.push(' ');
     out.push_str(name);
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn digests_of_real_operations() {
-        // No parameters at all: the most frequent digest of all clusters.
+        // The digest of an operation without parameters, which appears in most real CIBs.
         assert_eq!(op_digest([]), "f2317cad3d54cec5d7d7aa7d0bf35cf8");
         assert_eq!(md5_hex(b""), "d41d8cd98f00b204e9800998ecf8427e");
         let unsorted = op_digest([("nic", "eth0"), ("ip", "192.0.2.1")]);

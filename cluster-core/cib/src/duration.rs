@@ -1,6 +1,6 @@
-//! Intervals and timeouts, and durations of the calendar.
+//! Parses intervals, timeouts and ISO 8601 calendar durations.
 
-/// Each unit in microseconds, with its names. The first name is the beginning of all others, and `ms` precedes `m`.
+/// Each unit in microseconds, with its names. The first name is a prefix of the others, and `ms` must precede `m`.
 const UNITS: [(u64, &[&str]); 5] = [
     (1_000, &["ms", "msec", "msecs"]),
     (1, &["us", "usec", "usecs"]),
@@ -16,12 +16,12 @@ pub fn parse_ms(text: &str) -> Option<u64> {
     read(text).map(|(ms, _)| ms)
 }
 
-/// As [`parse_ms`], but `None` if a part of the text would be dropped. For what a user types.
+/// As [`parse_ms`], but `None` if a part of the text would be dropped. Use it for user input.
 pub fn parse_exact_ms(text: &str) -> Option<u64> {
     read(text).filter(|(_, is_exact)| *is_exact).map(|(ms, _)| ms)
 }
 
-/// The milliseconds, and whether all of the text counts.
+/// Returns the milliseconds, and whether no part of the text was dropped.
 fn read(text: &str) -> Option<(u64, bool)> {
     let text = text.trim();
     if text.starts_with('P') {
@@ -37,7 +37,7 @@ fn read(text: &str) -> Option<(u64, bool)> {
     let unit = if unit.is_empty() { "s" } else { &unit };
     let (size_us, names) = UNITS.iter().find(|(_, names)| unit.starts_with(names[0]))?;
     let ms = u128::from(digits.parse().unwrap_or(u64::MAX)) * u128::from(*size_us) / 1000;
-    // Clamped so that it also fits where it is signed.
+    // Clamp the result so that it also fits into an `i64`.
     Some((ms.min(i64::MAX as u128) as u64, is_whole && names.contains(&unit)))
 }
 
@@ -46,7 +46,7 @@ pub fn parse_seconds(text: &str) -> Option<u64> {
     parse_ms(text).map(|ms| ms / 1000)
 }
 
-/// A calendar duration. Years, months and days have no fixed length, so they stay apart.
+/// A calendar duration. Years, months and days have no fixed length, so they are separate fields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Duration {
     pub years: i64,
@@ -61,7 +61,7 @@ impl Duration {
         days.saturating_add(self.days).saturating_mul(86400).saturating_add(self.seconds)
     }
 
-    /// The same way back.
+    /// The negated duration.
     pub fn reversed(self) -> Duration {
         let Duration { years, months, days, seconds } = self;
         let back = i64::saturating_neg;
@@ -69,8 +69,8 @@ impl Duration {
     }
 }
 
-/// `P1Y2M3W4DT5H6M7S`: any part may be missing (but not all) or negative. As Pacemaker reads them: the
-/// `T` only tells months from minutes.
+/// Parses `P1Y2M3W4DT5H6M7S`. Any part may be negative or missing, but one is required. As in Pacemaker, the `T` only
+/// distinguishes months from minutes.
 pub fn iso(text: &str) -> Option<Duration> {
     let mut rest = text.trim().strip_prefix('P')?;
     let mut duration = Duration::default();
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_time_is_read_by_its_beginning_and_a_typed_one_whole() {
+    fn only_the_exact_parser_rejects_dropped_text() {
         for (text, ms, is_exact) in [
             ("30seconds", 30_000, true),
             ("5 Minutes", 300_000, true),

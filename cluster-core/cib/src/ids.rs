@@ -1,9 +1,9 @@
-//! Ids: which are taken, what may be one, and new ones in pcs's manner.
+//! Looks up and validates ids, and generates new ones as pcs does.
 
 use rhapsody_xml::{Document, Element};
 use std::collections::HashSet;
 
-/// Elements whose `id` names another element, or, of an ACL user, somebody outside of the CIB.
+/// Elements whose `id` is a reference to another element or, for an ACL user, the name of an account.
 const REFERENCES: &[&str] = &["role", "resource_ref", "obj_ref", "acl_target"];
 
 fn is_reference(doc: &Document, element: Element) -> bool {
@@ -14,7 +14,7 @@ fn is_reference(doc: &Document, element: Element) -> bool {
     }
 }
 
-/// Everything with an id of its own. The status is left out: it may still tell of resources that are gone.
+/// All elements that define an id. The status is excluded, because it may still list deleted resources.
 fn defined(doc: &Document) -> impl Iterator<Item = (&str, Element)> {
     let configuration = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
     doc.descendants(configuration)
@@ -22,8 +22,8 @@ fn defined(doc: &Document) -> impl Iterator<Item = (&str, Element)> {
         .filter_map(|element| Some((doc.attr(element, "id")?, element)))
 }
 
-/// The element of the configuration with this id. The node element of a remote node has the id of its
-/// resource: the resource is meant.
+/// The element of the configuration with this id. A remote node's `node` element shares the id of its resource; the
+/// resource is returned.
 pub fn find(doc: &Document, id: &str) -> Option<Element> {
     let configuration = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
     let mut named = doc.with_attr(configuration, "id", id, |element| !is_reference(doc, element));
@@ -36,7 +36,7 @@ pub fn taken(doc: &Document) -> HashSet<String> {
     defined(doc).map(|(id, _)| id.to_owned()).collect()
 }
 
-/// `base`, or with the first free number after it: `base-1`, `base-2`, ...
+/// Returns `base` if it is unused, otherwise the first unused one of `base-1`, `base-2`, ...
 pub fn free(doc: &Document, base: &str) -> String {
     if find(doc, base).is_none() {
         return base.to_owned();
@@ -62,7 +62,7 @@ fn may_follow(c: char) -> bool {
     may_begin(c) || c == '-' || c == '.' || c.is_numeric()
 }
 
-/// What remains of a text when only characters of an id are kept.
+/// Turns a text into an id. Invalid leading characters are dropped, and later ones become `replacement`.
 pub fn sanitized(text: &str, replacement: &str) -> String {
     let mut id = String::new();
     for c in text.chars() {
@@ -76,23 +76,24 @@ pub fn sanitized(text: &str, replacement: &str) -> String {
     id
 }
 
-/// The same for the middle of an id, where digits may begin.
+/// Drops the characters that are invalid within an id. The result may begin with a digit.
 pub fn sanitized_part(text: &str) -> String {
     text.chars().filter(|c| may_follow(*c)).collect()
 }
 
-/// The id of a constraint that a command on `node` makes for as long as it runs, in place of `usual`.
+/// The id of a temporary constraint, which exists only while a command on `node` runs. `usual` is the id that a
+/// permanent one would have.
 pub fn for_now(usual: &str, epoch: u64, node: &str) -> String {
     format!("{usual}-for-now-{epoch}-by-{}", sanitized_part(node))
 }
 
-/// The node, as [a part of an id](sanitized_part), if this is [one of those](for_now).
+/// If `id` was made by [`for_now`], returns its node name in [sanitized](sanitized_part) form.
 pub fn for_now_by(id: &str) -> Option<&str> {
     let (epoch, node) = id.rsplit_once("-for-now-")?.1.split_once("-by-")?;
     epoch.parse::<u64>().is_ok().then_some(node)
 }
 
-/// The first character that keeps `text` from being an id, and whether it is the first of all.
+/// The first character that makes `text` an invalid id, and whether it is at the start of the text.
 pub fn invalid_character(text: &str) -> Option<(char, bool)> {
     let allowed = |(at, c): &(usize, char)| if *at == 0 { may_begin(*c) } else { may_follow(*c) };
     text.chars().enumerate().find(|c| !allowed(c)).map(|(at, c)| (c, at == 0))
@@ -103,14 +104,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_constraint_for_now_tells_whose_it_is() {
+    fn a_temporary_constraint_id_names_its_node() {
         let id = for_now("cli-ban-a-on-n1", 7, "stand-by-2");
         assert_eq!(for_now_by(&id), Some("stand-by-2"));
         assert_eq!(for_now_by("away-for-now-asked-by-n1"), None);
     }
 
     #[test]
-    fn references_and_status_take_no_ids() {
+    fn references_and_status_define_no_ids() {
         let doc = Document::parse(
             "<cib><configuration><nodes><node id='n'/><node id='t'/></nodes><acls><acl_target id='u'><role id='r'/></acl_target></acls>\
              <tags><tag id='t'><obj_ref id='x'/></tag></tags></configuration>\

@@ -27,7 +27,7 @@ impl fmt::Display for Misread {
     }
 }
 
-/// All of them, including those in sets that a rule applies only at times.
+/// Finds all such settings, including those in sets that a rule applies only at times.
 pub fn all(cib: &Cib) -> Vec<Misread> {
     let mut search = Search { cib, found: Vec::new() };
     for (section, sets, place, tables) in [
@@ -48,7 +48,7 @@ pub fn all(cib: &Cib) -> Vec<Misread> {
     search.found
 }
 
-/// Those that `new` has and `old` has not.
+/// Finds those settings of `new` that `old` does not have.
 pub fn since(old: &Cib, new: &Cib) -> Vec<Misread> {
     let mut found = all(new);
     if !found.is_empty() {
@@ -60,7 +60,7 @@ pub fn since(old: &Cib, new: &Cib) -> Vec<Misread> {
 
 struct Owner<'a> {
     id: &'a str,
-    /// Its name in a sentence.
+    /// Describes the owner for a message.
     place: &'a dyn Fn() -> String,
     tables: &'a [&'a [Setting]],
 }
@@ -150,7 +150,7 @@ fn shown(text: &str) -> String {
     if shown.is_empty() || shown.contains(' ') { format!("\"{shown}\"") } else { shown }
 }
 
-/// The end of the sentence about a value that does not fit its type.
+/// If the value does not fit its type, returns the end of the sentence that says so.
 fn problem(kind: &str, name: &str, value: &str) -> Option<String> {
     let unreadable = |advice: &str| Some(format!("cannot be read; use {advice}"));
     let is_boolean_or_word = kind == "boolean" || kind.starts_with("select:");
@@ -160,7 +160,7 @@ fn problem(kind: &str, name: &str, value: &str) -> Option<String> {
     match kind {
         "boolean" if boolean::parse(value).is_none() => unreadable("true or false"),
         "score" => score_problem(value),
-        // A negative one is calculated from the watchdog's.
+        // A negative value means that the wait is computed from the watchdog's timeout.
         "timeout" if name.ends_with("watchdog-timeout") => {
             time_problem(value.strip_prefix('-').unwrap_or(value))
         }
@@ -174,7 +174,7 @@ fn problem(kind: &str, name: &str, value: &str) -> Option<String> {
         _ => {
             let words = kind.strip_prefix("select:")?;
             let is_known =
-                words.split(',').any(|word| word.eq_ignore_ascii_case(value)) || is_older_word(name, value);
+                words.split(',').any(|word| word.eq_ignore_ascii_case(value)) || is_legacy_value(name, value);
             if is_known { None } else { unreadable(&format!("one of {}", words.replace(',', ", "))) }
         }
     }
@@ -184,8 +184,8 @@ fn is_integer(value: &str, may_be_negative: bool) -> bool {
     value.trim().parse::<i64>().is_ok_and(|number| may_be_negative || number >= 0)
 }
 
-/// Words that are still read, and that commands no longer offer.
-fn is_older_word(name: &str, value: &str) -> bool {
+/// Whether this is a legacy value that the cluster reads but that commands do not offer.
+fn is_legacy_value(name: &str, value: &str) -> bool {
     match name {
         "target-role" | "role" => Role::parse(value).is_some_and(|role| role != Role::Unknown),
         "on-fail" => matches!(value, "nothing" | "migrate"),
@@ -225,23 +225,23 @@ fn time_problem(value: &str) -> Option<String> {
     }
 }
 
-/// The known name that differs only by case, by `_` for `-`, by a slip or two, or by a missing first word.
+/// The known name that differs only by case, by `_` for `-`, by up to two typos, or by a missing first word.
 fn nearest(name: &str, tables: &[&[Setting]]) -> Option<&'static str> {
     let name = name.trim().to_ascii_lowercase().replace('_', "-");
-    let slips_max = match name.len() {
+    let typos_max = match name.len() {
         0..5 => 0,
         5..10 => 1,
         _ => 2,
     };
     let known = || tables.iter().copied().flatten().flat_map(Setting::names);
-    let similar = known().filter(|known| known.len().abs_diff(name.len()) <= slips_max);
+    let similar = known().filter(|known| known.len().abs_diff(name.len()) <= typos_max);
     let closest = similar.map(|known| (strsim::osa_distance(&name, known), known)).min();
-    let is_its_end =
+    let has_name_as_suffix =
         |known: &&str| name.len() >= 7 && known.split_once('-').is_some_and(|(_, end)| end == name);
     closest
-        .filter(|(slips, _)| *slips <= slips_max)
+        .filter(|(typos, _)| *typos <= typos_max)
         .map(|(_, known)| known)
-        .or_else(|| known().find(is_its_end))
+        .or_else(|| known().find(has_name_as_suffix))
 }
 
 #[cfg(test)]

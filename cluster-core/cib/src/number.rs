@@ -1,11 +1,11 @@
-//! Numbers as they stand in a configuration. What follows one is ignored: `10.5` is the integer 10.
+//! Parses numbers in a configuration. Text after a number is ignored: `10.5` is the integer 10.
 
-/// The integer a text begins with; `None` when there is none, or none that fits.
+/// The integer at the start of the text; `None` if there is none or it overflows.
 pub fn integer(text: &str) -> Option<i64> {
     integer_text(text).parse().ok()
 }
 
-/// Its sign and digits.
+/// The sign and digits of the integer at the start of the text.
 pub(crate) fn integer_text(text: &str) -> &str {
     let text = text.trim_start();
     let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
@@ -35,8 +35,8 @@ pub fn decimal(text: &str) -> Option<f64> {
 }
 
 #[test]
-fn numbers_end_where_they_end() {
-    for (text, whole, broken) in [
+fn text_after_a_number_is_ignored() {
+    for (text, whole, fractional) in [
         ("10.5", Some(10), Some(10.5)),
         (" -3x", Some(-3), Some(-3.0)),
         ("+5", Some(5), Some(5.0)),
@@ -51,6 +51,6 @@ fn numbers_end_where_they_end() {
         (".", None, None),
         ("é", None, None),
     ] {
-        assert_eq!((integer(text), decimal(text)), (whole, broken), "{text}");
+        assert_eq!((integer(text), decimal(text)), (whole, fractional), "{text}");
     }
 }

@@ -11,7 +11,7 @@ use smol_str::SmolStr;
 /// Names and values in the order in which they were found.
 pub type Values = IndexMap<SmolStr, SmolStr, FxBuildHasher>;
 
-/// The values that the blocks `kind` directly in `parent` give.
+/// Resolves the values of the `kind` blocks that are children of `parent`.
 pub fn resolve(doc: &Document, parent: Element, kind: &str, ctx: &RuleContext) -> Values {
     let blocks: Vec<Element> = doc.children_named(parent, kind).collect();
     let mut values = Values::default();
@@ -19,9 +19,9 @@ pub fn resolve(doc: &Document, parent: Element, kind: &str, ctx: &RuleContext) -
     values
 }
 
-/// Adds what the blocks say; what is known already stays. Of two blocks the one with the higher score
-/// counts, on a tie the later one, before all others the one with the id `first`; within a block the first
-/// value of a name. A block whose rule fails does not count.
+/// Adds the blocks' values to `values`, without overwriting existing ones. The block with the id `first` takes
+/// precedence, then the higher score, and on a tie the later block. Within a block, the first value of a name wins. A
+/// block whose rule fails is skipped.
 pub fn resolve_blocks(
     doc: &Document,
     blocks: &[Element],
@@ -40,7 +40,7 @@ pub fn resolve_blocks(
     }
 }
 
-/// The blocks with references followed, the one that counts most first.
+/// Follows references, and sorts the blocks by descending precedence.
 pub(crate) fn by_precedence(doc: &Document, blocks: &[Element], first: Option<&str>) -> Vec<Element> {
     let mut blocks: Vec<Element> =
         blocks.iter().rev().filter_map(|block| rules::referenced(doc, *block)).collect();
@@ -54,7 +54,7 @@ pub(crate) fn by_precedence(doc: &Document, blocks: &[Element], first: Option<&s
     blocks
 }
 
-/// Do the values of these blocks depend on the context?
+/// Whether any of the blocks has a rule, so that their values depend on the context.
 pub fn have_rules(doc: &Document, blocks: &[Element]) -> bool {
     let has_rule = |block| doc.child(block, "rule").is_some();
     blocks.iter().filter_map(|block| rules::referenced(doc, *block)).any(has_rule)
@@ -64,7 +64,7 @@ pub fn have_rules(doc: &Document, blocks: &[Element]) -> bool {
 pub(crate) fn values_of<'a>(doc: &'a Document, block: Element, visit: &mut impl FnMut(&'a str, &'a str)) {
     for pair in doc.children(block) {
         match doc.name(pair) {
-            // As configurations were written long ago.
+            // Very old schemas wrap the pairs in this element.
             "attributes" => values_of(doc, pair, visit),
             "nvpair" => {
                 // A reference may carry a name of its own.
@@ -81,7 +81,7 @@ pub(crate) fn values_of<'a>(doc: &'a Document, block: Element, visit: &mut impl 
     }
 }
 
-// ---- one block, by name
+// Access to the pairs of one block, by name.
 
 pub fn find(doc: &Document, block: Element, name: &str) -> Option<Element> {
     doc.children_named(block, "nvpair").find(|p| doc.attr(*p, "name") == Some(name))
@@ -96,7 +96,7 @@ pub fn value<'a>(doc: &'a Document, owner: Element, kind: &str, name: &str) -> O
     doc.children_named(owner, kind).find_map(|block| get(doc, block, name))
 }
 
-/// Sets or adds; a new pair gets the id `BLOCK-NAME`.
+/// Sets the value, or adds a pair with the id `BLOCK-NAME`. Duplicates of the name are removed.
 pub fn set(doc: &mut Document, block: Element, name: &str, value: &str) {
     let pairs = doc.children_named(block, "nvpair");
     let found: Vec<Element> = pairs.filter(|pair| doc.attr(*pair, "name") == Some(name)).collect();
@@ -131,7 +131,7 @@ pub fn remove(doc: &mut Document, block: Element, name: &str) -> bool {
     found
 }
 
-/// As in pcs: an empty value removes.
+/// As [`set`], but an empty value removes the pair, as in pcs.
 pub fn set_or_remove(doc: &mut Document, block: Element, name: &str, value: &str) {
     if value.is_empty() {
         remove(doc, block, name);

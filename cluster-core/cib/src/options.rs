@@ -20,7 +20,7 @@ pub enum NoQuorumPolicy {
     Fence,
 }
 
-/// A view of a CIB; it is cheap to make. Properties with two names may be asked for by either.
+/// A cheap view of the cluster properties. A property with two names can be looked up by either.
 pub struct ClusterOptions<'a> {
     cib: &'a Document,
     /// The sets in effect, by precedence.
@@ -29,7 +29,7 @@ pub struct ClusterOptions<'a> {
 }
 
 impl<'a> ClusterOptions<'a> {
-    /// `now`: seconds since the epoch.
+    /// `now` is in seconds since 1970.
     pub fn at(cib: &'a Cib, now: i64) -> ClusterOptions<'a> {
         let mut sets = sets(cib);
         let next_change = Cell::new(None);
@@ -41,7 +41,7 @@ impl<'a> ClusterOptions<'a> {
         ClusterOptions { cib, sets, next_change: next_change.get() }
     }
 
-    /// For a caller that has its own context of rules, which also learns of the next change.
+    /// Evaluates the given sets in the caller's rule context, whose `next_change` is updated too.
     pub fn of_sets(cib: &'a Document, sets: &[Element], context: &RuleContext) -> ClusterOptions<'a> {
         let mut sets = nvpair::by_precedence(cib, sets, Some(BOOTSTRAP));
         sets.retain(|set| rules::any_passes(cib, *set, context));

@@ -1,6 +1,8 @@
+//! The roles of resource instances.
+
 use std::fmt;
 
-/// What an instance of a resource is doing, or should; ordered as the scheduler compares them.
+/// The current or target role of a resource instance. The variants are ordered as the scheduler compares them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub enum Role {
     #[default]
@@ -12,7 +14,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// Old names are accepted, and case does not matter; `None` for anything else.
+    /// Parses a role, ignoring case. The legacy names `Master` and `Slave` are accepted.
     pub fn parse(text: &str) -> Option<Role> {
         const NAMES: [(&str, Role); 7] = [
             ("Unknown", Role::Unknown),

@@ -8,7 +8,7 @@ use rhapsody_xml::Element;
 
 /// Node attribute with every path of the disks that sbd reads on that node, separated by `;`.
 pub const DISKS_ATTRIBUTE: &str = "#sbd-disks";
-/// What to do about a node where sbd reads no disk.
+/// Advice for a node on which sbd reads no disk.
 pub const ADVICE: &str = "Run 'rhapsody stonith sbd enable' with the same disks, and restart the cluster";
 /// Node attribute that says why the node's watchdog does not fit the cluster's settings.
 pub const MISFIT_ATTRIBUTE: &str = "#watchdog-misfit";
@@ -23,7 +23,7 @@ const DISK_PARAMETERS: [&str; 3] = ["devices", "device", "sbd_device"];
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Device {
     pub id: String,
-    /// Empty where the agent takes them from sbd's own configuration.
+    /// Empty if the agent takes the disks from sbd's own configuration.
     pub disks: Vec<String>,
 }
 

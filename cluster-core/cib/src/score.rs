@@ -30,8 +30,8 @@ impl Score {
         Some(Score::clamped(if text.starts_with('-') { -size } else { size }))
     }
 
-    /// As the cluster reads what stands in a configuration: what follows a number is ignored, and the
-    /// colours of node health are scores.
+    /// Parses a stored score as the cluster does: text after a number is ignored, and the colours of node health are
+    /// accepted.
     pub fn read(text: &str) -> Option<Score> {
         let text = text.trim();
         match text.to_ascii_lowercase().as_str() {
@@ -42,7 +42,7 @@ impl Score {
     }
 
     pub fn clamped(value: i64) -> Score {
-        // Within a million, so it fits.
+        // The clamped value fits into an `i32`.
         Score(value.clamp(-1_000_000, 1_000_000) as i32)
     }
 
@@ -51,7 +51,7 @@ impl Score {
     }
 }
 
-/// Minus infinity beats plus infinity, which beats numbers; numbers are clamped.
+/// Minus infinity takes precedence over plus infinity, and both over finite scores. Finite sums are clamped.
 impl Add for Score {
     type Output = Score;
 

@@ -1,18 +1,18 @@
-//! Values that are nobody's business but of those who may change them: passwords of fence devices
-//! and services.
+//! Hides secrets, such as the passwords of fence devices and services, from users without write permission, and
+//! restores them when such a CIB is written back.
 
 use crate::Cib;
 use rhapsody_xml::{Document, Element};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
-/// What stands in place of a secret.
+/// The placeholder that replaces a secret.
 pub const HIDDEN: &str = "****";
 
-/// Of one or two letters every text is full.
+/// Shorter secrets are not scrubbed from texts, because they would match almost everywhere.
 const SECRET_BYTES_MIN: usize = 3;
 
-/// Parts of names, in lower case, that say so.
+/// An option whose lower-case name contains one of these holds a secret.
 const SECRET: &[&str] = &[
     "passw",
     "passphrase",
@@ -31,16 +31,16 @@ const SECRET: &[&str] = &[
     "applicationkey",
     "consumerkey",
     "bindpw",
-    // Redis's.
+    // Used by Redis.
     "requirepass",
     "masterauth",
-    // Of the alert agent for SNMP: `-A PASSWORD`.
+    // The options of the SNMP alert agent can contain `-A PASSWORD`.
     "trap_options",
     // The key of an IPMI board.
     "hexadecimal_kg",
 ];
 
-/// These only as whole words of a name: `bypass` is none.
+/// These match only whole words of a name, so that `bypass` is not a secret.
 const SECRET_WORDS: &[&str] = &["pass", "pw", "pwd", "psk"];
 
 /// Whether an option of this name holds a secret.
@@ -50,7 +50,7 @@ pub fn is_secret(name: &str) -> bool {
         || name.split(['_', '-']).any(|word| SECRET_WORDS.contains(&word))
 }
 
-/// A value as those see it who may only read, and what is hidden in it; `None` where nothing is.
+/// Returns the value as read-only users see it, and the secret that was hidden. `None` if it has no secret.
 fn hidden(name: &str, value: &str) -> Option<(String, String)> {
     if value.is_empty() {
         return None;
@@ -63,7 +63,7 @@ fn hidden(name: &str, value: &str) -> Option<(String, String)> {
     Some((shown, value[password].to_owned()))
 }
 
-/// Where the password stands in `https://user:password@host/path`.
+/// The range of the password in `https://user:password@host/path`.
 fn password_in_address(value: &str) -> Option<Range<usize>> {
     let start = value.find("://")? + "://".len();
     let authority = value[start..].split(['/', '?', '#', ' ']).next().unwrap_or_default();
@@ -72,7 +72,7 @@ fn password_in_address(value: &str) -> Option<Range<usize>> {
     (password < end).then_some(password..end)
 }
 
-/// From the first secret to the last in `user=joe,password=x` or `host=db password='x y'`.
+/// The range from the first secret to the end of the last in `user=joe,password=x` or `host=db password='x y'`.
 fn secrets_in_options(value: &str) -> Option<Range<usize>> {
     const BETWEEN: [char; 4] = [',', ' ', ';', '&'];
     let mut found = value.match_indices('=').filter_map(|(at, _)| {
@@ -88,7 +88,7 @@ fn secrets_in_options(value: &str) -> Option<Range<usize>> {
     Some(first.start..found.map(|secret| secret.end).fold(first.end, usize::max))
 }
 
-/// Elements that may hold a secret, with the name and the value that say so.
+/// The elements that may hold a secret, each with its name and value. The name of a recipient is empty.
 fn holders(doc: &Document) -> impl Iterator<Item = (Element, &str, &str)> {
     doc.descendants(doc.root()).filter_map(|e| {
         let name = match doc.name(e) {
@@ -100,8 +100,8 @@ fn holders(doc: &Document) -> impl Iterator<Item = (Element, &str, &str)> {
     })
 }
 
-/// Hides the secrets of a CIB, and returns what they were. Digests of their resources' operations
-/// are hidden with them: a guess could be tried against those.
+/// Hides the secrets of a CIB and returns them. The operation digests of their resources are hidden too, because a
+/// guessed secret could be verified against them.
 pub fn hide(doc: &mut Document) -> BTreeSet<String> {
     let found = holders(doc).filter_map(|(e, name, value)| {
         let (shown, secret) = hidden(name, value)?;
@@ -130,7 +130,7 @@ pub fn hide(doc: &mut Document) -> BTreeSet<String> {
         for digest in ["op-restart-digest", "op-secure-digest"] {
             doc.remove_attr(operation, digest);
         }
-        // Agents like to tell with what they could not log in.
+        // Agents often quote the credentials when a login fails.
         if let Some(reason) = doc.attr(operation, "exit-reason") {
             let reason = scrub(reason.to_owned(), &values);
             doc.set_attr(operation, "exit-reason", &reason);
@@ -139,7 +139,7 @@ pub fn hide(doc: &mut Document) -> BTreeSet<String> {
     values
 }
 
-/// Hides secrets wherever they stand in a text.
+/// Replaces every occurrence of the secrets in a text.
 pub fn scrub(mut text: String, secrets: &BTreeSet<String>) -> String {
     let mut secrets: Vec<&String> =
         secrets.iter().filter(|secret| secret.len() >= SECRET_BYTES_MIN).collect();
@@ -152,18 +152,18 @@ pub fn scrub(mut text: String, secrets: &BTreeSet<String>) -> String {
     text
 }
 
-/// What an agent has said, without the secrets among the parameters that it was given.
+/// Scrubs an agent's output of the secrets among the parameters that the agent was given.
 pub fn scrub_given(text: String, params: &BTreeMap<String, String>) -> String {
     let secrets = params.iter().filter_map(|(name, value)| Some(hidden(name, value)?.1));
     if text.is_empty() { text } else { scrub(text, &secrets.collect()) }
 }
 
-/// Whether `shown` is what those see of a value who may only read, and is not all of it.
+/// Whether `value` has a secret, and `shown` is that value with the secret hidden.
 pub fn is_shown_as(name: &str, value: &str, shown: &str) -> bool {
     shown != value && hidden(name, value).is_some_and(|(hidden, _)| hidden == shown)
 }
 
-/// Whether something is hidden in this value.
+/// Whether the value has the placeholder in place of a secret.
 fn is_hidden(name: &str, value: &str) -> bool {
     value.contains(HIDDEN) && hidden(name, value).is_some_and(|(_, secret)| secret == HIDDEN)
 }
@@ -173,7 +173,7 @@ pub fn are_hidden(doc: &Document) -> bool {
     holders(doc).any(|(_, name, value)| is_hidden(name, value))
 }
 
-/// Whether an attribute of a node is a secret: those are shown in every status.
+/// Whether a node attribute holds a secret. Node attributes appear in every status.
 pub fn of_nodes(cib: &Cib) -> bool {
     let blocks = cib.nodes().into_iter().chain(cib.status()).flat_map(|section| cib.children(section));
     let mut pairs = blocks.flat_map(|node| cib.descendants(node)).filter(|e| cib.name(*e) == "nvpair");
@@ -183,17 +183,17 @@ pub fn of_nodes(cib: &Cib) -> bool {
     })
 }
 
-/// A secret that nobody knows any more: only what stands in its place is left.
+/// A placeholder whose secret cannot be restored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lost {
-    /// Of the option; empty for the address of a recipient.
+    /// The name of the option; empty for the address of a recipient.
     pub name: String,
-    /// Id of the resource, node, ... that has it.
+    /// The id of the resource, node or other element that has the option.
     pub owner: String,
 }
 
-/// A CIB from which secrets were hidden takes the place of `old`: where that has them under the same ids they
-/// stay what they are. Otherwise they are lost.
+/// Prepares `new` to replace `old` by restoring each hidden secret from the element of `old` with the same id. Fails
+/// if `old` has no matching secret.
 pub fn put_back(old: &Document, new: &mut Document) -> Result<(), Lost> {
     let masks: Vec<(Element, String, String)> = holders(new)
         .filter(|(_, name, value)| is_hidden(name, value))
@@ -205,21 +205,21 @@ pub fn put_back(old: &Document, new: &mut Document) -> Result<(), Lost> {
     let known: HashMap<&str, (&str, &str)> =
         holders(old).filter_map(|(e, name, value)| Some((old.attr(e, "id")?, (name, value)))).collect();
     for (e, name, value) in masks {
-        let there = new.attr(e, "id").and_then(|id| known.get(id));
-        match there {
-            // Also where the old one had no more than that.
-            Some((_, there)) if *there == value => {}
-            Some((same, there)) if *same == name && is_shown_as(&name, there, &value) => {
-                new.set_attr(e, "value", there);
+        let previous = new.attr(e, "id").and_then(|id| known.get(id));
+        match previous {
+            // The old CIB has the same placeholder.
+            Some((_, previous)) if *previous == value => {}
+            Some((same, previous)) if *same == name && is_shown_as(&name, previous, &value) => {
+                new.set_attr(e, "value", previous);
             }
-            _ => return Err(Lost { name, owner: around(new, e) }),
+            _ => return Err(Lost { name, owner: enclosing_id(new, e) }),
         }
     }
     Ok(())
 }
 
-/// Id of what has the block with this element.
-fn around(doc: &Document, e: Element) -> String {
+/// The id of the element that owns the attribute set containing `e`.
+fn enclosing_id(doc: &Document, e: Element) -> String {
     let mut at = doc.parent(e);
     while let Some(block) = at
         && doc.name(block).ends_with("attributes")
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_hidden_is_put_back_or_refused() {
+    fn placeholders_are_restored_or_refused() {
         let cib = |pairs: &str| {
             let text = format!(
                 r#"<cib><configuration><resources><primitive id="f"><instance_attributes id="i">{pairs}
@@ -309,7 +309,7 @@ mod tests {
         assert!(!are_hidden(&copy) && put_back(&old, &mut copy) == Ok(()));
         hide(&mut copy);
         assert!(are_hidden(&copy) && copy.to_xml() != old.to_xml());
-        // It is itself the file that somebody works on.
+        // Placeholders are accepted if the old CIB has them too, as when a user edits a saved copy.
         let mut masked = copy.clone();
         assert_eq!(put_back(&copy, &mut masked), Ok(()));
         assert_eq!(masked.to_xml(), copy.to_xml());
@@ -318,7 +318,7 @@ mod tests {
 
         let stars = cib(&pair("2", "ip", HIDDEN));
         assert_eq!(put_back(&old, &mut stars.clone()), Ok(()), "no secret");
-        // Another pair, another name, and another host that would get the password.
+        // Refused: another id, another name, and another host that would receive the password.
         for new in
             [pair("9", "passwd", HIDDEN), pair("2", "passwd", HIDDEN), pair("3", "url", "ftp://u:****@x/")]
         {

@@ -1,5 +1,5 @@
-//! A configuration as it lies on a disk: one line of ours, an XML comment, and the XML itself, so
-//! that any tool that reads a CIB reads the file.
+//! The file format of a stored configuration: a header line, followed by the XML. The header is an XML comment, so
+//! any tool that reads a CIB can read the file.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::{Deserialize, Serialize};
@@ -13,11 +13,11 @@ const FORMAT: u32 = 1;
 pub struct Stored {
     /// The CIB without status.
     pub xml: String,
-    /// What its writer wants to find again; empty in a file that was made by hand.
+    /// Opaque persistent state of the writer; empty in a file that was created manually.
     pub meta: Vec<u8>,
     pub admin_epoch: u64,
     pub epoch: u64,
-    /// Where one came from that lost in a merge.
+    /// The origin of a configuration that was discarded when partitions merged.
     pub origin: String,
 }
 
@@ -36,7 +36,7 @@ pub enum StoredError {
     Newer(u32),
 }
 
-/// Read before the rest of the head, which a newer format may have changed.
+/// Parsed before the rest of the header, which a newer format may have changed.
 #[derive(Deserialize)]
 struct Marker {
     #[serde(default)]
@@ -47,7 +47,7 @@ struct Marker {
 struct Head {
     #[serde(default)]
     format_version: u32,
-    /// Over meta and XML.
+    /// The checksum of the meta data and the XML.
     sha256: String,
     admin_epoch: u64,
     epoch: u64,
@@ -67,12 +67,12 @@ impl Stored {
             // A comment must not contain two hyphens in a row.
             origin: self.origin.replace("--", "- -"),
         };
-        // Strings and numbers are always JSON.
+        // Serializing strings and numbers cannot fail.
         let head = serde_json::to_string(&head).unwrap_or_default();
         format!("<!-- rhapsody {head} -->\n{}", self.xml)
     }
 
-    /// Refuses a file that is not as it was written.
+    /// Parses a file, and verifies its format version and checksum.
     pub fn parse(text: &str) -> Result<Stored, StoredError> {
         let (head, xml) = text.split_once('\n').ok_or(StoredError::Head)?;
         let head = head.strip_prefix("<!-- rhapsody ").and_then(|head| head.strip_suffix(" -->"));
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_comes_back_as_it_was_or_not_at_all() {
+    fn a_file_round_trips_and_damage_is_detected() {
         let stored = Stored {
             xml: "<cib epoch=\"4\"><configuration/><status/></cib>\n".to_owned(),
             meta: vec![1, 255],

@@ -1,4 +1,4 @@
-//! Points in time: seconds since 1970 and ISO 8601 texts. Nothing here asks a clock.
+//! Converts between seconds since 1970 and ISO 8601 texts. No function here reads a clock.
 
 mod read;
 
@@ -10,13 +10,13 @@ use jiff::tz::{Offset, TimeZone};
 use jiff::{Span, Timestamp};
 use std::sync::LazyLock;
 
-/// The calendar at a time, as a clock with this offset shows it.
+/// The civil date and time of a timestamp at this UTC offset.
 pub fn civil(seconds: i64, utc_offset_s: i32) -> Option<DateTime> {
     let offset = Offset::from_seconds(utc_offset_s).ok()?;
     Some(offset.to_datetime(Timestamp::from_second(seconds).ok()?))
 }
 
-/// The time at which a clock with this offset shows this.
+/// The timestamp of a civil date and time at this UTC offset.
 fn timestamp(shown: DateTime, utc_offset_s: i32) -> Option<i64> {
     Some(Offset::from_seconds(utc_offset_s).ok()?.to_timestamp(shown).ok()?.as_second())
 }
@@ -39,7 +39,7 @@ pub fn format_ctime(seconds: i64, utc_offset_s: i32) -> String {
 
 /// The zone of this machine, read once as the C library does it.
 pub fn zone() -> TimeZone {
-    // `TimeZone::system` lists all zones that there are first, which takes a quarter of the time of a `status`.
+    // `TimeZone::system` first lists all installed zones, which takes a quarter of the run time of `status`.
     static ZONE: LazyLock<TimeZone> = LazyLock::new(|| {
         let file = std::fs::read("/etc/localtime").ok().filter(|_| std::env::var_os("TZ").is_none());
         file.and_then(|bytes| TimeZone::tzif("local", &bytes).ok()).unwrap_or_else(TimeZone::system)
@@ -47,7 +47,7 @@ pub fn zone() -> TimeZone {
     ZONE.clone()
 }
 
-/// How far the clock of this machine is ahead of UTC at a time.
+/// The local time zone's UTC offset at the given time.
 pub fn local_offset_s(seconds: i64) -> i32 {
     Timestamp::from_second(seconds).map_or(0, |at| zone().to_offset(at).seconds())
 }
@@ -73,9 +73,8 @@ pub fn parse_local(text: &str) -> Option<i64> {
     Some(civil.to_zoned(zone()).ok()?.timestamp().as_second())
 }
 
-/// Moves a time on the calendar: by years, then months (the last day of a month stays in the month), days
-/// and seconds. A year later is the same day of the year, as Pacemaker counts: after 31 March 2024 that is
-/// 1 April 2025.
+/// Adds a calendar duration: first years, then months (clamped to the month's last day), days and seconds. As in
+/// Pacemaker, adding years keeps the day of the year, so a year after 31 March 2024 is 1 April 2025.
 pub fn add(seconds: i64, duration: Duration, utc_offset_s: i32) -> Option<i64> {
     let start = civil(seconds, utc_offset_s)?;
     let mut date = start.date();

@@ -1,4 +1,4 @@
-//! Old CIBs as newer schemas would say them, in memory, so that the scheduler knows one language.
+//! Upgrades an old CIB to the newest schema in memory, so that the scheduler only handles one schema.
 //!
 //! The steps of the 2.x to 3.x upgrade are what `cibadmin --upgrade` can be seen to do; those to
 //! 4.0 follow Pacemaker's documentation. Both spellings of options that were only renamed
@@ -8,11 +8,11 @@ use crate::{Cib, ids, nvpair};
 use rhapsody_xml::{Document, Element, xpath::Xpath};
 use std::borrow::Cow;
 
-/// The schema whose language the result speaks.
+/// The schema that an upgraded CIB conforms to.
 pub const NEWEST_SCHEMA: &str = "pacemaker-4.0";
 
 impl Cib {
-    /// This CIB in the newest schema's terms; borrowed when it already is.
+    /// Returns this CIB upgraded to the newest schema. It is borrowed if nothing needs to change.
     pub fn upgraded(&self) -> Cow<'_, Cib> {
         if !needs_upgrade(self) {
             return Cow::Borrowed(self);
@@ -22,7 +22,7 @@ impl Cib {
         Cow::Owned(cib)
     }
 
-    /// The same in place.
+    /// Upgrades this CIB in place.
     pub fn upgrade(&mut self) {
         if self.schema_number().is_some_and(|v| v < (3, 0)) {
             to_3(self);
@@ -35,21 +35,21 @@ impl Cib {
             }
         }
         ping_nodes(self);
-        dead_meta_attributes(self);
+        remove_obsolete_meta_attributes(self);
         let root = self.root();
         self.set_attr(root, "validate-with", NEWEST_SCHEMA);
     }
 
-    /// What [`Cib::upgrade`] leaves out although it meant something, in whole sentences.
+    /// Returns a sentence for each meaningful setting that [`Cib::upgrade`] would drop.
     pub fn upgrade_warnings(&self) -> Vec<String> {
-        let told = |constraint: Element| {
+        let warning = |constraint: Element| {
             format!(
                 "Dropping lifetime element from constraint {} because lifetime elements are no longer supported. Any \
                  rules contained there will no longer apply to the constraint",
                 self.attr(constraint, "id").unwrap_or_default()
             )
         };
-        with_dropped_lifetime(self).into_iter().map(told).collect()
+        with_dropped_lifetime(self).into_iter().map(warning).collect()
     }
 
     /// `pacemaker-3.9` as (3, 9); None for `none` and unknown ones.
@@ -59,10 +59,10 @@ impl Cib {
     }
 }
 
-const DEAD_META: [&str; 6] =
+const OBSOLETE_META: [&str; 6] =
     ["restart-type", "restart_type", "can_fail", "can-fail", "role_after_failure", "role-after-failure"];
 
-/// Would [`Cib::upgrade`] do more than change the name of the schema?
+/// Whether [`Cib::upgrade`] would change more than the name of the schema.
 fn needs_upgrade(cib: &Cib) -> bool {
     if cib.schema_number().is_some_and(|v| v < (3, 0)) {
         return true;
@@ -72,24 +72,24 @@ fn needs_upgrade(cib: &Cib) -> bool {
         "master" | "lifetime" => true,
         "rsc_location" => cib.children_named(e, "rule").nth(1).is_some(),
         "node" => cib.attr(e, "type") == Some("ping"),
-        "nvpair" => is_dead(cib, e),
+        "nvpair" => is_obsolete(cib, e),
         _ => false,
     })
 }
 
-fn is_dead(doc: &Document, pair: Element) -> bool {
-    doc.attr(pair, "name").is_some_and(|n| DEAD_META.contains(&n))
+fn is_obsolete(doc: &Document, pair: Element) -> bool {
+    doc.attr(pair, "name").is_some_and(|n| OBSOLETE_META.contains(&n))
         && doc.parent(pair).is_some_and(|p| doc.name(p) == "meta_attributes")
 }
 
 fn select(doc: &Document, path: &str) -> Vec<Element> {
-    // The paths are constants of this file; a wrong one would select nothing in every test.
+    // The paths are constants of this file, so the tests would reveal one that does not parse.
     Xpath::parse(path).map(|p| p.select(doc)).unwrap_or_default()
 }
 
 // ---- 2.x to 3.0
 
-/// Old names of cluster options and what they became; an empty one is dropped.
+/// Old names of cluster options with their new names. An option with an empty new name is dropped.
 const OPTIONS: [(&str, &str); 23] = [
     ("cluster_recheck_interval", "cluster-recheck-interval"),
     ("cluster_delay", "cluster-delay"),
@@ -129,7 +129,7 @@ fn to_3(cib: &mut Cib) {
     }
 }
 
-/// Renames cluster options; those that are defaults of resources and operations move there.
+/// Renames cluster options, and moves those that are resource or operation defaults to their sections.
 fn options(cib: &mut Cib) {
     for pair in select(cib, "/cib/configuration/crm_config/cluster_property_set/nvpair") {
         let Some(name) = cib.attr(pair, "name").map(str::to_owned) else { continue };
@@ -158,7 +158,7 @@ fn options(cib: &mut Cib) {
     }
 }
 
-/// What an operation required is now said by its resource.
+/// Moves `requires` from a start or promote operation to its resource, and drops it from other operations.
 fn requires(cib: &mut Cib, op: Element) {
     let mut value = cib.attr(op, "requires").map(str::to_owned);
     cib.remove_attr(op, "requires");
@@ -179,8 +179,8 @@ fn requires(cib: &mut Cib, op: Element) {
 
 // ---- 3.x to 4.0
 
-/// `<master>` becomes a clone with promotable=true.
-/// The new block comes first and counts most, whatever the others say.
+/// Turns each `<master>` into a clone with `promotable=true`. The new block comes first and has the score INFINITY,
+/// so that it overrides the other blocks.
 fn masters(cib: &mut Cib) {
     for master in select(cib, "/cib/configuration/resources//master") {
         cib.rename(master, "clone");
@@ -193,7 +193,7 @@ fn masters(cib: &mut Cib) {
     }
 }
 
-/// A location has one rule at most, and its lifetime is part of the rule.
+/// Splits a location with several rules into one constraint for each rule, and merges its lifetime into the rule.
 fn locations(cib: &mut Cib) {
     for location in select(cib, "/cib/configuration/constraints/rsc_location") {
         let rules: Vec<Element> = cib.children_named(location, "rule").collect();
@@ -203,7 +203,7 @@ fn locations(cib: &mut Cib) {
                 Some(parent) => parent,
                 None => break,
             };
-            // Behind the ones made before, so that document order stays that of the rules.
+            // Insert behind the earlier copies, so that the constraints keep the order of the rules.
             let made = rules.iter().position(|r| r == rule).unwrap_or(1);
             let position = cib.position(location) + made;
             let copy = cib.insert(parent, position, "rsc_location");
@@ -227,7 +227,7 @@ fn locations(cib: &mut Cib) {
     }
 }
 
-/// Both the rule (or the node) and the rules of the lifetime must hold.
+/// Replaces the lifetime with a rule that requires both the location's rule (or node) and the lifetime's rules.
 fn and_lifetime(cib: &mut Cib, location: Element) {
     let Some(lifetime) = cib.child(location, "lifetime") else { return };
     let id = cib.attr(location, "id").unwrap_or("location").to_owned();
@@ -271,7 +271,7 @@ fn and_lifetime(cib: &mut Cib, location: Element) {
     cib.remove(lifetime);
 }
 
-/// Constraints whose lifetime nothing can stand for: only locations have rules.
+/// The constraints whose lifetime cannot be converted, because only locations can have rules.
 fn with_dropped_lifetime(cib: &Cib) -> Vec<Element> {
     let constraints = select(cib, "/cib/configuration/constraints/*");
     let drops = |e: &Element| {
@@ -281,7 +281,7 @@ fn with_dropped_lifetime(cib: &Cib) -> Vec<Element> {
     constraints.into_iter().filter(drops).collect()
 }
 
-/// `ping` nodes are members that run nothing and are not probed.
+/// Turns `ping` nodes into members that run no resources and are not probed.
 fn ping_nodes(cib: &mut Cib) {
     for node in select(cib, "/cib/configuration/nodes/node[@type='ping']") {
         cib.set_attr(node, "type", "member");
@@ -301,11 +301,11 @@ fn ping_nodes(cib: &mut Cib) {
     }
 }
 
-fn dead_meta_attributes(cib: &mut Cib) {
+fn remove_obsolete_meta_attributes(cib: &mut Cib) {
     let Some(configuration) = cib.configuration() else { return };
-    let dead: Vec<Element> =
-        cib.descendants(configuration).filter(|e| cib.name(*e) == "nvpair" && is_dead(cib, *e)).collect();
-    for pair in dead {
+    let obsolete: Vec<Element> =
+        cib.descendants(configuration).filter(|e| cib.name(*e) == "nvpair" && is_obsolete(cib, *e)).collect();
+    for pair in obsolete {
         cib.remove(pair);
     }
 }
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_new_already_is_only_borrowed() {
+    fn a_current_cib_is_not_copied() {
         let cib = Cib::empty();
         assert!(matches!(cib.upgraded(), Cow::Borrowed(_)));
     }
@@ -422,7 +422,7 @@ mod tests {
     }
 
     #[test]
-    fn constraints_without_rules_lose_their_lifetime_and_it_is_told() {
+    fn other_constraints_lose_their_lifetime_with_a_warning() {
         let lifetime = "<lifetime><rule id='t' score='0'><date_expression id='d' operation='gt' start='2000-01-01'/></rule></lifetime>";
         let text = format!(
             "<cib validate-with='pacemaker-3.7'><configuration><constraints>\
@@ -432,9 +432,12 @@ mod tests {
              </constraints></configuration></cib>"
         );
         let cib = Cib::parse(&text).unwrap();
-        let told = cib.upgrade_warnings();
-        assert_eq!(told.len(), 1, "{told:?}");
-        assert!(told[0].starts_with("Dropping lifetime element from constraint o because"), "{told:?}");
+        let warnings = cib.upgrade_warnings();
+        assert_eq!(warnings.len(), 1, "{warnings:?}");
+        assert!(
+            warnings[0].starts_with("Dropping lifetime element from constraint o because"),
+            "{warnings:?}"
+        );
         let cib = cib.upgraded();
         assert!(section(&cib, "constraints").contains("<rsc_order id='o' first='a' then='b'/>"));
         assert_eq!(cib.upgrade_warnings(), Vec::<String>::new());
@@ -447,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn meta_attributes_without_meaning_vanish() {
+    fn obsolete_meta_attributes_are_removed() {
         let cib = upgraded(
             "pacemaker-3.7",
             "<resources><primitive id='a'><meta_attributes id='m'><nvpair id='1' name='restart-type' value='restart'/>\

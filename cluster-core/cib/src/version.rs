@@ -1,13 +1,15 @@
+//! The version of a CIB.
+
 use std::fmt;
 
-/// What orders CIBs: compared field by field.
+/// The version of a CIB. Versions are compared field by field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Version {
     /// Set by the administrator only.
     pub admin_epoch: u64,
-    /// One more with each configuration change.
+    /// Incremented by each configuration change.
     pub epoch: u64,
-    /// One more with each status change; 0 after a configuration change.
+    /// Incremented by each status change, and reset to 0 by a configuration change.
     pub num_updates: u64,
 }
 

@@ -1,5 +1,5 @@
-//! Generated and broken CIBs, rules, patches and values: no panic, and what must hold holds.
-//! A second each in `cargo test`; RHAPSODY_FUZZ_SECONDS=N for N.
+//! Fuzz tests: generated and broken CIBs, rules, patches and values must cause no panic and keep the invariants. Each
+//! test runs for one second, or for `RHAPSODY_FUZZ_SECONDS`.
 
 use rhapsody_cib::{
     Cib, Document, Element, RuleContext, Score, Values, duration, ids, number, nvpair, patch, rules, time,
@@ -18,7 +18,7 @@ impl Random {
     }
 }
 
-fn for_a_while(test: impl Fn(&mut Random)) {
+fn fuzz(test: impl Fn(&mut Random)) {
     let seconds = std::env::var("RHAPSODY_FUZZ_SECONDS").ok().and_then(|s| s.parse().ok()).unwrap_or(1);
     let end = Instant::now() + Duration::from_secs(seconds);
     let mut seed = 0;
@@ -43,7 +43,7 @@ const SEED: &str = r#"<cib validate-with="pacemaker-2.10" admin_epoch="0" epoch=
 <tags><tag id="t"><obj_ref id="p"/></tag></tags></configuration>
 <status><node_state id="1" uname="a"/><!-- c --></status></cib>"#;
 
-/// A few edits, sensible or not; ids may collide.
+/// Makes a few random edits. The result may be invalid, and its ids may collide.
 fn mutate(doc: &mut Document, random: &mut Random) {
     const NAMES: [&str; 12] = [
         "primitive",
@@ -106,7 +106,7 @@ fn compact(doc: &Document) -> String {
 
 #[test]
 fn patches_lead_to_the_new_document() {
-    for_a_while(|random| {
+    fuzz(|random| {
         let mut old = Cib::parse(SEED).unwrap();
         mutate(&mut old, random);
         let mut new = old.clone();
@@ -117,7 +117,7 @@ fn patches_lead_to_the_new_document() {
                 let patch = patch::Patch::parse(&text).unwrap();
                 let mut applied = old.clone();
                 patch.apply_unchecked(&mut applied).unwrap();
-                // Versions that are no numbers are made numbers.
+                // Applying a patch normalizes version attributes that are not numbers.
                 let expected = {
                     let mut expected = new.clone();
                     if expected.version() != applied.version() {
@@ -126,7 +126,7 @@ fn patches_lead_to_the_new_document() {
                     compact(&expected)
                 };
                 assert_eq!(compact(&applied), expected, "{text}");
-                // The same patch may meet any other document.
+                // Applied to an unrelated document, the patch must fail cleanly or produce well-formed XML.
                 let mut other = Cib::parse(SEED).unwrap();
                 mutate(&mut other, random);
                 let before = other.to_xml();
@@ -140,9 +140,9 @@ fn patches_lead_to_the_new_document() {
 }
 
 #[test]
-fn any_document_can_be_judged_upgraded_and_read() {
+fn any_document_can_be_validated_upgraded_and_read() {
     let node: Values = [("a".into(), "1".into())].into_iter().collect();
-    for_a_while(|random| {
+    fuzz(|random| {
         let mut cib = Cib::parse(SEED).unwrap();
         mutate(&mut cib, random);
         cib.problems();
@@ -172,7 +172,7 @@ fn any_value_can_be_parsed() {
         "epoch",
         "١٢",
     ];
-    for_a_while(|random| {
+    fuzz(|random| {
         for _ in 0..100 {
             let mut chars: Vec<char> = random.pick(&seeds).chars().collect();
             for _ in 0..random.below(4) {
@@ -207,12 +207,12 @@ fn any_value_can_be_parsed() {
 }
 
 #[test]
-fn broken_patches_change_nothing_or_something_sound() {
+fn broken_patches_fail_cleanly_or_leave_well_formed_xml() {
     let old = Cib::parse(SEED).unwrap();
     let mut new = old.clone();
     mutate(&mut new, &mut Random(fastrand::Rng::with_seed(99)));
     let text = patch::diff(&old, &new).unwrap();
-    for_a_while(|random| {
+    fuzz(|random| {
         let mut doc = Document::parse(&text).unwrap();
         for _ in 0..1 + random.below(3) {
             let all: Vec<Element> = doc.descendants(doc.root()).collect();

@@ -1,5 +1,5 @@
-//! The real crm_diff and cibadmin, where they are installed, agree with us about patches and
-//! digests. With RHAPSODY_CORPUS=DIR all CIBs of a directory are compared too.
+//! Compares our patches and digests with those of crm_diff and cibadmin, if they are installed. With
+//! `RHAPSODY_CORPUS=DIR`, all CIBs in that directory are compared too.
 
 use rhapsody_cib::{Cib, Document, Version, digest, patch};
 use std::path::{Path, PathBuf};
@@ -37,7 +37,7 @@ impl Drop for Dir {
     }
 }
 
-/// A small generator: the same numbers everywhere and always.
+/// A seeded generator, so that the tests are reproducible.
 struct Random(fastrand::Rng);
 
 impl Random {
@@ -53,7 +53,7 @@ const START: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.
   <operations><op id="b-m" name="monitor" interval="10"/></operations></primitive></group><primitive id="c" class="ocf" type="Dummy"/></resources>
   <constraints/></configuration><status/></cib>"#;
 
-/// A few edits anywhere below `<configuration>`.
+/// Makes a few random edits below `<configuration>`.
 fn mutate(cib: &Cib, random: &mut Random, counter: &mut usize) -> Cib {
     let mut new = cib.clone();
     for _ in 0..1 + random.below(6) {
@@ -92,7 +92,7 @@ fn compact(doc: &Document) -> String {
     doc.compact(doc.root())
 }
 
-/// Both directions between two CIBs; false if crm_diff is not here.
+/// Checks that we and crm_diff can apply each other's patches. Returns false if crm_diff is not installed.
 fn compare(dir: &Dir, old: &Cib, new: &Cib, what: &str) -> bool {
     let old_file = dir.write("old.xml", &old.write(old.root()));
     let new_file = dir.write("new.xml", &new.write(new.root()));
@@ -113,7 +113,7 @@ fn compare(dir: &Dir, old: &Cib, new: &Cib, what: &str) -> bool {
     };
     assert_eq!(by_them(&ours), compact(new), "{what}: ours by them\n{ours}");
 
-    // Where ids are not unique, theirs do not even lead themselves to the new document.
+    // If ids are not unique, crm_diff's patch may be wrong even when crm_diff applies it.
     if by_them(&theirs) == compact(new) {
         let mut applied = old.clone();
         patch::apply(&mut applied, &theirs).unwrap();
@@ -175,7 +175,7 @@ fn all_of_a_corpus() {
         let text = std::fs::read_to_string(file).unwrap();
         let Ok(mut cib) = Cib::parse(&text) else { continue };
         assert_eq!(cib.to_xml(), text, "{}", file.display());
-        // Very old ones get patches of the first format, which nobody writes any more.
+        // For very old feature sets, crm_diff writes the obsolete patch format 1.
         let root = cib.root();
         cib.set_attr(root, "crm_feature_set", "3.16.1");
         let what = file.display().to_string();

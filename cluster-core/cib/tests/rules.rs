@@ -1,4 +1,4 @@
-//! One table of rules, judged by us and, where Pacemaker is installed, by its crm_simulate and crm_rule.
+//! Evaluates one table of rules with this crate and, if Pacemaker is installed, with crm_simulate and crm_rule.
 
 use rhapsody_cib::rules::{Effect, Unclear, effect, evaluate};
 use rhapsody_cib::{Document, RuleContext, Values, time};
@@ -21,18 +21,18 @@ const NODE: &[(&str, &str)] = &[
     ("empty", ""),
 ];
 
-/// Who thinks so: Pacemaker 2 passes some rules that are written wrong, 3 (and we) none.
+/// Whether a rule passes. Pacemaker 2 passes some malformed rules, which Pacemaker 3 and Rhapsody never do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Say {
+enum Passes {
     Yes,
     No,
     NoButPacemaker2,
 }
-use Say::*;
+use Passes::*;
 
-/// On the attributes of the node.
-const ATTRIBUTES: &[(&str, Say)] = &[
-    // Integers drop fractions and what follows; what is none is compared as text.
+/// Expressions on the attributes in `NODE`.
+const ATTRIBUTES: &[(&str, Passes)] = &[
+    // Integers ignore fractions and trailing text. Other values are compared as text.
     ("attribute='f' operation='lt' value='9' type='integer'", No),
     ("attribute='f' operation='eq' value='10' type='integer'", Yes),
     ("attribute='n' operation='eq' value='10.5' type='integer'", Yes),
@@ -51,7 +51,7 @@ const ATTRIBUTES: &[(&str, Say)] = &[
     ("attribute='v' operation='gt' value='1.9' type='version'", Yes),
     ("attribute='v' operation='eq' value='1.10.2.0' type='version'", Yes),
     ("attribute='v' operation='gt' value='1.9'", No),
-    // Without a type: text for eq, else an integer, or a number where there is a point.
+    // Without a type, `eq` compares text. Orderings compare integers, or decimals if a value has a point.
     ("attribute='n' operation='eq' value='10.0'", No),
     ("attribute='n' operation='lt' value='9'", No),
     ("attribute='n' operation='lt' value='10.5'", Yes),
@@ -59,14 +59,14 @@ const ATTRIBUTES: &[(&str, Say)] = &[
     ("attribute='s' operation='eq' value='aBC'", Yes),
     ("attribute='S' operation='eq' value='Abc'", No),
     ("attribute='n' operation='Lt' value='11'", Yes),
-    // What is not there.
+    // Missing and empty attributes.
     ("attribute='none' operation='ne' value='1'", Yes),
     ("attribute='none' operation='eq' value='1'", No),
     ("attribute='none' operation='lt' value='1'", No),
     ("attribute='none' operation='not_defined'", Yes),
     ("attribute='empty' operation='defined'", Yes),
     ("attribute='empty' operation='eq' value=''", Yes),
-    // Written wrong.
+    // Malformed expressions.
     ("attribute='n' operation='like' value='10'", No),
     ("attribute='n' operation='lt' value='11' type='float'", No),
     ("attribute='n' operation='ne'", NoButPacemaker2),
@@ -74,8 +74,8 @@ const ATTRIBUTES: &[(&str, Say)] = &[
     ("operation='defined'", No),
 ];
 
-/// Attributes of a date expression, and what it contains.
-const DATES: &[(&str, &str, Say)] = &[
+/// The attributes and the child elements of date expressions.
+const DATES: &[(&str, &str, Passes)] = &[
     ("operation='gt' start='2026-06-30'", "", Yes),
     ("operation='gt' start='2026-07-01'", "", No),
     ("operation='GT' start='2026-06-30'", "", Yes),
@@ -114,16 +114,17 @@ const DATES: &[(&str, &str, Say)] = &[
     ("operation='date_spec'", "", NoButPacemaker2),
 ];
 
-fn table() -> Vec<(String, Say)> {
-    let attributes = ATTRIBUTES.iter().map(|(text, say)| (format!("<expression id='e' {text}/>"), *say));
-    let dates = DATES.iter().map(|(text, inner, say)| {
-        (format!("<date_expression id='e' {text}>{inner}</date_expression>"), *say)
+fn table() -> Vec<(String, Passes)> {
+    let attributes =
+        ATTRIBUTES.iter().map(|(text, passes)| (format!("<expression id='e' {text}/>"), *passes));
+    let dates = DATES.iter().map(|(text, inner, passes)| {
+        (format!("<date_expression id='e' {text}>{inner}</date_expression>"), *passes)
     });
     attributes.chain(dates).collect()
 }
 
-/// A resource with a parameter for each rule that passes.
-fn cib(table: &[(String, Say)]) -> String {
+/// Builds a CIB whose resource gets the parameter `passedN` if rule N passes.
+fn cib(table: &[(String, Passes)]) -> String {
     let blocks: String = (0..)
         .zip(table)
         .map(|(i, (condition, _))| {
@@ -154,13 +155,13 @@ fn utc<'a>(now: i64) -> RuleContext<'a> {
 }
 
 #[test]
-fn we_judge_as_the_table_says() {
+fn rules_evaluate_as_the_table_expects() {
     let node: Values = NODE.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
     let now = time::parse(NOW, 0, 0).unwrap();
     let ctx = RuleContext { node: Some(&node), ..utc(now) };
-    for (condition, say) in table() {
+    for (condition, passes) in table() {
         let doc = Document::parse(&format!("<rule>{condition}</rule>")).unwrap();
-        assert_eq!(evaluate(&doc, doc.root(), &ctx), say == Yes, "{condition}");
+        assert_eq!(evaluate(&doc, doc.root(), &ctx), passes == Yes, "{condition}");
     }
 }
 
@@ -192,7 +193,7 @@ impl Drop for Dir {
 }
 
 #[test]
-fn pacemaker_judges_as_the_table_says() {
+fn pacemaker_agrees_with_the_table() {
     let Some(version) = pacemaker() else { return };
     let dir = Dir::new();
     let (table, input, graph) = (table(), dir.0.join("cib.xml"), dir.0.join("graph.xml"));
@@ -207,20 +208,20 @@ fn pacemaker_judges_as_the_table_says() {
         .unwrap();
     assert!(simulate.status.success(), "{simulate:?}");
     let graph = std::fs::read_to_string(graph).unwrap();
-    for (i, (condition, say)) in (0..).zip(&table) {
-        let expected = *say == Yes || *say == NoButPacemaker2 && version < 3;
+    for (i, (condition, passes)) in (0..).zip(&table) {
+        let expected = *passes == Yes || *passes == NoButPacemaker2 && version < 3;
         assert_eq!(graph.contains(&format!("passed{i}=\"1\"")), expected, "{condition}");
     }
-    says_crm_rule(&table, &input, version);
+    check_crm_rule(&table, &input, version);
 }
 
-/// Where crm_rule can tell at all, it tells the same as we.
-fn says_crm_rule(table: &[(String, Say)], input: &Path, version: u32) {
+/// Checks that crm_rule's exit codes agree with `effect`.
+fn check_crm_rule(table: &[(String, Passes)], input: &Path, version: u32) {
     let now = time::parse(NOW, 0, 0).unwrap();
-    for (i, (condition, _)) in (0..).zip(table).filter(|(_, (condition, say))| {
-        // Before 3 it wants to be told the operation, and reads what is written wrong in its own way.
+    for (i, (condition, _)) in (0..).zip(table).filter(|(_, (condition, passes))| {
+        // Before version 3, crm_rule requires `operation`, and reads malformed expressions differently.
         condition.contains("<date")
-            && (version >= 3 || condition.contains("operation=") && *say != NoButPacemaker2)
+            && (version >= 3 || condition.contains("operation=") && *passes != NoButPacemaker2)
     }) {
         let doc = Document::parse(&format!("<rule>{condition}</rule>")).unwrap();
         let expected = match effect(&doc, doc.root(), &utc(now)) {

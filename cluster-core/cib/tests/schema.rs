@@ -1,10 +1,10 @@
-//! What we call an error is what the schemas of an installed Pacemaker refuse.
+//! Checks that validation reports an error exactly when the schemas of an installed Pacemaker refuse the CIB.
 
 use rhapsody_cib::Cib;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// None when there are no schemas here or no xmllint.
+/// Whether the CIB's schema accepts it. `None` if the schema or xmllint is not installed.
 fn accepted(file: &Path, cib: &Cib) -> Option<bool> {
     let schema = Path::new("/usr/share/pacemaker").join(format!("{}.rng", cib.schema()?));
     if !schema.exists() {

@@ -1,4 +1,5 @@
-//! What cibadmin 2.1.5 answered for the same CIB and the same users (`CIB_file`, `CIB_user`).
+//! Tests of ACLs. The expected results are those of cibadmin 2.1.5 for the same CIB and users (`CIB_file`,
+//! `CIB_user`).
 
 use super::*;
 
@@ -40,14 +41,14 @@ fn seen(user: &str, groups: &[&str]) -> Option<String> {
     let groups: Vec<String> = groups.iter().map(|group| (*group).to_owned()).collect();
     let doc = visible(&cib(), Who { user, groups: &groups })?;
     let text = doc.to_xml();
-    // Between its lines there is nothing of interest.
+    // Line breaks and indentation do not matter here.
     Some(text.lines().map(str::trim).collect::<String>())
 }
 
 #[test]
-fn only_what_is_permitted_is_seen() {
-    for nobody in ["stranger", "u-deny", "both"] {
-        assert_eq!(seen(nobody, &[]), None, "{nobody}");
+fn users_see_only_readable_elements() {
+    for user_without_access in ["stranger", "u-deny", "both"] {
+        assert_eq!(seen(user_without_access, &[]), None, "{user_without_access}");
     }
     let all = seen("u-read", &[]).unwrap();
     assert_eq!(all, CIB.lines().collect::<String>());
@@ -63,7 +64,7 @@ fn only_what_is_permitted_is_seen() {
 }
 
 #[test]
-fn acls_concern_ordinary_users_while_they_are_on() {
+fn acls_apply_to_ordinary_users_while_enabled() {
     let mut cib = cib();
     assert!(concern(&cib, "joe"));
     assert!(["", "root", "hacluster"].iter().all(|user| !concern(&cib, user)));
@@ -72,9 +73,9 @@ fn acls_concern_ordinary_users_while_they_are_on() {
     assert!(!concern(&cib, "joe"));
 }
 
-/// Who may do what; all others are refused.
+/// Each case lists the users that may make the change. All others must be refused.
 #[test]
-fn only_what_is_permitted_is_changed() {
+fn users_change_only_writable_elements() {
     let replace = |from: &str, to: &str| {
         let text = CIB.replace(from, to).replace("epoch=\"5\"", "epoch=\"6\"");
         Cib::parse(&text).unwrap()
@@ -82,7 +83,7 @@ fn only_what_is_permitted_is_changed() {
     let b = r#"<primitive id="b" class="ocf" provider="heartbeat" type="Dummy"/>"#;
     let pair = r#"<nvpair id="a-m-t" name="target-role" value="Started"/>"#;
     let location = r#"<rsc_location id="l" rsc="a" node="n1" score="1"/>"#;
-    let everybody = [
+    let all_users = [
         "stranger",
         "both",
         "u-read",
@@ -124,10 +125,10 @@ fn only_what_is_permitted_is_changed() {
     let old = cib();
     for (what, new, may) in cases {
         let can = |user: &&str| check(&old, new, Who { user, groups: &[] }).is_ok();
-        let found: Vec<&str> = everybody.into_iter().filter(can).collect();
+        let found: Vec<&str> = all_users.into_iter().filter(can).collect();
         assert_eq!(found, *may, "{what}");
     }
-    // In another order.
+    // Reordering resources is a change of their section.
     let swapped = replace(b, "").to_xml().replace("<resources>", &format!("<resources>{b}"));
     let swapped = Cib::parse(&swapped).unwrap();
     let may = |user| check(&old, &swapped, Who { user, groups: &[] });

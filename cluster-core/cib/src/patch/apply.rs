@@ -1,5 +1,5 @@
-//! A patch and a CIB to a new CIB: everything is found first, so that a patch that does not fit
-//! changes nothing.
+//! Applies a patch to a CIB. All paths are resolved before the first edit, so that a patch that does not fit changes
+//! nothing.
 
 use super::PatchError;
 use rhapsody_xml::{Document, Element, xpath};
@@ -7,27 +7,27 @@ use rustc_hash::FxHashSet;
 
 enum Edit {
     Delete(Element),
-    /// The element, and the one of the patch that has its new attributes.
+    /// The element to modify, and the element of the patch that has its new attributes.
     Modify(Element, Element),
 }
 
 struct Placement {
     position: usize,
     parent: Element,
-    /// An element of the CIB, or a node of the patch to copy.
-    what: What,
+    /// An element of the CIB to move, or a node of the patch to copy.
+    source: Source,
 }
 
-enum What {
+enum Source {
     Moved(Element),
     Created(Element),
 }
 
 pub(super) fn apply(patch: &Document, doc: &mut Document) -> Result<(), PatchError> {
     let (edits, mut placements) = resolve(patch, doc)?;
-    // What moves waits at the end of its parent, so that positions count what stays.
+    // Park moved elements at the end of their parent, so that positions count only the nodes that stay.
     for placement in &placements {
-        if let What::Moved(e) = placement.what {
+        if let Source::Moved(e) = placement.source {
             doc.move_before(e, placement.parent, None);
         }
     }
@@ -37,11 +37,11 @@ pub(super) fn apply(patch: &Document, doc: &mut Document) -> Result<(), PatchErr
             Edit::Modify(e, result) => set_attrs(doc, e, patch, result),
         }
     }
-    // By parent, then ascending: what is in front of a place is final when it is filled.
+    // Sort by parent, then by position, so that all preceding siblings are final when a position is filled.
     placements.sort_by_key(|p| (p.parent, p.position));
     let mut cursor: Option<(Element, usize, Option<Element>)> = None;
     for placement in placements {
-        let Placement { position, parent, what } = placement;
+        let Placement { position, parent, source } = placement;
         let (mut index, mut at) = match cursor {
             Some((p, index, at)) if p == parent => (index, at),
             _ => (0, doc.nodes(parent).next()),
@@ -49,18 +49,18 @@ pub(super) fn apply(patch: &Document, doc: &mut Document) -> Result<(), PatchErr
         while index < position
             && let Some(here) = at
         {
-            index += usize::from(counts(doc, here));
+            index += usize::from(has_position(doc, here));
             at = doc.next_node(here);
         }
-        match what {
-            What::Moved(e) => {
+        match source {
+            Source::Moved(e) => {
                 if at == Some(e) {
                     at = doc.next_node(e);
                 } else {
                     doc.move_before(e, parent, at);
                 }
             }
-            What::Created(e) => {
+            Source::Created(e) => {
                 doc.copy_before(parent, at, patch, e);
             }
         }
@@ -69,8 +69,8 @@ pub(super) fn apply(patch: &Document, doc: &mut Document) -> Result<(), PatchErr
     Ok(())
 }
 
-/// Positions count elements and comments.
-fn counts(doc: &Document, e: Element) -> bool {
+/// Whether a node counts in positions. Only elements and comments do.
+fn has_position(doc: &Document, e: Element) -> bool {
     doc.is_element(e) || doc.comment(e).is_some()
 }
 
@@ -89,7 +89,7 @@ fn resolve(patch: &Document, doc: &Document) -> Result<(Vec<Edit>, Vec<Placement
         let missing = || PatchError::NoMatch(path.to_owned());
         match operation {
             "delete" => {
-                // What is gone already need not be deleted.
+                // Deleting a missing element is not an error.
                 if let Some(e) = found {
                     if e == doc.root() {
                         return Err(format("the root element cannot be deleted"));
@@ -104,17 +104,17 @@ fn resolve(patch: &Document, doc: &Document) -> Result<(Vec<Edit>, Vec<Placement
                 edits.push(Edit::Modify(found.ok_or_else(missing)?, result));
             }
             "create" => {
-                let what = patch.nodes(change).next().ok_or_else(|| format("a creation of nothing"))?;
+                let source = patch.nodes(change).next().ok_or_else(|| format("a creation of nothing"))?;
                 let parent = found.ok_or_else(missing)?;
                 let position = position.unwrap_or(usize::MAX);
-                placements.push(Placement { position, parent, what: What::Created(what) });
+                placements.push(Placement { position, parent, source: Source::Created(source) });
             }
             "move" => {
                 let e = found.ok_or_else(missing)?;
                 let parent = doc.parent(e).ok_or_else(|| format("the root element cannot be moved"))?;
                 let position = position.ok_or_else(|| format("a move without a position"))?;
                 if moved.insert(e) {
-                    placements.push(Placement { position, parent, what: What::Moved(e) });
+                    placements.push(Placement { position, parent, source: Source::Moved(e) });
                 }
             }
             other => {
@@ -123,7 +123,7 @@ fn resolve(patch: &Document, doc: &Document) -> Result<(Vec<Edit>, Vec<Placement
             }
         }
     }
-    // Deleting a parent takes its children along; edits inside of it would be lost anyway.
+    // Drop the edits within a deleted subtree.
     let is_gone = |e: Element| {
         let mut at = Some(e);
         while let Some(x) = at {
@@ -140,9 +140,9 @@ fn resolve(patch: &Document, doc: &Document) -> Result<(Vec<Edit>, Vec<Placement
             Edit::Delete(e) => !under(*e),
             Edit::Modify(e, _) => !is_gone(*e),
         });
-        placements.retain(|p| match p.what {
-            What::Moved(e) => !is_gone(e),
-            What::Created(_) => !is_gone(p.parent),
+        placements.retain(|p| match p.source {
+            Source::Moved(e) => !is_gone(e),
+            Source::Created(_) => !is_gone(p.parent),
         });
     }
     Ok((edits, placements))
@@ -152,7 +152,7 @@ fn resolve(patch: &Document, doc: &Document) -> Result<(Vec<Edit>, Vec<Placement
 fn find(doc: &Document, path: &str, comment: Option<usize>, deleted: &FxHashSet<Element>) -> Option<Element> {
     if let (Some(parent), Some(position)) = (path.strip_suffix("/comment"), comment) {
         let parent = find(doc, parent, None, deleted)?;
-        let mut left = doc.nodes(parent).filter(|n| counts(doc, *n) && !deleted.contains(n));
+        let mut left = doc.nodes(parent).filter(|n| has_position(doc, *n) && !deleted.contains(n));
         return left.nth(position).filter(|n| doc.comment(*n).is_some());
     }
     match simple_steps(path) {
@@ -170,14 +170,15 @@ fn find(doc: &Document, path: &str, comment: Option<usize>, deleted: &FxHashSet<
             Some(at)
         }
         None => {
-            // The loop of a node applies patches, and has no time for more.
+            // Patches are applied on a node's event loop, so only cheap paths that strictly descend are allowed.
             let found = xpath::Xpath::parse(path).ok().filter(xpath::Xpath::only_descends)?.select(doc);
             found.into_iter().find(|e| !deleted.contains(e))
         }
     }
 }
 
-/// `/cib/a[@id='x']/b`, the only form that is written; anything else is left to the XPath engine.
+/// Parses a path of the form `/cib/a[@id='x']/b`, the only form that `diff` writes. Other paths are left to the XPath
+/// engine.
 fn simple_steps(path: &str) -> Option<Vec<(&str, Option<&str>)>> {
     let mut steps = Vec::new();
     let mut rest = path;

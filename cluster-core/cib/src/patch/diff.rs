@@ -1,9 +1,9 @@
-//! Two CIBs to a patch.
+//! Computes the patch between two CIBs.
 
 use rhapsody_xml::{Document, Element};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// The patch that makes `new` of `old`; None when they are equal but for white space.
+/// Returns the patch that turns `old` into `new`, or `None` if they differ only in white space.
 pub fn diff(old: &Document, new: &Document) -> Option<String> {
     let mut out = Document::new("diff");
     let root = out.root();
@@ -28,7 +28,7 @@ pub fn diff(old: &Document, new: &Document) -> Option<String> {
     })
 }
 
-/// What comes after the deletions, which are written at once.
+/// A change that is written after all deletions. Deletions go to the output immediately.
 enum Change {
     Modify { path: String, set: Vec<String>, unset: Vec<String>, e: Element },
     Create { path: String, position: usize, e: Element },
@@ -80,14 +80,14 @@ struct Differ<'a> {
     old: &'a Document,
     new: &'a Document,
     out: Document,
-    /// Of the element being compared.
+    /// The path of the element being compared.
     path: String,
     changes: Vec<Change>,
     deletions: usize,
 }
 
-/// What makes two nodes "the same": name and id, or the text of a comment. The id is empty where a
-/// path cannot name the element by it.
+/// The identity of a node: its name and id, or an empty name and the text of a comment. The id is empty if a path
+/// cannot select the element by it.
 type Key<'a> = (&'a str, &'a str);
 
 fn key(doc: &Document, e: Element) -> Key<'_> {
@@ -113,13 +113,13 @@ fn nodes(doc: &Document, e: Element) -> Vec<Element> {
 }
 
 impl<'a> Differ<'a> {
-    /// Two elements of the same key.
+    /// Compares two elements that have the same key.
     fn element(&mut self, a: Element, b: Element) {
         self.attributes(a, b);
         self.children(a, b);
     }
 
-    /// The same one step down.
+    /// Compares two child elements, with their step appended to the path.
     fn child(&mut self, a: Element, b: Element) {
         let length = self.path.len();
         push_step(&mut self.path, key(self.new, b));
@@ -140,7 +140,7 @@ impl<'a> Differ<'a> {
         let gone = self.old.attrs(a).filter(|(name, _)| !self.new.has_attr(b, name));
         let unset: Vec<String> = gone.map(|(name, _)| name.to_owned()).collect();
         if set.is_empty() && unset.is_empty() {
-            // Only the order differs; it counts in digests.
+            // Only the order of the attributes differs. It must be patched, because it affects digests.
             set = self.new.attrs(b).map(|(name, _)| name.to_owned()).collect();
         }
         self.changes.push(Change::Modify { path: self.path.clone(), set, unset, e: b });
@@ -151,7 +151,7 @@ impl<'a> Differ<'a> {
         if before.is_empty() && after.is_empty() {
             return;
         }
-        if self.in_step(&before, &after) {
+        if self.same_children(&before, &after) {
             for (&old, &new) in before.iter().zip(&after) {
                 if self.new.is_element(new) {
                     self.child(old, new);
@@ -179,8 +179,8 @@ impl<'a> Differ<'a> {
         }
     }
 
-    /// Nearly always: the same children in the same order, each with a name of its own.
-    fn in_step(&self, before: &[Element], after: &[Element]) -> bool {
+    /// Detects the common case: the same children in the same order, each with a unique path.
+    fn same_children(&self, before: &[Element], after: &[Element]) -> bool {
         if before.len() != after.len() {
             return false;
         }
@@ -197,7 +197,7 @@ impl<'a> Differ<'a> {
             }
             nameless += usize::from(!key.0.is_empty() && key.1.is_empty());
         }
-        // A nameless one must be the only one of its element name; sections are.
+        // An element without an id must be the only one with its name, as sections are.
         if nameless == 0 {
             return true;
         }
@@ -206,8 +206,8 @@ impl<'a> Differ<'a> {
         elements.all(|e| names.insert(self.old.name(*e)))
     }
 
-    /// Comments first: they have no name but their position, in which those deleted before do not
-    /// count. What can only be named by its element name goes last, when no other has that name.
+    /// Writes the deletions. Comments come first; they are addressed by position, not counting those already deleted.
+    /// Elements without an id come last, when no sibling with the same name is left.
     fn deletions(&mut self, before: &[Element], kept: &FxHashSet<Element>) {
         let mut gone_comments = 0;
         let mut named = Vec::new();
@@ -240,10 +240,10 @@ impl<'a> Differ<'a> {
         self.deletions += 1;
     }
 
-    /// The nodes that stay, in their new order.
+    /// Matches the nodes that stay, and returns them in their new order.
     fn pairs(&self, before: &[Element], after: &[Element]) -> Vec<Pair> {
-        // A name stands for the first element that has it: where one of several has no id, all of
-        // that name are one group.
+        // A path without an id selects the first element of that name. So if one of several same-named siblings has
+        // no id, they all form one group.
         let mut names: FxHashMap<&str, (usize, usize, bool)> = FxHashMap::default();
         for (doc, list, is_new) in [(self.old, before, false), (self.new, after, true)] {
             for e in list.iter().filter(|e| doc.comment(**e).is_none()) {
@@ -269,8 +269,8 @@ impl<'a> Differ<'a> {
         for (i, e) in after.iter().enumerate() {
             groups.entry(group(self.new, *e)).or_default().1.push(i);
         }
-        // Keys that are not unique cannot be named by a path: such nodes stay as they are all
-        // together, or are all deleted and created again.
+        // A path cannot select among nodes with the same key. Such nodes either all stay unchanged, or are all
+        // deleted and created again.
         let mut rebuilt: FxHashSet<Key> = FxHashSet::default();
         for (key, (a, b)) in &groups {
             if a.is_empty() || b.is_empty() {
@@ -309,23 +309,23 @@ impl<'a> Differ<'a> {
             for i in longest_increasing(&pairs) {
                 pairs[i].moved = false;
             }
-            // A comment is not moved but written anew; so is what a path cannot name.
+            // A moved comment is deleted and created again, and so is a moved element that no path can select.
             let unnamed = |p: &Pair| p.moved && groups[&group(self.new, p.new)].0.len() > 1;
-            let again: Vec<Key> = pairs
+            let to_rebuild: Vec<Key> = pairs
                 .iter()
                 .filter(|p| self.new.comment(p.new).is_none() && unnamed(p))
                 .map(|p| group(self.new, p.new))
                 .collect();
-            if again.is_empty() {
+            if to_rebuild.is_empty() {
                 pairs.retain(|p| !p.moved || self.new.comment(p.new).is_none());
                 return pairs;
             }
             // Each round rebuilds at least one more key, so this ends.
-            rebuilt.extend(again);
+            rebuilt.extend(to_rebuild);
         }
     }
 
-    /// The same but for white space?
+    /// Whether the elements are equal, ignoring white space.
     fn equal(&self, a: Element, b: Element) -> bool {
         self.old.compact(a) == self.new.compact(b)
     }
@@ -333,15 +333,16 @@ impl<'a> Differ<'a> {
 
 struct Pair {
     old: Element,
-    /// Of `old` among its siblings.
+    /// The index of `old` among its siblings.
     index: usize,
     new: Element,
     moved: bool,
 }
 
-/// The positions of a longest run of pairs whose old order is kept.
+/// The indices of a longest subsequence of pairs that keeps its old order, in reverse.
 fn longest_increasing(pairs: &[Pair]) -> Vec<usize> {
-    // Patience sorting: the smallest end of a run of each length, and whom each follows.
+    // Patience sorting. `ends` has the smallest last element of a subsequence of each length, and `previous` has each
+    // element's predecessor.
     let mut ends: Vec<usize> = Vec::new();
     let mut previous: Vec<Option<usize>> = vec![None; pairs.len()];
     for i in 0..pairs.len() {

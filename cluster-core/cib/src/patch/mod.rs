@@ -48,12 +48,12 @@ impl Patch {
         }
     }
 
-    /// The version it was made from, if it says so.
+    /// The version that the patch was made from, if it states one.
     pub fn source(&self) -> Option<Version> {
         self.version("source")
     }
 
-    /// The version it leads to.
+    /// The version that the patch produces, if it states one.
     pub fn target(&self) -> Option<Version> {
         self.version("target")
     }
@@ -69,7 +69,7 @@ impl Patch {
         self.doc.children_named(self.doc.root(), "change")
     }
 
-    /// Does it touch anything below `<configuration>`? Patches of the status alone change no epoch.
+    /// Whether the patch touches anything below `<configuration>`. Patches of the status alone change no epoch.
     pub fn changes_configuration(&self) -> bool {
         self.changes().any(|c| {
             let path = self.doc.attr(c, "path").unwrap_or("");
@@ -78,7 +78,7 @@ impl Patch {
         })
     }
 
-    /// Applies it if it was made from this `(admin_epoch, epoch)`. On error nothing has changed.
+    /// Applies the patch if it was made from the CIB's `(admin_epoch, epoch)`. On error the CIB is unchanged.
     pub fn apply(&self, cib: &mut Cib) -> Result<(), PatchError> {
         let found = cib.version();
         if let Some(source_version) = self.source()
@@ -89,7 +89,7 @@ impl Patch {
         self.apply_unchecked(cib)
     }
 
-    /// Applies it whatever version the CIB has. On error nothing has changed.
+    /// Applies the patch regardless of the CIB's version. On error the CIB is unchanged.
     pub fn apply_unchecked(&self, cib: &mut Cib) -> Result<(), PatchError> {
         apply::apply(&self.doc, cib)?;
         if let Some(target) = self.target()

@@ -1,3 +1,5 @@
+//! Tests of computing and applying patches.
+
 use super::*;
 
 fn cib(resources: &str, epoch: u64) -> Cib {
@@ -12,7 +14,7 @@ fn resources(cib: &Cib) -> String {
     cib.compact(cib.resources().unwrap())
 }
 
-/// Diffs, applies, compares; gives the operations in short.
+/// Checks that the computed patch turns `before` into `after`, and returns a summary of its operations.
 fn check(before: &str, after: &str) -> String {
     let (old, new) = (cib(before, 1), cib(after, 2));
     let text = diff(&old, &new).unwrap();
@@ -32,7 +34,7 @@ fn check(before: &str, after: &str) -> String {
 }
 
 #[test]
-fn elements_come_go_and_change() {
+fn elements_are_created_deleted_and_modified() {
     assert_eq!(check("<p id='a'/><p id='b'/>", "<p id='b'/>"), "delete /p[@id='a'];");
     assert_eq!(check("<p id='b'/>", "<p id='a'/><p id='b'/>"), "create @0;");
     assert_eq!(check("<p id='a' x='1' y='2'/>", "<p id='a' x='3'/>"), "modify /p[@id='a'];");
@@ -44,7 +46,7 @@ fn elements_come_go_and_change() {
 }
 
 #[test]
-fn as_little_as_possible_moves() {
+fn the_fewest_elements_are_moved() {
     let p = |ids: &str| ids.chars().map(|c| format!("<p id='{c}'/>")).collect::<String>();
     assert_eq!(check(&p("abcde"), &p("eabcd")), "move /p[@id='e']@0;");
     assert_eq!(check(&p("abcde"), &p("bcdea")), "move /p[@id='a']@4;");
@@ -56,7 +58,7 @@ fn as_little_as_possible_moves() {
 }
 
 #[test]
-fn what_has_no_name_is_written_anew() {
+fn nodes_without_a_unique_path_are_recreated() {
     assert_eq!(check("<x v='1'/><x v='2'/>", "<x v='2'/>"), "delete /x;delete /x;create @0;");
     assert_eq!(
         check("<x v='1'/><x v='2'/><p id='a'/>", "<p id='b'/><x v='1'/><x v='2'/>"),
@@ -87,18 +89,18 @@ fn a_patch_that_does_not_fit_changes_nothing() {
     assert_eq!(other.to_xml(), before);
     let mut later = cib("<p id='a'/><q id='b'/>", 3);
     assert!(matches!(apply(&mut later, &patch), Err(PatchError::Stale { .. })));
-    // A newer status is no obstacle: the base is the configuration.
-    let mut busier = old.clone();
-    busier.set_version(Version::new(0, 1, 9));
-    apply(&mut busier, &patch).unwrap();
-    assert_eq!(resources(&busier), "<resources><p id=\"a\" x=\"1\"/></resources>");
+    // A newer `num_updates` does not make the patch stale, because only the epochs are compared.
+    let mut newer_status = old.clone();
+    newer_status.set_version(Version::new(0, 1, 9));
+    apply(&mut newer_status, &patch).unwrap();
+    assert_eq!(resources(&newer_status), "<resources><p id=\"a\" x=\"1\"/></resources>");
     for bad in ["", "<x/>", "<diff/>", "<diff format='1'/>", "<diff format='2'><change/></diff>"] {
         assert!(apply(&mut other, bad).is_err(), "{bad}");
     }
 }
 
 #[test]
-fn edits_inside_of_what_is_deleted_are_dropped() {
+fn edits_within_a_deleted_element_are_dropped() {
     let patch = "<diff format='2'>
       <change operation='modify' path=\"/cib/configuration/resources/g[@id='g']/p[@id='p']\"><change-result><p id='p' x='1'/></change-result></change>
       <change operation='move' path=\"/cib/configuration/resources/g[@id='g']/p[@id='p']\" position='1'/>

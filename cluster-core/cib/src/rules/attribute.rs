@@ -6,7 +6,7 @@ use rhapsody_xml::{Document, Element};
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
-/// `None`: it cannot be judged.
+/// Evaluates an `expression`. Returns `None` if it is malformed or the context has no node.
 pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> Option<bool> {
     let name = expand(doc.attr(e, "attribute")?, ctx.matched);
     let have = ctx.node?.get(name.as_ref()).map(|value| value.as_str());
@@ -30,7 +30,7 @@ pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> Option<
         Some(_) => return None,
     };
     let (Some(have), Some(want)) = (have, want) else {
-        // What is not there is different, but neither less nor more.
+        // A missing value is unequal to a present one, but neither less nor greater.
         return Some(!asks_for_order && test(have.cmp(&want)));
     };
     let order = match doc.attr(e, "type").map(str::to_ascii_lowercase).as_deref() {
@@ -42,7 +42,7 @@ pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> Option<
         Some("string") => None,
         Some(_) => return None,
     };
-    // What is no number is compared as text.
+    // Values that are not numbers are compared as text, ignoring case.
     Some(test(order.unwrap_or_else(|| have.to_ascii_lowercase().cmp(&want.to_ascii_lowercase()))))
 }
 
@@ -54,7 +54,7 @@ fn numbers(a: &str, b: &str) -> Option<Ordering> {
     decimal(a)?.partial_cmp(&decimal(b)?)
 }
 
-/// Part by part as numbers; missing parts count as 0. What follows the digits of a part is ignored.
+/// Compares versions part by part as numbers. Missing parts count as 0, and text after a part's digits is ignored.
 fn versions(a: &str, b: &str) -> Ordering {
     let part = |part: Option<&str>| part.and_then(integer).unwrap_or(0);
     let (mut left, mut right) = (a.split('.'), b.split('.'));
@@ -70,7 +70,7 @@ fn versions(a: &str, b: &str) -> Ordering {
     }
 }
 
-/// `%0` to `%9` become what the resource pattern matched.
+/// Replaces `%0` to `%9` with the submatches of the resource pattern.
 fn expand<'a>(name: &'a str, matched: &[String]) -> Cow<'a, str> {
     if matched.is_empty() || !name.contains('%') {
         return Cow::Borrowed(name);

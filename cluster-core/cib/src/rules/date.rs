@@ -5,7 +5,7 @@ use crate::duration::Duration;
 use crate::{number, time};
 use rhapsody_xml::{Document, Element};
 
-/// Where now is, seen from what a condition asks for.
+/// The position of the current time relative to the period that a condition describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Now {
     Before,
@@ -14,11 +14,11 @@ pub(super) enum Now {
 }
 
 pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
-    judge(doc, e, ctx) == Some(Now::Within)
+    locate_now(doc, e, ctx) == Some(Now::Within)
 }
 
-/// `None`: it is written wrong.
-pub(super) fn judge(doc: &Document, e: Element, ctx: &RuleContext) -> Option<Now> {
+/// Evaluates a `date_expression`. Returns `None` if it is malformed.
+pub(super) fn locate_now(doc: &Document, e: Element, ctx: &RuleContext) -> Option<Now> {
     let e = referenced(doc, e)?;
     let at = |name| match doc.attr(e, name) {
         Some(text) => time::parse(text, ctx.now, ctx.utc_offset_s).map(Some),
@@ -26,7 +26,7 @@ pub(super) fn judge(doc: &Document, e: Element, ctx: &RuleContext) -> Option<Now
     };
     let operation = doc.attr(e, "operation").unwrap_or("in_range").to_ascii_lowercase();
     let (from, until) = match operation.as_str() {
-        // Both sides are exclusive here.
+        // The bounds of `gt` and `lt` are exclusive.
         "gt" => (Some(at("start")??.saturating_add(1)), None),
         "lt" => (None, Some(at("end")??.saturating_sub(1))),
         "in_range" => {
@@ -36,7 +36,7 @@ pub(super) fn judge(doc: &Document, e: Element, ctx: &RuleContext) -> Option<Now
             }
             (start, end)
         }
-        "date_spec" => return specified(doc, referenced(doc, doc.child(e, "date_spec")?)?, ctx),
+        "date_spec" => return evaluate_spec(doc, referenced(doc, doc.child(e, "date_spec")?)?, ctx),
         _ => return None,
     };
     match (from, until) {
@@ -69,11 +69,12 @@ fn duration(doc: &Document, e: Element) -> Option<Duration> {
     })
 }
 
-/// A `date_spec`: the first field that does not match tells whether the time is still to come.
-fn specified(doc: &Document, spec: Element, ctx: &RuleContext) -> Option<Now> {
+/// Evaluates a `date_spec`. The first field that does not match decides between `Before` and `After`.
+fn evaluate_spec(doc: &Document, spec: Element, ctx: &RuleContext) -> Option<Now> {
     let now = time::civil(ctx.now, ctx.utc_offset_s)?;
     let week = now.date().iso_week_date();
-    // Each with the seconds for which it stays at least: the verdict may change with the next ones.
+    // Each field has its current value and the length of its unit in seconds, capped at a day. The result can only
+    // change at the next multiple of that length.
     const DAY: i64 = 86400;
     let fields: [(&str, i64, i64); 10] = [
         ("years", now.year().into(), DAY),
@@ -87,12 +88,12 @@ fn specified(doc: &Document, spec: Element, ctx: &RuleContext) -> Option<Now> {
         ("weeks", week.week().into(), DAY),
         ("weekdays", now.weekday().to_monday_one_offset().into(), DAY),
     ];
-    let shown = ctx.now + i64::from(ctx.utc_offset_s);
+    let local_now = ctx.now + i64::from(ctx.utc_offset_s);
     let mut verdict = Now::Within;
     for (name, value, lasts) in fields {
         let Some(range) = doc.attr(spec, name) else { continue };
         let (low, high) = range_of(range)?;
-        ctx.changes_at(ctx.now + lasts - shown.rem_euclid(lasts));
+        ctx.changes_at(ctx.now + lasts - local_now.rem_euclid(lasts));
         if verdict == Now::Within && value < low {
             verdict = Now::Before;
         } else if verdict == Now::Within && value > high {
@@ -102,7 +103,7 @@ fn specified(doc: &Document, spec: Element, ctx: &RuleContext) -> Option<Now> {
     Some(verdict)
 }
 
-/// `a`, `a-b`, `a-`, `-b`
+/// Parses a range of the form `a`, `a-b`, `a-` or `-b`.
 fn range_of(text: &str) -> Option<(i64, i64)> {
     let bound = |text: &str, open| match text.trim() {
         "" => Some(open),

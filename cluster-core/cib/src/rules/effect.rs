@@ -1,4 +1,4 @@
-//! Is a rule in effect now, not yet, or no longer? What `crm_rule` and `pcs constraint` tell.
+//! Determines whether a rule is in effect, not yet in effect, or expired, as `crm_rule` and `pcs constraint` do.
 
 use super::date::{self, Now};
 use super::{RuleContext, referenced};
@@ -8,23 +8,23 @@ use rhapsody_xml::{Document, Element};
 pub enum Effect {
     NotYet,
     InEffect,
-    /// The date is as specified; it may be so again.
+    /// The `date_spec` matches the current time. It may match again later.
     Satisfied,
     Expired,
 }
 
-/// Why it cannot be said.
+/// The reason why a rule's effect cannot be determined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unclear {
     NoDate,
     SeveralDates,
-    /// What comes again each year is never over.
+    /// A `date_spec` without `years` recurs, so it never expires.
     NoYears,
     Invalid,
 }
 
-/// Only the date counts: attributes are known to a running cluster, not here. So it can be said only of
-/// rules with one date.
+/// Evaluates only the rule's date, because node attributes are known only to a running cluster. The rule must have
+/// exactly one date expression.
 pub fn effect(doc: &Document, rule: Element, ctx: &RuleContext) -> Result<Effect, Unclear> {
     let rule = referenced(doc, rule).ok_or(Unclear::Invalid)?;
     let mut dates = doc.descendants(rule).filter(|e| doc.name(*e) == "date_expression");
@@ -38,7 +38,7 @@ pub fn effect(doc: &Document, rule: Element, ctx: &RuleContext) -> Result<Effect
     if is_specified && !doc.child(date, "date_spec").is_some_and(has_years) {
         return Err(Unclear::NoYears);
     }
-    match date::judge(doc, date, ctx).ok_or(Unclear::Invalid)? {
+    match date::locate_now(doc, date, ctx).ok_or(Unclear::Invalid)? {
         Now::Before => Ok(Effect::NotYet),
         Now::Within if is_specified => Ok(Effect::Satisfied),
         Now::Within => Ok(Effect::InEffect),

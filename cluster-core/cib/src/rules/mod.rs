@@ -1,5 +1,4 @@
-//! Rules: conditions on time, node attributes, resources and operations. What is written wrong does not
-//! pass.
+//! Evaluates rules: conditions on time, node attributes, resources and operations. A malformed rule fails.
 
 mod attribute;
 mod date;
@@ -11,30 +10,30 @@ use crate::{Values, duration, time};
 use rhapsody_xml::{Document, Element};
 use std::cell::Cell;
 
-/// What rules are judged by. What is not given is not there: conditions on it fail.
+/// The inputs of rule evaluation. A condition on an input that is `None` fails.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RuleContext<'a> {
     /// Seconds since the epoch.
     pub now: i64,
-    /// Of the clock by which `date_spec` counts hours and days, and that times without an offset mean.
+    /// The UTC offset in which `date_spec` counts hours and days, and in which times without an offset are read.
     pub utc_offset_s: i32,
     /// Attributes of the node.
     pub node: Option<&'a Values>,
     /// Parameters and meta-attributes of the resource, for `value-source`.
     pub params: Option<&'a Values>,
     pub meta: Option<&'a Values>,
-    /// What a resource pattern matched: `%0` to `%9` in attribute names.
+    /// The submatches of the resource pattern, which replace `%0` to `%9` in attribute names.
     pub matched: &'a [String],
-    /// Class, provider, type.
+    /// The class, provider and type of the resource's agent.
     pub agent: Option<(&'a str, &'a str, &'a str)>,
-    /// Name and interval in ms.
+    /// The operation's name and its interval in ms.
     pub operation: Option<(&'a str, u64)>,
-    /// Becomes the earliest time at which a verdict may change.
+    /// Receives the earliest time at which the result of an evaluated rule may change.
     pub next_change: Option<&'a Cell<Option<i64>>>,
 }
 
 impl<'a> RuleContext<'a> {
-    /// Nine o'clock is when it is nine here, as for Pacemaker.
+    /// A context in the local time zone, which Pacemaker also uses for rules.
     pub fn at(now: i64) -> RuleContext<'a> {
         RuleContext { now, utc_offset_s: time::local_offset_s(now), ..RuleContext::default() }
     }
@@ -52,18 +51,18 @@ impl<'a> RuleContext<'a> {
 /// Deeper rules do not pass. The document bounds nesting, but `id-ref` can make a loop.
 const MAX_DEPTH: usize = 64;
 
-/// Does the rule pass?
+/// Whether the rule passes.
 pub fn evaluate(doc: &Document, rule: Element, ctx: &RuleContext) -> bool {
     passes(doc, rule, ctx, 0)
 }
 
-/// Does one of the rules directly in `e` pass? True when there are none.
+/// Whether any rule that is a child of `e` passes. True if there are none.
 pub fn any_passes(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
     let mut rules = doc.children_named(e, "rule").peekable();
     rules.peek().is_none() || rules.any(|rule| evaluate(doc, rule, ctx))
 }
 
-/// The element that `id-ref` means, or `e` itself.
+/// The element that the `id-ref` of `e` refers to, or `e` itself if it has none.
 pub fn referenced(doc: &Document, e: Element) -> Option<Element> {
     let Some(id) = doc.attr(e, "id-ref") else { return Some(e) };
     let same = |other: &Element| doc.attr(*other, "id") == Some(id) && doc.name(*other) == doc.name(e);

@@ -1,6 +1,8 @@
+//! Tests of rule evaluation.
+
 use super::*;
 
-/// Does it pass, and when may that change?
+/// Returns whether the rule passes, and the time at which that may change.
 fn check(rule: &str, ctx: &RuleContext) -> (bool, Option<i64>) {
     let doc = Document::parse(rule).unwrap();
     let next = Cell::new(None);
@@ -8,7 +10,7 @@ fn check(rule: &str, ctx: &RuleContext) -> (bool, Option<i64>) {
     (passes, next.get())
 }
 
-/// Wherever the test runs.
+/// A context in UTC, so that the tests do not depend on the machine's time zone.
 fn utc<'a>(now: i64) -> RuleContext<'a> {
     RuleContext { utc_offset_s: 0, ..RuleContext::at(now) }
 }
@@ -50,7 +52,7 @@ fn operators_combine() {
     assert!(!passes("<rule><rule id-ref='nowhere'/></rule>", &ctx));
 }
 
-// How values are compared stands in the table of `tests/rules.rs`.
+// Comparisons of values are covered by the table in `tests/rules.rs`.
 #[test]
 fn values_come_from_parameters_and_patterns() {
     let (node, params) = (values(&[("n", "10"), ("rsc-x", "1")]), values(&[("p", "10")]));
@@ -68,12 +70,12 @@ fn values_come_from_parameters_and_patterns() {
         let rule = format!("<rule><expression {expression}/></rule>");
         assert_eq!(passes(&rule, &ctx), expected, "{expression}");
     }
-    // Where no node is asked about, nothing about one is true.
+    // Without a node in the context, every attribute expression fails.
     assert!(!passes("<rule><expression attribute='n' operation='not_defined'/></rule>", &utc(0)));
 }
 
 #[test]
-fn ranges_say_when_they_change() {
+fn date_ranges_report_their_next_change() {
     let range = "<rule><date_expression start='2020-01-01' end='2020-01-31 12:00:00'/></rule>";
     let end = at("2020-01-31 12:00:00");
     let check = |rule: &str, now| check(rule, &utc(now));
@@ -115,7 +117,7 @@ fn specs_match_the_calendar() {
     let saturday =
         "<rule><date_expression operation='date_spec'><date_spec weekdays='6'/></date_expression></rule>";
     assert!(passes(saturday, &abroad));
-    // It may be Saturday when the next day begins, there.
+    // The result may change at the next midnight in the context's time zone.
     assert_eq!(check(saturday, &abroad).1, Some(at("2026-11-21 20:00")));
     assert_eq!(check(saturday, &ctx), (false, Some(at("2026-11-21"))));
 }

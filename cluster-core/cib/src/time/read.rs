@@ -1,17 +1,18 @@
-//! Reading dates as Pacemaker does: more kindly than ISO 8601, and with one trap. `2026-03` is the third
-//! day of 2026, not March.
+//! Parses dates as Pacemaker does, which is more lenient than ISO 8601. Note that `2026-03` is the third day of 2026,
+//! not March.
 
 use super::{civil, timestamp};
 use jiff::civil::{Date, ISOWeekDate, Weekday};
 
-/// `YYYY-MM-DD`, `YYYYMMDD`, `YYYY-DDD` or `YYYY-Www-D`, alone (midnight, UTC) or with a time after `T` or
-/// a space; a time alone is one of today; `epoch`. The time is `HH[:MM[:SS]]`, colons may be missing, with
-/// `Z` or an offset, else of the clock that `utc_offset_s` tells about.
+/// Parses `YYYY-MM-DD`, `YYYYMMDD`, `YYYY-DDD` or `YYYY-Www-D`, optionally followed by `T` or a space and a time. A
+/// date alone means midnight UTC, a time alone means today, and `epoch` means 1970.
+///
+/// The time is `HH[:MM[:SS]]`, with optional colons. Without `Z` or an offset, `utc_offset_s` applies.
 pub fn parse(text: &str, now: i64, utc_offset_s: i32) -> Option<i64> {
     parse_with_offset(text, now, utc_offset_s).map(|(seconds, _)| seconds)
 }
 
-/// The same, and which offset it was given with.
+/// As [`parse`], and also returns the UTC offset that applied.
 pub fn parse_with_offset(text: &str, now: i64, utc_offset_s: i32) -> Option<(i64, i32)> {
     let text = text.trim();
     if text.eq_ignore_ascii_case("epoch") {
@@ -31,11 +32,11 @@ pub fn parse_with_offset(text: &str, now: i64, utc_offset_s: i32) -> Option<(i64
     }
     let seconds = rest.time_of_day()?;
     let offset = rest.offset(utc_offset_s)?;
-    // Pacemaker ignores what follows; but who wrote it meant something else.
+    // Pacemaker ignores trailing text. It is rejected here, because its author must have meant another time.
     rest.0.trim().is_empty().then_some((timestamp(midnight, offset)? + seconds, offset))
 }
 
-/// What has not been read yet.
+/// The unparsed rest of the input.
 struct Rest<'a>(&'a str);
 
 impl Rest<'_> {
@@ -45,7 +46,7 @@ impl Rest<'_> {
         rest.is_some()
     }
 
-    /// Up to so many digits.
+    /// Consumes a number of at most `digits_max` digits.
     fn number(&mut self, digits_max: usize) -> Option<i16> {
         let end = self.0.bytes().take(digits_max).take_while(u8::is_ascii_digit).count();
         let (digits, rest) = self.0.split_at(end);
@@ -75,7 +76,7 @@ impl Rest<'_> {
         Date::new(year, 1, 1).ok()?.with().day_of_year(number).build().ok()
     }
 
-    /// In seconds; fractions of them are dropped.
+    /// Consumes a time, and returns the seconds since midnight. Fractions of a second are dropped.
     fn time_of_day(&mut self) -> Option<i64> {
         let hour = self.number(2)?;
         self.skip(':');
@@ -161,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_without_an_offset_is_of_the_clock_a_date_alone_is_not() {
+    fn a_time_without_an_offset_is_local_but_a_bare_date_is_utc() {
         assert_eq!(parse_with_offset("1970-01-01 02:00", 0, 7200), Some((0, 7200)));
         assert_eq!(parse_with_offset("1970-01-02", 0, 7200), Some((86400, 0)));
     }

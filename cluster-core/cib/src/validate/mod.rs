@@ -1,9 +1,9 @@
-//! What is wrong with a CIB, in words for the person who wrote it.
+//! Validates a CIB and describes its problems for users.
 //!
-//! An error is what Pacemaker's schemas refuse: unknown or misplaced elements and attributes,
-//! missing ones, values of the wrong kind, ids used twice, references to nothing. A warning is what
-//! is accepted but cannot work, such as a fencing level whose device is not there. Comments, processing
-//! instructions and everything below `<status>` are not looked at.
+//! Errors are the faults that Pacemaker's schemas refuse: unknown, misplaced or missing elements and attributes,
+//! values of the wrong type, duplicate ids and dangling references. Warnings are for settings that are accepted but
+//! cannot work, such as a fencing level with a missing device. Comments, processing instructions and the contents of
+//! `<status>` are not checked.
 
 mod references;
 mod vocabulary;
@@ -12,7 +12,7 @@ use crate::Cib;
 use rhapsody_xml::Element;
 use rustc_hash::FxHashMap;
 use std::fmt;
-use vocabulary::{Kind, Word};
+use vocabulary::{ElementRule, Kind};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
@@ -38,8 +38,7 @@ impl fmt::Display for Problem {
 const MAX_PROBLEMS: usize = 200;
 
 impl Cib {
-    /// Everything that is wrong, in document order. With `validate-with="none"` only ids and
-    /// references are looked at.
+    /// All problems, in document order. With `validate-with="none"` only ids and references are checked.
     pub fn problems(&self) -> Vec<Problem> {
         let by_schema = self.schema() != Some("none");
         let mut checker = Checker { cib: self, by_schema, problems: Vec::new(), ids: FxHashMap::default() };
@@ -56,7 +55,7 @@ impl Cib {
         problems
     }
 
-    /// The errors that a change brings. Mistakes that were there before it may stay until somebody mends them.
+    /// The errors that a change introduces. Errors that `before` already has do not block the change.
     pub fn errors_since(&self, before: &Cib) -> Vec<Problem> {
         let mut errors = self.errors();
         if !errors.is_empty() {
@@ -71,7 +70,7 @@ struct Checker<'a> {
     cib: &'a Cib,
     by_schema: bool,
     problems: Vec<Problem>,
-    /// Where each id was met first.
+    /// The first element that defines each id.
     ids: FxHashMap<&'a str, Element>,
 }
 
@@ -84,7 +83,7 @@ impl<'a> Checker<'a> {
         self.add(Severity::Warning, e, message.into());
     }
 
-    /// A reference to nothing, which Pacemaker's schemas refuse too.
+    /// Reports a dangling reference. It is an error if a schema applies, because Pacemaker's schemas refuse it.
     fn dangling(&mut self, e: Element, message: String) {
         let severity = if self.by_schema { Severity::Error } else { Severity::Warning };
         self.add(severity, e, message);
@@ -127,7 +126,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// An element with all below it. Depth is bounded by the parser; here it is an explicit stack.
+    /// Checks an element and its descendants, with an explicit stack instead of recursion.
     fn element(&mut self, top: Element) {
         let (cib, by_schema) = (self.cib, self.by_schema);
         let mut todo = vec![top];
@@ -136,27 +135,27 @@ impl<'a> Checker<'a> {
             if name == "status" && cib.parent(e) == Some(cib.root()) {
                 continue;
             }
-            let word = vocabulary::find(name);
-            if by_schema && let Some(word) = word {
-                self.attributes(e, word);
-                self.children(e, word);
-                self.choices(e, word);
+            let definition = vocabulary::find(name);
+            if by_schema && let Some(definition) = definition {
+                self.attributes(e, definition);
+                self.children(e, definition);
+                self.choices(e, definition);
                 if !cib.text(e).trim().is_empty() {
                     let text = cib.text(e);
                     self.error(e, format!("the text `{}` has no place here", short(text.trim())));
                 }
             }
-            self.id(e, word);
+            self.id(e, definition);
             let from = todo.len();
-            // What is not known is reported by its parent; nothing below it can be judged.
+            // An unknown element is reported with its parent, and its descendants cannot be checked.
             todo.extend(cib.children(e).filter(|c| !by_schema || vocabulary::find(cib.name(*c)).is_some()));
             todo[from..].reverse();
         }
     }
 
-    fn id(&mut self, e: Element, word: Option<&Word>) {
-        let is_id = match word {
-            Some(word) => word.attr("id").is_some_and(|rule| rule.kind == Kind::Id),
+    fn id(&mut self, e: Element, definition: Option<&ElementRule>) {
+        let is_id = match definition {
+            Some(definition) => definition.attr("id").is_some_and(|rule| rule.kind == Kind::Id),
             None => false,
         };
         if let Some(id) = self.cib.attr(e, "id").filter(|_| is_id) {
@@ -169,17 +168,17 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn attributes(&mut self, e: Element, word: &Word) {
+    fn attributes(&mut self, e: Element, definition: &ElementRule) {
         let cib = self.cib;
-        for rule in word.attrs.iter().filter(|r| r.required) {
+        for rule in definition.attrs.iter().filter(|r| r.required) {
             if !cib.has_attr(e, rule.name) {
                 self.error(e, format!("the attribute `{}` is missing", rule.name));
             }
         }
         for (name, value) in cib.attrs(e) {
-            let Some(rule) = word.attr(name) else {
+            let Some(rule) = definition.attr(name) else {
                 if !name.starts_with("xmlns") && !name.contains(':') {
-                    let names: Vec<&str> = word.attrs.iter().map(|r| r.name).collect();
+                    let names: Vec<&str> = definition.attrs.iter().map(|r| r.name).collect();
                     let names = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
                     self.error(
                         e,
@@ -217,15 +216,15 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn children(&mut self, e: Element, word: &Word) {
+    fn children(&mut self, e: Element, definition: &ElementRule) {
         let cib = self.cib;
         let mut counts: FxHashMap<&str, usize> = FxHashMap::default();
         for child in cib.children(e) {
             let name = cib.name(child);
             let count = counts.entry(name).or_default();
             *count += 1;
-            match word.child(name) {
-                // Elements of other namespaces are nobody's business.
+            match definition.child(name) {
+                // Elements of other namespaces are ignored.
                 None if name.contains(':') || cib.has_attr(child, "xmlns") => {}
                 None if *count > 1 => {}
                 None if vocabulary::find(name).is_some() => {
@@ -238,15 +237,15 @@ impl<'a> Checker<'a> {
                 Some(_) => {}
             }
         }
-        for rule in &word.children {
+        for rule in &definition.children {
             if counts.get(rule.name).copied().unwrap_or(0) < rule.least {
                 self.error(e, format!("there is no `{}` in it", rule.name));
             }
         }
     }
 
-    /// What a table cannot say.
-    fn choices(&mut self, e: Element, word: &Word) {
+    /// Checks the rules that the vocabulary table cannot express, such as mutually exclusive attributes.
+    fn choices(&mut self, e: Element, definition: &ElementRule) {
         let cib = self.cib;
         let has = |name| cib.has_attr(e, name);
         let count = |names: &[&str]| cib.children(e).filter(|c| names.contains(&cib.name(*c))).count();
@@ -269,8 +268,8 @@ impl<'a> Checker<'a> {
                 self.error(e, "it must have either `source-dir` or `source-dir-root`");
             }
             "rsc_location" => {
-                let who = [has("rsc"), has("rsc-pattern"), sets()].iter().filter(|x| **x).count();
-                if who != 1 {
+                let selectors = [has("rsc"), has("rsc-pattern"), sets()].iter().filter(|x| **x).count();
+                if selectors != 1 {
                     self.error(e, "it must have one of `rsc`, `rsc-pattern` and resource sets");
                 }
                 let rules = count(&["rule"]) > 0;
@@ -314,7 +313,7 @@ impl<'a> Checker<'a> {
             }
             _ => {}
         }
-        let may_refer = word.attr("id-ref").is_some();
+        let may_refer = definition.attr("id-ref").is_some();
         if may_refer && has("id") && has("id-ref") {
             self.error(e, "it has both `id` and `id-ref`");
         }
@@ -369,20 +368,20 @@ impl<'a> Checker<'a> {
     }
 }
 
-/// As XML wants ids: a letter or `_` first, then letters, digits, `.`, `-`, `_`.
+/// Whether the text is a valid XML id: a letter or `_`, followed by letters, digits, `.`, `-` and `_`.
 fn is_name(text: &str) -> bool {
     let mut chars = text.trim().chars();
     chars.next().is_some_and(|c| c.is_alphabetic() || c == '_')
         && chars.all(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_') || (c as u32) >= 0xb7)
 }
 
-/// Enough of a text to recognise it.
+/// Truncates a text for a message.
 fn short(text: &str) -> String {
-    const MOST: usize = 60;
-    if text.chars().count() <= MOST {
+    const CHARS_MAX: usize = 60;
+    if text.chars().count() <= CHARS_MAX {
         return text.to_owned();
     }
-    let start: String = text.chars().take(MOST).collect();
+    let start: String = text.chars().take(CHARS_MAX).collect();
     format!("{start}...")
 }
 

@@ -1,4 +1,4 @@
-//! Ids that name something: is it there, and is it of the right kind?
+//! Checks that each reference names an existing element of the right kind.
 
 use super::{Checker, short};
 use crate::ids;
@@ -55,7 +55,7 @@ pub(super) fn check(checker: &mut Checker) {
             if fits {
                 continue;
             }
-            // These have no name of their own.
+            // The id of these elements is the reference itself, so report the problem at their parent.
             let nameless = matches!(cib.name(e), "resource_ref" | "role" | "role_ref");
             let place = if nameless { cib.parent(e).unwrap_or(e) } else { e };
             match checker.ids.get(id) {

@@ -1,3 +1,5 @@
+//! Tests of CIB validation.
+
 use super::*;
 
 fn problems(configuration: &str) -> String {
@@ -36,7 +38,7 @@ fn a_sound_configuration_has_no_problems() {
 }
 
 #[test]
-fn what_does_not_belong_is_named() {
+fn unknown_and_misplaced_content_is_reported() {
     assert_eq!(resources("<primitve id='a'/>"), "E primitve `a`: the element is not known\n");
     assert_eq!(resources("<op id='a' name='x' interval='0'/>"), "E op `a`: it has no place in resources\n");
     assert_eq!(
@@ -119,7 +121,7 @@ fn ids_are_used_once() {
         resources(&format!("{DUMMY}<group id='g'>{DUMMY}</group>")),
         "E primitive `a`: the id is used already, by a primitive\n"
     );
-    // References are not ids of their own, and neither are those of nodes.
+    // References and nodes do not define ids.
     let text = format!(
         "<nodes><node id='a' uname='a'/></nodes><resources>{DUMMY}</resources><tags><tag id='t'><obj_ref id='a'/></tag></tags>"
     );
@@ -127,7 +129,7 @@ fn ids_are_used_once() {
 }
 
 #[test]
-fn what_is_named_must_be_there() {
+fn dangling_references_are_reported() {
     let text = format!(
         "<resources>{DUMMY}<primitive id='b' template='t'/></resources><constraints><rsc_location id='l' rsc='x' node='n' score='1'/>\
          <rsc_colocation id='k'><resource_set id='s'><resource_ref id='y'/></resource_set></rsc_colocation></constraints>\
@@ -163,6 +165,6 @@ fn schemas_are_known_or_none() {
 }
 
 #[test]
-fn a_flood_of_problems_is_cut() {
+fn the_number_of_problems_is_limited() {
     assert!(resources(&"<primitive/>".repeat(10_000)).lines().count() <= MAX_PROBLEMS);
 }

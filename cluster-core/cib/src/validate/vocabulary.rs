@@ -1,22 +1,22 @@
-//! The words of a CIB: which elements there are, what is in them, which attributes they have.
+//! The elements of a CIB, with their allowed attributes and children.
 //!
-//! One table for all schemas from 1.0 to 4.0. `<status>` is not in it: what is in there is not
-//! the user's.
+//! One table covers all schemas from 1.0 to 4.0. It omits `<status>`, which users do not write.
 
 use rustc_hash::FxHashMap;
 use std::sync::LazyLock;
 
-/// An element as it stands in the table.
+/// One element in the table's compact notation.
 struct Row {
     name: &'static str,
-    /// `name`, `!` if it must be there, `:` and a type: `id`, `ref`, `bool`, `int`, `score` or
-    /// `this|or|that`. Without a type any text.
+    /// Each attribute is its name, `!` if it is required, and optionally `:` and a type: `id`, `ref`, `bool`, `int`,
+    /// `score` or `this|or|that`. Without a type, any text is valid.
     attrs: &'static str,
-    /// `name`, then `?` for one at most, `+` for at least one, `*` for any number.
+    /// Each child is its name, followed by `?` for at most one, `+` for at least one or `*` for any number. Without a
+    /// suffix, exactly one is required.
     children: &'static str,
 }
 
-const fn word(name: &'static str, attrs: &'static str, children: &'static str) -> Row {
+const fn element(name: &'static str, attrs: &'static str, children: &'static str) -> Row {
     Row { name, attrs, children }
 }
 
@@ -27,66 +27,66 @@ const CONTAINER: &str =
 const EXTRA: &str = "meta_attributes* instance_attributes*";
 
 const TABLE: &[Row] = &[
-    word(
+    element(
         "cib",
         "validate-with admin_epoch!:int epoch!:int num_updates!:int crm_feature_set remote-tls-port:int \
          remote-clear-port:int have-quorum:bool dc-uuid cib-last-written no-quorum-panic:bool update-origin \
          update-client update-user execution-date",
         "configuration status?",
     ),
-    word(
+    element(
         "configuration",
         "",
         "crm_config nodes resources constraints rsc_defaults? op_defaults? fencing-topology? acls? tags? alerts?",
     ),
-    word("crm_config", "", "cluster_property_set*"),
-    word("rsc_defaults", "", "meta_attributes*"),
-    word("op_defaults", "", "meta_attributes*"),
-    word("cluster_property_set", NVSET, PAIRS),
-    word("meta_attributes", NVSET, PAIRS),
-    word("instance_attributes", NVSET, PAIRS),
-    word("utilization", NVSET, PAIRS),
-    word("nvpair", "id:id id-ref:ref name value", ""),
+    element("crm_config", "", "cluster_property_set*"),
+    element("rsc_defaults", "", "meta_attributes*"),
+    element("op_defaults", "", "meta_attributes*"),
+    element("cluster_property_set", NVSET, PAIRS),
+    element("meta_attributes", NVSET, PAIRS),
+    element("instance_attributes", NVSET, PAIRS),
+    element("utilization", NVSET, PAIRS),
+    element("nvpair", "id:id id-ref:ref name value", ""),
     // nodes
-    word("nodes", "", "node*"),
-    word(
+    element("nodes", "", "node*"),
+    element(
         "node",
         "id! uname! type:member|ping|remote|normal description score:score",
         "instance_attributes* utilization*",
     ),
     // resources
-    word("resources", "", "primitive* template* group* clone* master* bundle*"),
-    word(
+    element("resources", "", "primitive* template* group* clone* master* bundle*"),
+    element(
         "primitive",
         "id!:id class type provider template:ref description",
         "meta_attributes* instance_attributes* operations? utilization*",
     ),
-    word(
+    element(
         "template",
         "id!:id class! type! provider description",
         "meta_attributes* instance_attributes* operations? utilization*",
     ),
-    word("group", "id!:id description", "meta_attributes* instance_attributes* primitive+"),
-    word("clone", "id!:id description", "meta_attributes* instance_attributes* primitive? group?"),
-    word("master", "id!:id description", "meta_attributes* instance_attributes* primitive? group?"),
-    word(
+    element("group", "id!:id description", "meta_attributes* instance_attributes* primitive+"),
+    element("clone", "id!:id description", "meta_attributes* instance_attributes* primitive? group?"),
+    element("master", "id!:id description", "meta_attributes* instance_attributes* primitive? group?"),
+    element(
         "bundle",
         "id!:id description",
         "meta_attributes* instance_attributes* docker? rkt? podman? network? storage? primitive?",
     ),
-    word("docker", CONTAINER, ""),
-    word("rkt", CONTAINER, ""),
-    word("podman", CONTAINER, ""),
-    word(
+    element("docker", CONTAINER, ""),
+    element("rkt", CONTAINER, ""),
+    element("podman", CONTAINER, ""),
+    element(
         "network",
         "ip-range-start control-port:int host-interface host-netmask:int add-host:bool",
         "port-mapping*",
     ),
-    word("port-mapping", "id!:id port:int internal-port:int range", ""),
-    word("storage", "", "storage-mapping*"),
-    word("storage-mapping", "id!:id source-dir source-dir-root target-dir! options", ""),
-    word("operations", "id:id id-ref:ref", "op*"),
-    word(
+    element("port-mapping", "id!:id port:int internal-port:int range", ""),
+    element("storage", "", "storage-mapping*"),
+    element("storage-mapping", "id!:id source-dir source-dir-root target-dir! options", ""),
+    element("operations", "id:id id-ref:ref", "op*"),
+    element(
         "op",
         "id!:id name! interval! description start-delay interval-origin timeout enabled:bool record-pending:bool \
          role:Stopped|Started|Promoted|Unpromoted|Slave|Master \
@@ -95,14 +95,14 @@ const TABLE: &[Row] = &[
         EXTRA,
     ),
     // constraints
-    word("constraints", "", "rsc_location* rsc_colocation* rsc_order* rsc_ticket*"),
-    word(
+    element("constraints", "", "rsc_location* rsc_colocation* rsc_order* rsc_ticket*"),
+    element(
         "rsc_location",
         "id!:id rsc:ref rsc-pattern role:Stopped|Started|Promoted|Unpromoted|Slave|Master node score:score \
          resource-discovery:always|never|exclusive",
         "resource_set* rule* lifetime?",
     ),
-    word(
+    element(
         "rsc_colocation",
         "id!:id score:score influence rsc:ref with-rsc:ref node-attribute \
          rsc-role:Stopped|Started|Promoted|Unpromoted|Slave|Master \
@@ -110,113 +110,113 @@ const TABLE: &[Row] = &[
          rsc-instance:int with-rsc-instance:int",
         "resource_set* lifetime?",
     ),
-    word(
+    element(
         "rsc_order",
         "id!:id symmetrical:bool require-all:bool score:score kind:Optional|Mandatory|Serialize first:ref then:ref \
          first-action:start|promote|demote|stop then-action:start|promote|demote|stop \
          first-instance:int then-instance:int",
         "resource_set* lifetime?",
     ),
-    word(
+    element(
         "rsc_ticket",
         "id!:id rsc:ref rsc-role:Stopped|Started|Promoted|Unpromoted|Slave|Master ticket! \
          loss-policy:stop|demote|fence|freeze",
         "resource_set* lifetime?",
     ),
-    word(
+    element(
         "resource_set",
         "id:id id-ref:ref sequential:bool require-all:bool ordering:group|listed \
          action:start|promote|demote|stop role:Stopped|Started|Promoted|Unpromoted|Slave|Master score:score \
          kind:Optional|Mandatory|Serialize",
         "resource_ref*",
     ),
-    word("resource_ref", "id!:ref", ""),
-    word("lifetime", "", "rule+"),
+    element("resource_ref", "id!:ref", ""),
+    element("lifetime", "", "rule+"),
     // rules
-    word(
+    element(
         "rule",
         "id:id id-ref:ref boolean-op:or|and role score:score score-attribute",
         "expression* date_expression* rule* rsc_expression* op_expression*",
     ),
-    word(
+    element(
         "expression",
         "id!:id attribute! operation!:lt|gt|lte|gte|eq|ne|defined|not_defined value \
          type:string|integer|number|version value-source:literal|param|meta",
         "",
     ),
-    word(
+    element(
         "date_expression",
         "id!:id operation:in_range|gt|lt|date_spec|in-range|date-spec|eq|neq start end",
         "duration? date_spec?",
     ),
-    word(
+    element(
         "duration",
         "id!:id years months weeks days hours minutes seconds monthdays weekdays yearsdays yeardays weekyears moon",
         "",
     ),
-    word(
+    element(
         "date_spec",
         "id!:id years months monthdays hours minutes seconds yeardays weekyears weeks weekdays moon yearsdays",
         "",
     ),
-    word("rsc_expression", "id!:id class provider type", ""),
-    word("op_expression", "id!:id name! interval", ""),
+    element("rsc_expression", "id!:id class provider type", ""),
+    element("op_expression", "id!:id name! interval", ""),
     // the rest
-    word("fencing-topology", "", "fencing-level*"),
-    word(
+    element("fencing-topology", "", "fencing-level*"),
+    element(
         "fencing-level",
         "id!:id target target-pattern target-attribute target-value index!:int devices!",
         "",
     ),
-    word("acls", "", "acl_target* acl_group* acl_role* acl_user*"),
-    word("acl_target", "id! name", "role*"),
-    word("acl_group", "id!:id name", "role*"),
-    word("role", "id!:ref", ""),
-    word("acl_role", "id!:id description", "acl_permission* read* write* deny*"),
-    word(
+    element("acls", "", "acl_target* acl_group* acl_role* acl_user*"),
+    element("acl_target", "id! name", "role*"),
+    element("acl_group", "id!:id name", "role*"),
+    element("role", "id!:ref", ""),
+    element("acl_role", "id!:id description", "acl_permission* read* write* deny*"),
+    element(
         "acl_permission",
         "id!:id kind!:read|write|deny xpath reference:ref object-type attribute description",
         "",
     ),
-    word("acl_user", "id!", "role_ref* read* write* deny*"),
-    word("role_ref", "id!:ref", ""),
-    word("read", "id!:id ref:ref tag attribute xpath", ""),
-    word("write", "id!:id ref:ref tag attribute xpath", ""),
-    word("deny", "id!:id ref:ref tag attribute xpath", ""),
-    word("tags", "", "tag*"),
-    word("tag", "id!:id", "obj_ref+"),
-    word("obj_ref", "id!", ""),
-    word("alerts", "", "alert*"),
-    word("alert", "id!:id path! description", "meta_attributes* instance_attributes* select? recipient*"),
-    word("recipient", "id!:id value! description", EXTRA),
-    word("select", "", "select_attributes? select_fencing? select_nodes? select_resources?"),
-    word("select_attributes", "", "attribute*"),
-    word("select_fencing", "", ""),
-    word("select_nodes", "", ""),
-    word("select_resources", "", ""),
-    word("attribute", "id!:id name!", ""),
+    element("acl_user", "id!", "role_ref* read* write* deny*"),
+    element("role_ref", "id!:ref", ""),
+    element("read", "id!:id ref:ref tag attribute xpath", ""),
+    element("write", "id!:id ref:ref tag attribute xpath", ""),
+    element("deny", "id!:id ref:ref tag attribute xpath", ""),
+    element("tags", "", "tag*"),
+    element("tag", "id!:id", "obj_ref+"),
+    element("obj_ref", "id!", ""),
+    element("alerts", "", "alert*"),
+    element("alert", "id!:id path! description", "meta_attributes* instance_attributes* select? recipient*"),
+    element("recipient", "id!:id value! description", EXTRA),
+    element("select", "", "select_attributes? select_fencing? select_nodes? select_resources?"),
+    element("select_attributes", "", "attribute*"),
+    element("select_fencing", "", ""),
+    element("select_nodes", "", ""),
+    element("select_resources", "", ""),
+    element("attribute", "id!:id name!", ""),
 ];
 
-/// An element: its attributes and what may be in it.
-pub(super) struct Word {
+/// The allowed attributes and children of an element.
+pub(super) struct ElementRule {
     pub attrs: Vec<AttrRule>,
     pub children: Vec<ChildRule>,
 }
 
-/// The table is read once: a CIB asks thousands of times.
-static WORDS: LazyLock<FxHashMap<&str, Word>> = LazyLock::new(|| {
-    let read = |row: &Row| Word {
+/// The table is parsed once, because validating a CIB looks up thousands of elements.
+static RULES: LazyLock<FxHashMap<&str, ElementRule>> = LazyLock::new(|| {
+    let read = |row: &Row| ElementRule {
         attrs: row.attrs.split_whitespace().map(attr_rule).collect(),
         children: row.children.split_whitespace().map(child_rule).collect(),
     };
     TABLE.iter().map(|row| (row.name, read(row))).collect()
 });
 
-pub(super) fn find(name: &str) -> Option<&'static Word> {
-    WORDS.get(name)
+pub(super) fn find(name: &str) -> Option<&'static ElementRule> {
+    RULES.get(name)
 }
 
-impl Word {
+impl ElementRule {
     pub fn attr(&self, name: &str) -> Option<&AttrRule> {
         self.attrs.iter().find(|rule| rule.name == name)
     }
@@ -258,7 +258,7 @@ fn attr_rule(token: &'static str) -> AttrRule {
     AttrRule { name: name.trim_end_matches('!'), required, kind }
 }
 
-/// How many of them there may be.
+/// The allowed number of children with one name.
 pub(super) struct ChildRule {
     pub name: &'static str,
     pub least: usize,
