@@ -143,7 +143,7 @@ pub struct PermissionRequest {
     pub permission_info_list: Vec<PermissionInfo>,
 }
 
-/// Adds to a role, which is made when it does not exist.
+/// Adds permissions to a role, and creates the role if it does not exist.
 pub fn add_permission(work: &mut Work<'_>, request: PermissionRequest) -> Result<(), Stop> {
     check_permissions(work, &request.permission_info_list);
     let id = &request.role_id;
@@ -177,7 +177,7 @@ pub fn remove_permission(work: &mut Work<'_>, request: RemovePermissionRequest) 
     Ok(())
 }
 
-/// The user of this name, which anything else may have as its id.
+/// Finds an ACL user. User names are not CIB ids, so another element may have the same id.
 fn user(work: &Work<'_>, id: &str) -> Option<Element> {
     let doc = &work.cib;
     let section = sections::get(doc, "acls")?;
@@ -266,7 +266,7 @@ fn create_member(work: &mut Work<'_>, id: &str, roles: &[String], kind: &str) ->
     let member = work.cib.append(section, kind);
     work.cib.set_attr(member, "id", id);
     for role in roles {
-        // Every role that is missing is told.
+        // Do not stop at the first missing role, so that all of them are reported.
         let _ = named(work, role, &["acl_role"]);
     }
     work.check()?;
@@ -329,20 +329,20 @@ pub fn assign_any(work: &mut Work<'_>, request: AssignAny) -> Result<(), Stop> {
 
 pub fn unassign_any(work: &mut Work<'_>, request: AssignAny) -> Result<(), Stop> {
     let member = named(work, &request.id, &["acl_target", "acl_group"])?;
-    take(work, member, &request.role_id, request.autodelete)
+    unassign_role(work, member, &request.role_id, request.autodelete)
 }
 
 pub fn unassign_target(work: &mut Work<'_>, request: AssignTarget) -> Result<(), Stop> {
     let member = named(work, &request.target_id, &["acl_target"])?;
-    take(work, member, &request.role_id, request.autodelete_target)
+    unassign_role(work, member, &request.role_id, request.autodelete_target)
 }
 
 pub fn unassign_group(work: &mut Work<'_>, request: AssignGroup) -> Result<(), Stop> {
     let member = named(work, &request.group_id, &["acl_group"])?;
-    take(work, member, &request.role_id, request.autodelete_group)
+    unassign_role(work, member, &request.role_id, request.autodelete_group)
 }
 
-fn take(work: &mut Work<'_>, member: Element, role: &str, autodelete: bool) -> Result<(), Stop> {
+fn unassign_role(work: &mut Work<'_>, member: Element, role: &str, autodelete: bool) -> Result<(), Stop> {
     let doc = &work.cib;
     let found: Vec<Element> =
         doc.children_named(member, "role").filter(|found| doc.attr(*found, "id") == Some(role)).collect();

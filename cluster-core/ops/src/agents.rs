@@ -1,4 +1,4 @@
-//! `resource list`, `describe`, `standards`, `providers`, `agents`: what is installed.
+//! `resource list`, `describe`, `standards`, `providers` and `agents`: queries about the installed agents.
 
 use crate::dto::agents::{AgentId, AgentList, AgentMetadata};
 use crate::resource::agent;
@@ -15,7 +15,7 @@ pub struct ListRequest {
     pub search: Option<String>,
 }
 
-/// One agent, shortly.
+/// A summary of one agent.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ListedAgent")]
 pub struct Listed {
@@ -66,7 +66,7 @@ fn metadata(work: &mut Work<'_>, name: &AgentName) -> Result<Metadata, Stop> {
     complete_metadata(work.env.agents, name).or_else(|error| work.stop(error.message()))
 }
 
-/// With Pacemaker's own options of every fence device behind the agent's.
+/// The agent's metadata. For a fence agent, the `pcmk_*` parameters of every fence device are appended.
 pub fn complete_metadata(agents: &dyn Agents, name: &AgentName) -> Result<Metadata, AgentUnavailable> {
     let mut metadata = (*agents.metadata(name)?).clone();
     if name.is_stonith() {
@@ -88,7 +88,7 @@ pub struct MetadataRequest {
 
 pub fn get_metadata(work: &mut Work<'_>, request: MetadataRequest) -> Result<AgentMetadata, Stop> {
     let name = request.agent_name;
-    // By way of its text, so that the name is validated like any other.
+    // Convert the name to text, so that it is validated like any other.
     let agent_name = AgentName::new(&name.standard, name.provider.as_deref(), &name.kind).to_string();
     let Metadata { shortdesc, longdesc, parameters, actions, .. } =
         describe(work, DescribeRequest { agent_name })?;

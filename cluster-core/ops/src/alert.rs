@@ -1,4 +1,4 @@
-//! Alerts and their recipients.
+//! Operations on alerts and their recipients.
 
 use crate::dto::nvset::{self as dto, Nvset};
 use crate::resource::create::Attributes;
@@ -72,7 +72,7 @@ pub fn config(work: &mut Work<'_>, _request: ConfigRequest) -> Result<Alerts, St
     Ok(Alerts { alerts })
 }
 
-/// Which events an alert wants.
+/// Reads an alert's filter of events.
 fn read_select(doc: &rhapsody_xml::Document, select: Element) -> Value {
     let attributes: Vec<Value> = doc
         .child(select, "select_attributes")
@@ -96,7 +96,8 @@ fn pairs(attributes: &Attributes) -> Vec<(String, String)> {
     attributes.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
-/// Blocks in the order in which the schema wants them; pairs in the order in which they were given.
+/// Updates the owner's attribute sets. A new set goes where the schema requires it, and new pairs are added in order
+/// of their names.
 fn set_blocks(work: &mut Work<'_>, owner: Element, meta: &Attributes, instance: &Attributes) {
     for (kind, attributes) in [("meta_attributes", meta), ("instance_attributes", instance)] {
         if attributes.is_empty() {

@@ -8,16 +8,16 @@ use rhapsody_cib::Cib;
 /// The state that a change requests for a resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Wish {
-    /// Its configuration has changed, which must not leave it stopped by a failure.
+    /// Any state is accepted, unless the change leaves the resource stopped by a failure.
     Any,
     Running,
     Stopped,
-    /// If it was running, it is to run on this node, or without one elsewhere.
+    /// If the resource was running, it must run on `to`. Without `to`, it must run on another node than before.
     Moved {
         to: Option<String>,
         promoted: bool,
     },
-    /// If it was running, it is to run, but not on this node, or without one not where it was.
+    /// If the resource was running, it must run, but not on `from`. Without `from`, it must leave its previous node.
     Banned {
         from: Option<String>,
         promoted: bool,
@@ -42,7 +42,7 @@ pub fn any(resource: &str) -> Vec<Awaited> {
     one(resource, Wish::Any)
 }
 
-/// A resource that was created or replaced. It may be disabled, or have disabled members.
+/// The expected state of a resource that was created or replaced. It may be disabled, or have disabled members.
 pub fn started(resource: &str, cib: &Cib) -> Vec<Awaited> {
     if is_disabled(cib, resource) {
         return one(resource, Wish::Stopped);
@@ -52,7 +52,7 @@ pub fn started(resource: &str, cib: &Cib) -> Vec<Awaited> {
     one(resource, if is_enabled { Wish::Running } else { Wish::Any })
 }
 
-/// One for each resource named; a tag stands for its members.
+/// Expects the same state of each named resource. A tag stands for its members.
 pub fn each(resources_or_tags: &[String], wish: Wish, cib: &Cib) -> Vec<Awaited> {
     let members = |id: &String| match ids::find(cib, id) {
         Some(tag) if cib.name(tag) == "tag" => {
@@ -77,7 +77,7 @@ pub fn clone_of(resource: &str, cib: &Cib) -> Vec<Awaited> {
     clone.map(|clone| any(&tree::id(cib, clone))).unwrap_or_default()
 }
 
-/// It, or what it is part of, is to be stopped.
+/// Whether the resource or one of its ancestors has `target-role=Stopped`.
 fn is_disabled(cib: &Cib, id: &str) -> bool {
     let stopped = |element| {
         nvset::value(cib, element, "meta_attributes", "target-role")

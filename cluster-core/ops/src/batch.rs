@@ -118,7 +118,7 @@ mod tests {
     use std::cell::Cell;
     use std::sync::Arc;
 
-    /// Every agent exists; counts the validations.
+    /// A catalog in which every agent exists, and which counts the validations.
     #[derive(Default)]
     struct Counting(Cell<usize>);
 
@@ -148,7 +148,7 @@ mod tests {
         let agents = Counting::default();
         let env = Env { agents: &agents, now: 0, live: false, nodes: Vec::new() };
         let name = table::RESOURCE_CREATE.name;
-        // The last but one repeats an id and fails; the last asks for validation.
+        // The second to last request repeats an id and fails. The last one asks for validation.
         let requests = (0..103).chain([0, 103]).map(|n| {
             let strict = n == 103;
             json!({"resource_id": format!("r{n}"), "resource_agent_name": "ocf:t:D", "enable_agent_self_validation": strict})

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::marker::PhantomData;
 
-/// What a caller must be allowed to do.
+/// The permission that a caller needs for a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Permission {
     Read,
@@ -15,18 +15,18 @@ pub enum Permission {
     Grant,
     /// Keys, certificates, adding and removing nodes.
     Full,
-    /// No list of permissions gives it.
+    /// Only superusers have it; it cannot be granted.
     Superuser,
 }
 
-/// A command's name, with the types of its request and its answer.
+/// A command's name, with the types of its request and its response.
 pub struct Call<R, T> {
     pub name: &'static str,
     types: PhantomData<fn(&R) -> T>,
 }
 
 impl<R, T> Call<R, T> {
-    /// For the tables. Callers use their constants.
+    /// Only the command tables call this. Other code uses the constants that they define.
     pub const fn new(name: &'static str) -> Self {
         Call { name, types: PhantomData }
     }
@@ -43,7 +43,7 @@ impl<R, T> Copy for Call<R, T> {}
 impl<R: Serialize, T> Call<R, T> {
     /// The request as JSON.
     pub fn params(self, request: &R) -> Value {
-        written(request)
+        to_json(request)
     }
 }
 
@@ -58,8 +58,8 @@ fn not_understood(name: &str, error: &serde_json::Error) -> String {
     format!("the answer to '{name}' is not understood: {error}")
 }
 
-fn written<R: Serialize>(request: &R) -> Value {
-    // Plain data with names as keys: there is nothing to fail on.
+fn to_json<R: Serialize>(request: &R) -> Value {
+    // Requests are plain data with string keys, so serializing them cannot fail.
     serde_json::to_value(request).unwrap_or_default()
 }
 
@@ -74,7 +74,7 @@ pub struct Signature {
 
 impl Signature {
     pub const fn of<R: Default + Serialize, T>(call: Call<R, T>, permission: Permission) -> Signature {
-        Signature { name: call.name, permission, blank: || written(&R::default()) }
+        Signature { name: call.name, permission, blank: || to_json(&R::default()) }
     }
 }
 

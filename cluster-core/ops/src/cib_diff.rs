@@ -7,14 +7,14 @@ use rhapsody_xml::{Document, Element};
 /// The value of an option, with `****` for the secret that it is or contains.
 pub fn masked(name: &str, value: &str) -> String {
     match value {
-        // The second stands for a secret that is stored outside the CIB.
+        // `lrm://` stands for a secret that is stored outside the CIB.
         "" | "lrm://" => value.to_owned(),
         _ if secrets::is_secret(name) => secrets::HIDDEN.to_owned(),
         _ => secrets::scrub_given(value.to_owned(), &[(name.to_owned(), value.to_owned())].into()),
     }
 }
 
-/// Lines with `- `, `+ ` or two blanks in front, indented by depth. Versions do not count.
+/// Returns the lines of the diff, prefixed with `- `, `+ ` or two spaces and indented by depth. Epochs are ignored.
 pub fn lines(before: &Document, after: &Document) -> Vec<String> {
     let diff = Diff { before, after };
     let mut lines = Vec::new();
@@ -28,8 +28,8 @@ pub fn lines(before: &Document, after: &Document) -> Vec<String> {
     }
     match (before.child(old, "configuration"), after.child(new, "configuration")) {
         (Some(old), Some(new)) => diff.children(old, new, 0, &mut lines),
-        (Some(old), None) => all(before, old, '-', 0, &mut lines),
-        (None, Some(new)) => all(after, new, '+', 0, &mut lines),
+        (Some(old), None) => subtree(before, old, '-', 0, &mut lines),
+        (None, Some(new)) => subtree(after, new, '+', 0, &mut lines),
         (None, None) => {}
     }
     lines
@@ -40,7 +40,7 @@ struct Diff<'a> {
     after: &'a Document,
 }
 
-/// What makes an element the same one in both documents.
+/// The name and id by which elements of the two documents are matched.
 fn key(doc: &Document, element: Element) -> (String, String) {
     let id = doc.attr(element, "id").unwrap_or_default();
     (doc.name(element).to_owned(), id.to_owned())
@@ -49,11 +49,11 @@ fn key(doc: &Document, element: Element) -> (String, String) {
 impl Diff<'_> {
     fn children(&self, old: Element, new: Element, depth: usize, lines: &mut Vec<String>) {
         let mut left: Vec<Element> = self.before.children(old).collect();
-        let news: Vec<Element> = self.after.children(new).collect();
-        let olds = left.clone();
+        let new_children: Vec<Element> = self.after.children(new).collect();
+        let old_children = left.clone();
         let mut pairs: Vec<(Element, Element)> = Vec::new();
         let mut found = Vec::new();
-        for child in &news {
+        for child in &new_children {
             let wanted = key(self.after, *child);
             let at = left.iter().position(|old| key(self.before, *old) == wanted);
             let partner = at.map(|at| left.remove(at));
@@ -61,16 +61,16 @@ impl Diff<'_> {
             found.push((partner, *child));
         }
         for old in left {
-            all(self.before, old, '-', depth, lines);
+            subtree(self.before, old, '-', depth, lines);
         }
         for (partner, child) in found {
             match partner {
                 Some(old) => self.element(old, child, depth, lines),
-                None => all(self.after, child, '+', depth, lines),
+                None => subtree(self.after, child, '+', depth, lines),
             }
         }
         let kept: Vec<Element> =
-            olds.into_iter().filter(|old| pairs.iter().any(|(other, _)| other == old)).collect();
+            old_children.into_iter().filter(|old| pairs.iter().any(|(other, _)| other == old)).collect();
         if kept.iter().ne(pairs.iter().map(|(old, _)| old)) {
             let order: Vec<String> = pairs.iter().map(|(_, new)| name(self.after, *new)).collect();
             lines.push(line('+', depth, &format!("in this order: {}", order.join(", "))));
@@ -93,11 +93,11 @@ impl Diff<'_> {
     }
 }
 
-/// An element with all that is in it.
-fn all(doc: &Document, element: Element, sign: char, depth: usize, lines: &mut Vec<String>) {
+/// Appends the lines of an element and of all its descendants.
+fn subtree(doc: &Document, element: Element, sign: char, depth: usize, lines: &mut Vec<String>) {
     lines.push(line(sign, depth, &text(doc, element)));
     for child in doc.children(element) {
-        all(doc, child, sign, depth + 1, lines);
+        subtree(doc, child, sign, depth + 1, lines);
     }
 }
 
@@ -105,7 +105,7 @@ fn line(sign: char, depth: usize, text: &str) -> String {
     format!("{sign} {}{text}", "  ".repeat(depth)).trim_end().to_owned()
 }
 
-/// `primitive vip`.
+/// A short label, such as `primitive vip`.
 fn name(doc: &Document, element: Element) -> String {
     match (doc.name(element), doc.attr(element, "id")) {
         ("nvpair", _) => doc.attr(element, "name").unwrap_or_default().to_owned(),
@@ -114,7 +114,7 @@ fn name(doc: &Document, element: Element) -> String {
     }
 }
 
-/// `primitive vip class=ocf provider=heartbeat type=IPaddr2`; a pair is shown as its name and value.
+/// A label with attributes, such as `primitive vip class=ocf type=IPaddr2`. An nvpair is shown as `name=value`.
 fn text(doc: &Document, element: Element) -> String {
     text_with(doc, element, masked)
 }
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn changed_values_stand_below_what_they_belong_to() {
+    fn changed_values_are_shown_below_their_ancestors() {
         let set = |value: &str| {
             format!(
                 "<crm_config><cluster_property_set id='s'><nvpair id='x' name='a' value='{value}'/>\
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn new_elements_are_shown_whole_and_a_new_order_is_told() {
+    fn new_elements_and_a_new_order_are_shown() {
         let group = |inner: &str| format!("<resources><group id='g'>{inner}</group></resources>");
         let (a, b) = (
             "<primitive id='a' class='ocf'/>",

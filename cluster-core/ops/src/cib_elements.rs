@@ -1,4 +1,5 @@
-//! `cib.remove_elements`: resources, constraints, tags, ... by id, with all that depends on them.
+//! Operations on any element by its id: `cib.remove_elements`, which also removes dependent elements, and the
+//! operations on descriptions.
 
 use crate::resource::{references, tree};
 use crate::work::{ForceFlags, Stop, Work};
@@ -28,29 +29,29 @@ pub fn remove(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     work.check()?;
     let all = closure(&work.cib, &wanted);
     warn_not_stopped(work, &all);
-    tell_dependants(work, &all, &request.ids);
+    report_dependants(work, &all, &request.ids);
     warn_no_fencing_left(work, &all, request.force_flags.force());
     work.check()?;
-    // Inner elements go with the outer ones.
+    // Removing an element removes its descendants, so only the outermost ones are needed.
     let outer: Vec<(Element, String)> = all
         .iter()
         .filter(|element| !all.iter().any(|other| other != *element && work.cib.is_within(**element, *other)))
         .map(|element| (*element, tree::id(&work.cib, *element)))
         .collect();
     for (element, id) in outer {
-        // A constraint is gone already when a resource that it named is.
+        // A constraint may already have been removed with a resource that it named.
         if ids::find(&work.cib, &id) != Some(element) {
             continue;
         }
         let parent = work.cib.parent(element);
         references::remove(&mut work.cib, element);
-        tidy(&mut work.cib, parent);
+        remove_if_empty(&mut work.cib, parent);
     }
     Ok(())
 }
 
-/// A constraint without rules and node, a set without members: nothing is left of them.
-fn tidy(doc: &mut Document, parent: Option<Element>) {
+/// Removes a constraint, resource set or tag that has lost its last rule or member.
+fn remove_if_empty(doc: &mut Document, parent: Option<Element>) {
     let Some(parent) = parent else { return };
     let has = |names: &[&str]| doc.children(parent).any(|child| names.contains(&doc.name(child)));
     let empty = match doc.name(parent) {
@@ -65,7 +66,7 @@ fn tidy(doc: &mut Document, parent: Option<Element>) {
     }
 }
 
-/// Members of what is removed, and groups and clones that would be empty.
+/// The `wanted` elements, plus their members and health checks, and the groups and clones that would be left empty.
 fn closure(doc: &Document, wanted: &[Element]) -> Vec<Element> {
     let mut all: Vec<Element> = wanted.to_vec();
     let mut at = 0;
@@ -77,7 +78,7 @@ fn closure(doc: &Document, wanted: &[Element]) -> Vec<Element> {
             more.extend(tree::members(doc, element));
         }
         if doc.name(element) == "primitive" {
-            more.extend(crate::resource::check::belongings(doc, element));
+            more.extend(crate::resource::check::owned_elements(doc, element));
         }
         if tree::is_resource(doc, element)
             && let Some(parent) = tree::parent(doc, element)
@@ -109,7 +110,7 @@ fn warn_not_stopped(work: &mut Work<'_>, all: &[Element]) {
     work.warning(messages::cannot_check_resources_stopped_before_deletion(&resources));
 }
 
-fn tell_dependants(work: &mut Work<'_>, all: &[Element], asked: &[String]) {
+fn report_dependants(work: &mut Work<'_>, all: &[Element], asked: &[String]) {
     let mut dependants: BTreeMap<String, String> = all
         .iter()
         .map(|element| (tree::id(&work.cib, *element), tree::kind_of(&work.cib, *element)))
@@ -126,7 +127,7 @@ fn tell_dependants(work: &mut Work<'_>, all: &[Element], asked: &[String]) {
     }
 }
 
-/// Removing the last fence device switches off a promise; say so.
+/// Refuses, unless forced, to remove the last means of fencing while fencing is enabled.
 fn warn_no_fencing_left(work: &mut Work<'_>, all: &[Element], force: bool) {
     let doc = &work.cib;
     let removed = all.iter().any(|element| tree::is_stonith(doc, *element));
@@ -211,7 +212,7 @@ mod tests {
     use rhapsody_cib::Cib;
 
     #[test]
-    fn what_is_named_twice_or_goes_with_another_is_removed_once() {
+    fn repeated_and_dependent_ids_are_removed_once() {
         let text = "<cib><configuration><resources><primitive id='a'/><primitive id='b'/></resources><constraints>\
                     <rsc_order id='o' first='a' then='b'/></constraints></configuration></cib>";
         for ids in [["a", "a"], ["a", "o"], ["o", "a"]] {
@@ -225,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_empty_goes_too_but_no_resource_for_its_options() {
+    fn only_losing_all_members_removes_a_parent() {
         let primitive = |id: &str| format!("<primitive id='{id}'><meta_attributes id='{id}-m'/></primitive>");
         let text = format!(
             "<cib><configuration><resources><group id='g'>{}{}</group></resources></configuration></cib>",

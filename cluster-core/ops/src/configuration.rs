@@ -1,4 +1,4 @@
-//! `rhapsody.configuration.get`: the whole configuration as data, what `config --output-format json`
+//! `rhapsody.configuration.get`: the whole configuration as data, which `config --output-format json`
 //! prints and `plan` and `apply` read.
 
 use crate::dto::{constraints::Constraints, levels::Levels, resources::Resources};
@@ -40,7 +40,7 @@ pub struct Configuration {
     pub alerts: Option<Alerts>,
 }
 
-/// All sections.
+/// Reads all sections.
 pub fn get(work: &mut Work<'_>, _request: Nothing) -> Result<Configuration, Stop> {
     Ok(Configuration {
         properties: Some(property::config::run(work, Default::default())?),
@@ -56,7 +56,7 @@ pub fn get(work: &mut Work<'_>, _request: Nothing) -> Result<Configuration, Stop
     })
 }
 
-/// [`get`] for a caller that has the CIB at hand: as JSON, the answer takes several times the memory.
+/// As [`get`], for a caller that has the CIB. It avoids the JSON form, which takes several times the memory.
 pub fn read(cib: &Cib, env: &Env<'_>) -> Result<Configuration, Stop> {
     get(&mut Work::new(cib.clone(), env), Nothing {})
 }

@@ -5,11 +5,11 @@
 
 use crate::call::Signature;
 
-/// What a command changes.
+/// The kind of state that a command changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Effect {
-    /// Nothing, so it is cancelled when its client disconnects.
+    /// Nothing. The command is cancelled when its client disconnects.
     Read,
     /// The CIB, in one change. Implies `audited` and `preview`.
     Cib,
@@ -21,15 +21,15 @@ pub enum Effect {
     Internal,
 }
 
-/// What a command waits for before it answers. The CLI shows the matching progress.
+/// The event that a command waits for before it responds. The CLI shows the matching progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Waits {
-    /// For an idle cluster, if the request has `wait`.
+    /// An idle cluster, if the request has `wait`.
     OnRequest,
-    /// For an idle cluster, or for an action of the cluster.
+    /// An idle cluster, or the end of an action of the cluster.
     Idle,
     Start,
-    /// For the cluster to start, if the request has `wait`.
+    /// The start of the cluster, if the request has `wait`.
     StartOnRequest,
     Stop,
     FencingTest,
@@ -62,25 +62,25 @@ macro_rules! declaration {
 }
 
 declaration! {
-    /// It has a dry run. pcsd does not compile without the function for it.
+    /// The command has a dry run. pcsd does not compile without the function for it.
     preview,
     /// Each call is written to the audit log.
     audited,
-    /// It changes what all nodes share, so it holds the cluster lock.
+    /// The command changes state that all nodes share, so it holds the cluster lock.
     alone,
-    /// It may create an object, which `/v1` answers with 201.
+    /// The command may create an object, for which `/v1` responds with 201.
     creates,
     /// The request is a whole configuration. A wait checks the resources that it adds or changes.
     replaces_cib,
-    /// The answer is a configuration that may be applied again, so the reports list what is hidden in it.
+    /// The response is a configuration that may be applied again, so the reports list the parts that are hidden.
     exports,
     /// A read that runs agents, as root, for their metadata.
     runs_agents,
-    /// The answer is an agent or a list of agents.
+    /// The response is an agent or a list of agents.
     describes_agents,
     /// A read that serves another request of the same user, and must not queue behind it.
     nested,
-    /// Only the CLI runs it, on a file.
+    /// Only the CLI runs the command, on a file.
     file_only,
 }
 

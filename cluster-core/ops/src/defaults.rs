@@ -71,7 +71,7 @@ fn create(work: &mut Work<'_>, request: CreateRequest, section: &str) -> Result<
     if request.nvset_rule.is_some() {
         work.require_schema((3, 9));
     }
-    // Meta attributes of resources are the same on all nodes.
+    // Meta attributes of resources are the same on all nodes, so their rules cannot test node attributes.
     let operations = section == "op_defaults";
     let takes = Takes { attributes: operations, resources: true, operations };
     let rule = request.nvset_rule.as_ref().map(|text| rule_text::read(text, takes, &mut work.reports));
@@ -83,7 +83,7 @@ fn create(work: &mut Work<'_>, request: CreateRequest, section: &str) -> Result<
         check_names(work, section, about_resource, &request.nvpairs);
     }
     work.check()?;
-    tell_overridden(work);
+    warn_overridable(work);
     let parent = sections::make(&mut work.cib, section);
     let doc = &mut work.cib;
     let id = match request.nvset_options.get("id") {
@@ -104,11 +104,11 @@ fn create(work: &mut Work<'_>, request: CreateRequest, section: &str) -> Result<
     Ok(())
 }
 
-fn tell_overridden(work: &mut Work<'_>) {
+fn warn_overridable(work: &mut Work<'_>) {
     work.warning(messages::defaults_can_be_overridden());
 }
 
-/// A rule about the agent limits a set to primitives.
+/// Warns of unknown names. A rule on the agent (`about_resource`) limits the set to the names of primitives.
 fn check_names(work: &mut Work<'_>, section: &str, about_resource: bool, pairs: &Attributes) {
     let (types, tables): (&[&str], &[&[Setting]]) = match section {
         "rsc_defaults" if about_resource => (&["primitive", "stonith"], &[PRIMITIVE_META, OTHER_META]),
@@ -129,7 +129,7 @@ fn check_names(work: &mut Work<'_>, section: &str, about_resource: bool, pairs: 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UpdateRequest {
-    /// None: the only set, or a new one.
+    /// If absent, the only set is updated, or a new one is created.
     pub nvset_id: Option<String>,
     pub nvpairs: Attributes,
 }
@@ -149,8 +149,8 @@ fn blocks(work: &Work<'_>, section: &str) -> Vec<Element> {
         .unwrap_or_default()
 }
 
-/// There is no set with this id here; perhaps it is one of the other defaults.
-fn tell_missing(work: &mut Work<'_>, id: &str, section: &str) {
+/// Reports that the section has no set with this id. The id may belong to a set of the other defaults.
+fn report_missing_set(work: &mut Work<'_>, id: &str, section: &str) {
     let message = match ids::find(&work.cib, id) {
         Some(found) => messages::id_belongs_to_unexpected_section(id, work.cib.name(found), section),
         None => messages::id_is_not_of(id, &["meta_attributes"], None),
@@ -164,7 +164,7 @@ fn update(work: &mut Work<'_>, request: UpdateRequest, section: &str) -> Result<
         Some(id) => match all.iter().find(|block| work.cib.attr(**block, "id") == Some(id)) {
             Some(block) => Some(*block),
             None => {
-                tell_missing(work, id, section);
+                report_missing_set(work, id, section);
                 return Err(Stop);
             }
         },
@@ -174,7 +174,7 @@ fn update(work: &mut Work<'_>, request: UpdateRequest, section: &str) -> Result<
         }
         None => all.first().copied(),
     };
-    tell_overridden(work);
+    warn_overridable(work);
     let about_resource = block.is_some_and(|block| {
         let doc = &work.cib;
         doc.descendants(block).any(|inner| doc.name(inner) == "rsc_expression")
@@ -219,7 +219,7 @@ fn remove(work: &mut Work<'_>, request: RemoveRequest, section: &str) -> Result<
         match all.iter().find(|block| work.cib.attr(**block, "id") == Some(id)) {
             Some(block) if found.contains(block) => {}
             Some(block) => found.push(*block),
-            None => tell_missing(work, id, section),
+            None => report_missing_set(work, id, section),
         }
     }
     work.check()?;

@@ -1,11 +1,11 @@
-//! Ids that a request gives.
+//! Checks of the ids in a request.
 
 use crate::work::Work;
 use rhapsody_api::{Message, messages};
 pub use rhapsody_cib::ids::{find, free, free_among, sanitized, sanitized_part, taken};
 use rhapsody_xml::Element;
 
-/// Why a text is no id; `what` is what it was meant to be.
+/// The error for a malformed id. `what` describes the id in the message.
 pub fn problem(id: &str, what: &str) -> Option<Message> {
     if id.is_empty() {
         return Some(messages::invalid_id_is_empty(what));

@@ -13,7 +13,7 @@ pub fn pairs(doc: &Document, block: Element) -> Vec<(String, String)> {
         .collect()
 }
 
-/// As [`set_or_remove`], in cluster properties and defaults.
+/// As [`set_or_remove`], but a new pair gets its id from [`add_short`].
 pub fn set_short(doc: &mut Document, block: Element, name: &str, value: &str) {
     if value.is_empty() || get(doc, block, name).is_some() {
         set_or_remove(doc, block, name, value);
@@ -22,14 +22,15 @@ pub fn set_short(doc: &mut Document, block: Element, name: &str, value: &str) {
     }
 }
 
-/// Adds a pair whose id carries only the beginning of the name: in cluster properties and defaults.
+/// Adds a pair whose id contains only the start of its name, as is usual in cluster properties and defaults.
 pub fn add_short(doc: &mut Document, block: Element, name: &str, value: &str) {
     const NAME_MAX: usize = 20;
     let short: String = name.chars().take(NAME_MAX).collect();
     nvpair::add(doc, block, &short, name, value);
 }
 
-/// A new block at a position among the owner's children (or last), with the pairs sorted by name.
+/// Creates a block at `position` among the owner's children, or last. Pairs are sorted by name, and those with empty
+/// values are skipped.
 pub fn create(
     doc: &mut Document,
     owner: Element,
@@ -41,7 +42,7 @@ pub fn create(
     create_with_empty(doc, owner, kind, position, &pairs)
 }
 
-/// The same, where an empty value is a value.
+/// As [`create`], but keeps pairs with empty values.
 pub fn create_with_empty(
     doc: &mut Document,
     owner: Element,
@@ -62,7 +63,7 @@ pub fn create_with_empty(
     block
 }
 
-/// Sets pairs in the owner's first block of a kind, making one when anything is to be set.
+/// Sets or removes pairs in the owner's first block of this kind. The block is created if there is a value to set.
 pub fn update(doc: &mut Document, owner: Element, kind: &str, pairs: &[(String, String)]) {
     let block = doc.child(owner, kind);
     match block {

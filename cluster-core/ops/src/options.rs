@@ -1,4 +1,4 @@
-//! Checks of `name=value` options against a table: which there are, and what values they have.
+//! Checks the names and values of `name=value` options against a table.
 
 use crate::reports::Reports;
 use crate::values;
@@ -9,36 +9,36 @@ use rhapsody_conf::Section;
 
 pub type Options = IndexMap<String, String>;
 
-/// What a value must be.
+/// The values that an option accepts.
 #[derive(Debug, Clone, Copy)]
 pub enum Kind {
-    /// Whatever it is, or somebody else looks at it.
+    /// Any value. It may be checked elsewhere.
     Any,
     OneOf(&'static [&'static str]),
-    /// What this finds right; says what it should be.
+    /// Values that the predicate accepts. The text describes them in messages.
     Fits(fn(&str) -> bool, &'static str),
     NonNegative,
     Positive,
     Range(u64, u64),
-    /// `5`, `1-3`, of numbers in this range.
+    /// A number (`5`) or a span (`1-3`) within these bounds.
     Span(u32, u32),
     Port,
     IpAddress,
-    /// Of a constraint or a set; cannot be forced.
+    /// The score of a constraint or a set. An invalid one cannot be forced.
     Score,
-    /// Anything but nothing; says what it should be.
+    /// Any value that is not empty. The text describes it in messages.
     Text(&'static str),
-    /// As `Text`, and it cannot be taken away either.
+    /// As `Text`, and an update cannot remove the option.
     Required(&'static str),
 }
 
 impl Kind {
-    /// Reports a value that is wrong.
+    /// Reports an invalid value.
     pub fn check(self, name: &str, value: &str, reports: &mut Reports) {
         Check::new("", &[]).value(name, self, value, reports);
     }
 
-    /// The same where `--force` makes a warning of it.
+    /// As [`Kind::check`], but `force` turns the error into a warning.
     pub fn check_forceable(self, name: &str, value: &str, force: bool, reports: &mut Reports) {
         Check { force: Some(force), ..Check::new("", &[]) }.value(name, self, value, reports);
     }
@@ -46,19 +46,19 @@ impl Kind {
 
 pub type Table = [(&'static str, Kind)];
 
-/// What the options are for, and how strict the check is.
+/// A table of options, with the strictness of the check.
 #[derive(Debug, Clone, Copy)]
 pub struct Check<'a> {
-    /// `totem`, `quorum device model`: in front of the word "option".
+    /// Precedes the word "option" in messages, such as `totem` or `quorum device model`.
     pub kind: &'a str,
     pub table: &'a Table,
-    /// An empty value takes the option away; otherwise it is a wrong value.
+    /// If true, an empty value removes the option. Otherwise it is invalid.
     pub update: bool,
-    /// Some: errors can be forced, and are (true) or are not.
+    /// `None` if errors cannot be forced. Otherwise, whether they are forced.
     pub force: Option<bool>,
 }
 
-/// corosync's booleans as pcs takes them.
+/// A boolean of corosync.conf, in the spelling that pcs accepts.
 pub const FLAG: Kind = Kind::OneOf(&["0", "1"]);
 pub const ON_OFF: Kind = Kind::OneOf(&["off", "on"]);
 /// A port in the CIB: unlike in corosync.conf, a number may have a `+` in front.
@@ -66,44 +66,44 @@ pub const CIB_PORT: Kind = Kind::Fits(values::is_port, PORT_HINT);
 const PORT_HINT: &str = "a port number (1..65535)";
 
 impl<'a> Check<'a> {
-    /// Of something new; nothing can be forced.
+    /// A check of the options of a new object. Its errors cannot be forced.
     pub const fn new(kind: &'a str, table: &'a Table) -> Self {
         Check { kind, table, update: false, force: None }
     }
 
-    /// Options of a section in corosync.conf: names that are in no table, then values, in the order of
-    /// the table.
+    /// Checks the options of a section of corosync.conf. Reports unknown names first, then invalid values in the
+    /// order of the table.
     pub fn run(&self, options: &Options, reports: &mut Reports) {
         self.run_with_pattern(options, None, reports);
     }
 
-    /// As [`Check::run`]; the pattern is told beside the names that are allowed.
+    /// As [`Check::run`], and lists the pattern beside the allowed names.
     pub fn run_with_pattern(&self, options: &Options, pattern: Option<&str>, reports: &mut Reports) {
-        let (writable, odd): (Vec<&String>, Vec<&String>) =
+        let (writable, malformed): (Vec<&String>, Vec<&String>) =
             self.unknown(options.keys()).partition(|name| is_name(name));
-        self.odd_names(&odd, reports);
+        self.report_malformed_names(&malformed, reports);
         self.unknown_names(&writable, pattern, reports);
         self.values(options, reports);
         one_line_values(options, reports);
     }
 
-    /// As [`Check::run`], of an element in the CIB, which can hold every character.
+    /// As [`Check::run`], for the attributes of a CIB element, which may contain any character.
     pub fn attributes(&self, options: &Options, reports: &mut Reports) {
         self.names(options.keys(), reports);
         self.values(options, reports);
     }
 
-    /// Options whose names are the user's own.
+    /// Checks options whose names the user chooses. All values must be of one kind.
     pub fn user_defined(&self, options: &Options, kind: Kind, reports: &mut Reports) {
-        let odd: Vec<&String> = options.keys().filter(|name| !is_name(name)).collect();
-        self.odd_names(&odd, reports);
+        let malformed: Vec<&String> = options.keys().filter(|name| !is_name(name)).collect();
+        self.report_malformed_names(&malformed, reports);
         for (name, value) in options {
             self.value(name, kind, value, reports);
         }
         one_line_values(options, reports);
     }
 
-    /// Names that are in no table.
+    /// Reports the names that are not in the table.
     pub fn names<'n>(&self, given: impl Iterator<Item = &'n String>, reports: &mut Reports) {
         self.unknown_names(&self.unknown(given).collect::<Vec<_>>(), None, reports);
     }
@@ -124,9 +124,9 @@ impl<'a> Check<'a> {
         self.tell(message, reports);
     }
 
-    fn odd_names(&self, odd: &[&String], reports: &mut Reports) {
-        if !odd.is_empty() {
-            reports.error(messages::invalid_userdefined_options(self.kind, odd));
+    fn report_malformed_names(&self, malformed: &[&String], reports: &mut Reports) {
+        if !malformed.is_empty() {
+            reports.error(messages::invalid_userdefined_options(self.kind, malformed));
         }
     }
 
@@ -142,12 +142,12 @@ impl<'a> Check<'a> {
         }
     }
 
-    /// The value of one option, if its name is in the table.
+    /// Checks the value of one option, if its name is in the table.
     pub fn option(&self, name: &str, value: &str, reports: &mut Reports) {
         self.value(name, self.kind_of(name).unwrap_or(Kind::Any), value, reports);
     }
 
-    /// One value, for options that have no fixed name too.
+    /// Checks one value against `kind`. The name need not be in the table.
     pub fn value(&self, name: &str, kind: Kind, value: &str, reports: &mut Reports) {
         if let (true, Kind::Text(hint) | Kind::Required(hint)) = (value.is_empty(), kind) {
             if !self.update || matches!(kind, Kind::Required(_)) {
@@ -160,7 +160,7 @@ impl<'a> Check<'a> {
         }
         if let (Kind::Score, false) = (kind, values::is_score(value)) {
             reports.error(messages::invalid_score(value));
-        } else if let Some(allowed) = wanted_instead(kind, value) {
+        } else if let Some(allowed) = allowed_if_invalid(kind, value) {
             self.tell(messages::invalid_option_value(name, value, allowed), reports);
         }
     }
@@ -177,18 +177,18 @@ fn is_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"/_-".contains(&b))
 }
 
-/// What no value in corosync.conf can hold.
+/// The characters that a value in corosync.conf cannot contain, as messages show them.
 pub const FORBIDDEN: &str = r"{}\n\r";
 
-/// A value must not end its line or its section.
+/// Reports values that would end their line or their section of corosync.conf.
 fn one_line_values(options: &Options, reports: &mut Reports) {
     for (name, value) in options.iter().filter(|(_, value)| !Section::can_hold(value)) {
         reports.error(messages::option_cannot_contain(name, value, FORBIDDEN));
     }
 }
 
-/// What it should be; `None` when it is.
-fn wanted_instead(kind: Kind, value: &str) -> Option<Allowed<'static>> {
+/// Describes the allowed values if `value` is invalid, and returns `None` otherwise.
+fn allowed_if_invalid(kind: Kind, value: &str) -> Option<Allowed<'static>> {
     let within = |from: u64, to: u64| {
         value.bytes().all(|b| b.is_ascii_digit())
             && value.parse().is_ok_and(|number| (from..=to).contains(&number))
@@ -231,7 +231,7 @@ mod tests {
         ("port", Kind::Port),
     ];
 
-    fn told(update: bool, pairs: &[(&str, &str)]) -> Vec<String> {
+    fn reported(update: bool, pairs: &[(&str, &str)]) -> Vec<String> {
         let options = pairs.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
         let mut reports = Reports::default();
         Check { update, ..Check::new("test", TABLE) }.run(&options, &mut reports);
@@ -241,10 +241,13 @@ mod tests {
     #[test]
     fn names_and_values_are_checked() {
         let none: Vec<String> = Vec::new();
-        assert_eq!(told(false, &[("hold", "0"), ("mode", "on"), ("port", "65535"), ("model", "x")]), none);
-        assert_eq!(told(true, &[("hold", ""), ("mode", ""), ("port", ""), ("model", "")]), none);
         assert_eq!(
-            told(false, &[("b", "1"), ("a", "1")]),
+            reported(false, &[("hold", "0"), ("mode", "on"), ("port", "65535"), ("model", "x")]),
+            none
+        );
+        assert_eq!(reported(true, &[("hold", ""), ("mode", ""), ("port", ""), ("model", "")]), none);
+        assert_eq!(
+            reported(false, &[("b", "1"), ("a", "1")]),
             ["invalid test options: 'a', 'b', allowed options are: 'hold', 'mode', 'model', 'port'"]
         );
         for (name, value, word) in [
@@ -259,21 +262,21 @@ mod tests {
             ("model", "a}b", "cannot contain"),
             ("model", "a\nb", "cannot contain"),
         ] {
-            let told = told(false, &[(name, value)]);
-            assert!(told.len() == 1 && told[0].contains(word), "{name}={value}: {told:?}");
+            let reported = reported(false, &[(name, value)]);
+            assert!(reported.len() == 1 && reported[0].contains(word), "{name}={value}: {reported:?}");
         }
     }
 
     #[test]
-    fn attributes_hold_any_character_and_no_force_makes_a_score() {
+    fn attributes_take_any_character_and_scores_cannot_be_forced() {
         let table = &[("description", Kind::Any), ("score", Kind::Score), ("hours", Kind::Span(0, 23))];
         let options = [("description", "a}b"), ("odd name", ""), ("hours", "9-8"), ("score", "x")];
         let options = options.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
         let mut reports = Reports::default();
         Check { force: Some(true), ..Check::new("", table) }.attributes(&options, &mut reports);
-        let told = reports.list().iter().map(|report| (report.is_error(), report.message.code.as_str()));
+        let reported = reports.list().iter().map(|report| (report.is_error(), report.message.code.as_str()));
         assert_eq!(
-            told.collect::<Vec<_>>(),
+            reported.collect::<Vec<_>>(),
             [(false, "INVALID_OPTIONS"), (true, "INVALID_SCORE"), (false, "INVALID_OPTION_VALUE")]
         );
     }

@@ -1,4 +1,4 @@
-//! The reports an operation gathers while it works on a file other than the CIB.
+//! The list of reports that an operation collects.
 
 use crate::work::Stop;
 use rhapsody_api::{Message, Report};
@@ -27,12 +27,12 @@ impl Reports {
         self.add(Report::info(message));
     }
 
-    /// An error that `--force` turns into a warning.
+    /// Adds an error, or a warning if `force` is set.
     pub fn forceable(&mut self, force: bool, message: Message) {
         self.add(Report::unless_forced(force, message));
     }
 
-    /// An error after which nothing else is looked at.
+    /// Adds an error and ends the operation.
     pub fn stop<T>(&mut self, message: Message) -> Result<T, Stop> {
         self.error(message);
         Err(Stop)
@@ -42,7 +42,7 @@ impl Reports {
         self.0.iter().any(Report::is_error)
     }
 
-    /// Ends the operation when anything so far was an error.
+    /// Ends the operation if an error has been reported.
     pub fn check(&self) -> Result<(), Stop> {
         if self.failed() { Err(Stop) } else { Ok(()) }
     }

@@ -1,10 +1,10 @@
-//! Is a rule in effect now, not yet, or no longer?
+//! Reports whether a rule is in effect, not yet in effect, or expired.
 
 use rhapsody_cib::RuleContext;
 use rhapsody_cib::rules::{Effect, effect};
 use rhapsody_xml::{Document, Element};
 
-/// pcs's words for it.
+/// The state of a rule at the time `now`, as pcs names it.
 pub fn in_effect(doc: &Document, rule: Element, now: i64) -> &'static str {
     match effect(doc, rule, &RuleContext::at(now)) {
         Ok(Effect::InEffect | Effect::Satisfied) => "IN_EFFECT",

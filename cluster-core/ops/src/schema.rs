@@ -1,10 +1,10 @@
-//! Schemas: some words need a newer one than the CIB says it has.
+//! Upgrades the CIB's schema when a setting needs a newer one, and checks a change against the schema.
 
 use crate::work::Work;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 
-/// The newest schema that is written; live clusters stay at what Debian's tools still read.
+/// The newest schema that is written to a file. Live clusters stay at the newest one that Debian's tools read.
 const LATEST_FILE: &str = "pacemaker-4.0";
 const LATEST_LIVE: &str = "pacemaker-3.9";
 
@@ -14,7 +14,7 @@ fn number(schema: Option<&str>) -> Option<(u32, u32)> {
 }
 
 impl Work<'_> {
-    /// Brings the CIB to the latest schema when it is older than what is needed; says so.
+    /// Upgrades the CIB to the latest schema, and reports that, if its schema is older than `needed`.
     pub fn require_schema(&mut self, needed: (u32, u32)) {
         if number(self.cib.schema()).is_none_or(|have| have >= needed) {
             return;
@@ -23,7 +23,8 @@ impl Work<'_> {
         self.report(Report::info(messages::cib_upgrade_successful()));
     }
 
-    /// Refuses a change that makes the CIB wrong, forced or not; mistakes that were there may stay.
+    /// Refuses a change that makes the CIB invalid, even if it is forced. Errors that `before` already has are
+    /// ignored.
     pub(crate) fn check_schema(&mut self, before: &Cib) {
         const SHOWN_MAX: usize = 10;
         let problems = self.cib.errors_since(before);
@@ -33,7 +34,7 @@ impl Work<'_> {
         }
     }
 
-    /// The latest schema, whatever is needed; false when it is there already.
+    /// Upgrades the CIB to the latest schema. Returns false if it already has that.
     pub fn upgrade(&mut self) -> bool {
         let latest = if self.env.live { LATEST_LIVE } else { LATEST_FILE };
         if number(self.cib.schema()) >= number(Some(latest)) {

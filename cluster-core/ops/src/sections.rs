@@ -1,8 +1,8 @@
-//! Sections of the configuration, made in the right place when they are missing.
+//! Finds the sections of the configuration, and creates missing ones in the right position.
 
 use rhapsody_xml::{Document, Element};
 
-/// The order in which the schema wants them.
+/// The order of the sections in the schema.
 const ORDER: &[&str] = &[
     "crm_config",
     "rsc_defaults",
@@ -15,15 +15,15 @@ const ORDER: &[&str] = &[
     "tags",
     "alerts",
 ];
-/// These are always there, and in this order, in the CIBs that tools write.
+/// The mandatory sections. Other tools always write them in this order.
 const ALWAYS: &[&str] = &["crm_config", "nodes", "resources", "constraints"];
 
-/// A section, if it is there.
+/// Returns a section if it exists.
 pub fn get(doc: &Document, name: &str) -> Option<Element> {
     doc.child(doc.child(doc.root(), "configuration")?, name)
 }
 
-/// A section, made when it is missing.
+/// Returns a section, and creates it if it is missing.
 pub fn make(doc: &mut Document, name: &str) -> Element {
     let root = doc.root();
     let configuration = match doc.child(root, "configuration") {

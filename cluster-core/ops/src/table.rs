@@ -26,7 +26,7 @@ impl Row {
     }
 }
 
-/// Reads the request, runs, writes the result.
+/// Deserializes the request, runs the operation, and serializes its result.
 fn typed<R, T, F>(work: &mut Work<'_>, params: Value, run: F) -> Result<Value, Stop>
 where
     R: DeserializeOwned,
@@ -54,7 +54,7 @@ macro_rules! reads {
     };
 }
 
-/// The same, followed by the resources that a wait checks.
+/// As `reads!`, and each row ends with a function that returns the resources that a wait checks.
 macro_rules! changes {
     ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $answer:ty { $($declared:tt)* }, $awaits:expr;)*) => {
         crate::commands!(CHANGE_SCHEMAS, mod declared_changes; $($id $name $permission: $request => $answer { $($declared)* };)*);
@@ -206,17 +206,17 @@ pub(crate) fn find(name: &str) -> Option<&'static Row> {
     all().find(|operation| operation.declaration.signature.name == name)
 }
 
-/// The resources that an operation was to have an effect on; `cib` is what it made.
+/// The resources that a wait checks after an operation. `cib` is the operation's result.
 pub fn awaited(name: &str, params: Value, cib: &Cib) -> Vec<Awaited> {
     find(name).map_or_else(Vec::new, |operation| (operation.awaits)(params, cib))
 }
 
-/// Who may call an operation; None for a name that is not one.
+/// The permission that an operation needs; `None` if there is no such operation.
 pub fn permission(name: &str) -> Option<Permission> {
     find(name).map(|operation| operation.declaration.signature.permission)
 }
 
-/// `None` if there is no such operation.
+/// The declaration of an operation; `None` if there is no such operation.
 pub fn declaration(name: &str) -> Option<&'static Declaration> {
     find(name).map(|operation| &operation.declaration)
 }
@@ -227,7 +227,7 @@ pub fn runs_programs(name: &str) -> bool {
     find(name).is_some_and(|operation| operation.changes() || operation.declaration.runs_agents)
 }
 
-/// All operations, for the documentation and for tests that look for gaps.
+/// The signatures of all operations, for the documentation and for tests of completeness.
 pub fn signatures() -> impl Iterator<Item = Signature> {
     all().map(|operation| operation.declaration.signature)
 }
@@ -238,7 +238,7 @@ mod tests {
     use std::collections::HashSet;
 
     #[test]
-    fn no_name_is_there_twice() {
+    fn operation_names_are_unique() {
         let all: HashSet<&str> = signatures().map(|operation| operation.name).collect();
         assert_eq!(all.len(), signatures().count());
         assert_eq!(permission("resource.create"), Some(Permission::Write));

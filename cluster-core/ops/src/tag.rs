@@ -1,4 +1,4 @@
-//! Tags: names for sets of resources.
+//! Operations on tags, which name sets of resources.
 
 use crate::resource::{references, tree};
 use crate::sections;
@@ -24,7 +24,7 @@ pub struct Tags {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConfigRequest {
-    /// Empty: all.
+    /// The ids of the tags to return; all if empty.
     pub tag_filter: Vec<String>,
 }
 
@@ -162,22 +162,23 @@ pub fn update(work: &mut Work<'_>, request: UpdateRequest) -> Result<(), Stop> {
 }
 
 fn check_against_tag(work: &mut Work<'_>, request: &UpdateRequest, tag: Element) {
-    let now = members(work, tag);
+    let current = members(work, tag);
     let id = &request.tag_id;
-    let missing: Vec<&String> = request.idref_remove.iter().filter(|member| !now.contains(member)).collect();
+    let missing: Vec<&String> =
+        request.idref_remove.iter().filter(|member| !current.contains(member)).collect();
     if !missing.is_empty() {
         work.error(messages::tag_ids_not_in_the_tag(id, &missing));
     }
-    let there: Vec<&String> = request.idref_add.iter().filter(|member| now.contains(member)).collect();
-    if !there.is_empty() && request.adjacent_idref.is_none() {
-        work.error(messages::tag_cannot_add_reference_ids_already_in_the_tag(id, &there));
+    let present: Vec<&String> = request.idref_add.iter().filter(|member| current.contains(member)).collect();
+    if !present.is_empty() && request.adjacent_idref.is_none() {
+        work.error(messages::tag_cannot_add_reference_ids_already_in_the_tag(id, &present));
     }
-    if let Some(adjacent) = request.adjacent_idref.as_ref().filter(|adjacent| !now.contains(adjacent)) {
+    if let Some(adjacent) = request.adjacent_idref.as_ref().filter(|adjacent| !current.contains(adjacent)) {
         work.error(messages::tag_adjacent_reference_id_not_in_the_tag(adjacent, id));
     }
     if request.idref_add.is_empty()
-        && !now.is_empty()
-        && now.iter().all(|member| request.idref_remove.contains(member))
+        && !current.is_empty()
+        && current.iter().all(|member| request.idref_remove.contains(member))
     {
         work.error(messages::tag_cannot_remove_references_without_removing_tag(id));
     }

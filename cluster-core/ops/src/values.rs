@@ -1,20 +1,20 @@
-//! Values as pcs takes them: is this a time, a score, a role?
+//! Checks and normalizes times, scores, roles and other values as pcs accepts them.
 
 use rhapsody_cib::{Role, Score, duration};
 
-/// `10`, `10s`, `3min`: milliseconds.
+/// Parses a time such as `10`, `10s` or `3min` to milliseconds.
 pub fn interval_ms(text: &str) -> Option<u64> {
     let is_plain = text.starts_with(|c: char| c.is_ascii_digit()) && !text.contains(char::is_whitespace);
-    // What had to be clamped is no time that anybody meant.
+    // Reject values so large that they were clamped.
     duration::parse_exact_ms(text).filter(|ms| is_plain && *ms < i64::MAX as u64)
 }
 
-/// Also ISO 8601 durations.
+/// Whether the text is a time for [`interval_ms`], or an ISO 8601 duration.
 pub fn is_duration(text: &str) -> bool {
     interval_ms(text).is_some() || duration::iso(text).is_some()
 }
 
-/// `1`, `-5`, `INFINITY`, `+INFINITY`.
+/// Whether the text is a score, such as `1`, `-5`, `INFINITY` or `+INFINITY`.
 pub fn is_score(text: &str) -> bool {
     text.len() < 20
         && Score::parse(text).is_some()
@@ -30,12 +30,12 @@ pub fn is_integer(text: &str) -> bool {
     !digits.is_empty() && digits.chars().all(|c| c.is_ascii_digit())
 }
 
-/// A role in today's word; the old words are taken too. None when it is no role.
+/// The current name of a role, which may be given by its legacy name. `None` if the text is not a role.
 pub fn role(text: &str) -> Option<&'static str> {
     Role::parse(text).filter(|role| *role != Role::Unknown).map(Role::as_str)
 }
 
-/// A role in the words of a schema.
+/// The name of a role in the given schema. Schemas before 3.7 use `Master` and `Slave`.
 pub fn role_for_schema(role: &str, schema: Option<&str>) -> String {
     let version = schema
         .and_then(|schema| schema.strip_prefix("pacemaker-"))
@@ -51,24 +51,24 @@ pub fn role_for_schema(role: &str, schema: Option<&str>) -> String {
     .to_owned()
 }
 
-/// Is this one of the words of Pacemaker 2.0?
+/// Whether this is a role name of Pacemaker 2.0: `Master` or `Slave`.
 pub fn is_old_role(text: &str) -> bool {
     matches!(text.to_ascii_lowercase().as_str(), "master" | "slave")
 }
 
-/// The words of today's schema.
+/// The role names of the current schema.
 pub const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 pub const TRUTHS: &[&str] = &["0", "1", "false", "true"];
 
 pub const INTERVAL_HINT: &str = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
 pub const TRUTH_HINT: &str = "a boolean value: '0', '1', 'false', 'true'";
 
-/// "'x' is not a valid NAME value, use HINT".
+/// Formats "'x' is not a valid NAME value, use HINT".
 pub fn invalid_value(value: &str, name: &str, hint: &str) -> String {
     format!("'{value}' is not a valid {name} value, use {hint}")
 }
 
-/// A word as it is shown to people: quoted when it has blanks or an equals sign.
+/// Quotes a word for display if it contains white space or an equals sign.
 pub fn quoted_word(text: &str) -> String {
     let needs = text.contains(|c: char| c.is_whitespace() || c == '=');
     match needs {

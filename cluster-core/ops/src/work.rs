@@ -1,4 +1,4 @@
-//! What an operation works on: a copy of the CIB, and the reports it makes.
+//! The state of a running operation: a copy of the CIB, its environment and its reports.
 
 use crate::reports::Reports;
 use rhapsody_agents_catalog::Agents;
@@ -9,12 +9,12 @@ use rhapsody_cib::{Cib, Version};
 /// so thousands of them would cost minutes for little.
 const UNREQUESTED_VALIDATIONS_MAX: usize = 100;
 
-/// What surrounds an operation.
+/// The external input of an operation.
 pub struct Env<'a> {
     pub agents: &'a dyn Agents,
     /// Seconds since 1970, for rules.
     pub now: i64,
-    /// False for a CIB in a file: nobody acts on it.
+    /// False for a CIB in a file, which no cluster acts on.
     pub live: bool,
     /// Names and addresses of the cluster's nodes, where they are known.
     pub nodes: Vec<NodeNames>,
@@ -27,7 +27,7 @@ pub struct NodeNames {
     pub addresses: Vec<String>,
 }
 
-/// The reports say why; nothing more is to be done.
+/// Ends an operation early. The reason is in its reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stop;
 
@@ -35,13 +35,13 @@ pub struct Work<'a> {
     pub cib: Cib,
     pub env: &'a Env<'a>,
     pub reports: Reports,
-    /// Changes that count one by one, beyond the first.
+    /// The number of epochs to advance beyond the usual one.
     more_epochs: u64,
-    /// Written even when nothing is different.
+    /// Whether a CIB file is written even if nothing changed.
     touched: bool,
-    /// What the version becomes, where it does not simply count on.
+    /// Overrides the version that a change would otherwise get.
     exact_version: Option<Version>,
-    /// Validations that nobody asked for, including those of earlier operations in the same batch.
+    /// The number of automatic validations, including those of earlier operations in the same batch.
     pub(crate) unrequested_validations: usize,
 }
 
@@ -74,22 +74,22 @@ impl<'a> Work<'a> {
         self.reports.warning(message);
     }
 
-    /// An error that `--force` turns into a warning.
+    /// Adds an error, or a warning if `force` is set.
     pub fn forceable(&mut self, force: bool, message: Message) {
         self.reports.forceable(force, message);
     }
 
-    /// An error after which nothing else is looked at.
+    /// Adds an error and ends the operation.
     pub fn stop<T>(&mut self, message: Message) -> Result<T, Stop> {
         self.reports.stop(message)
     }
 
-    /// Attributes are written one by one, and each counts.
+    /// Advances the epoch by `changes` instead of by one, as if each change were written separately.
     pub fn count_changes(&mut self, changes: usize) {
         self.more_epochs = u64::try_from(changes.saturating_sub(1)).unwrap_or(0);
     }
 
-    /// A file is written (with a higher num_updates) even when nothing is different.
+    /// Has a CIB file written, with a higher `num_updates`, even if nothing changed.
     pub fn touch(&mut self) {
         self.touched = true;
     }
@@ -115,7 +115,7 @@ impl<'a> Work<'a> {
         self.reports.failed()
     }
 
-    /// Ends the operation when anything so far was an error.
+    /// Ends the operation if an error has been reported.
     pub fn check(&self) -> Result<(), Stop> {
         self.reports.check()
     }
@@ -124,20 +124,21 @@ impl<'a> Work<'a> {
         self.reports.into_list()
     }
 
-    /// A role in the words of this CIB's schema: those before pacemaker-3.7 know Master and Slave.
+    /// The name of a role in this CIB's schema. Schemas before pacemaker-3.7 use `Master` and `Slave`.
     pub fn role_for_cib(&self, role: &str) -> String {
         crate::values::role_for_schema(role, self.cib.schema())
     }
 
-    /// Nobody means to make '****' a password.
+    /// Restores hidden secrets from `old`, so that the placeholder is never stored as a password. Reports one that
+    /// cannot be restored.
     pub(crate) fn keep_secrets(&mut self, old: &Cib) {
         if let Err(lost) = rhapsody_cib::secrets::put_back(old, &mut self.cib) {
             self.error(messages::secret_is_hidden(&lost.name, &lost.owner));
         }
     }
 
-    /// Moves the version on after an operation that has or has not `changed` the CIB. True when the CIB
-    /// is to be written.
+    /// Advances the version after an operation that has or has not `changed` the CIB. Returns whether the CIB must be
+    /// written.
     pub(crate) fn advance_version(&mut self, changed: bool) -> bool {
         let mut version = self.cib.version();
         if changed {
@@ -158,7 +159,7 @@ impl<'a> Work<'a> {
 #[derive(Debug, Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
 pub struct Nothing {}
 
-/// `["FORCE"]` as pcs's commands take it.
+/// Force flags as pcs's commands take them, such as `["FORCE"]`.
 #[derive(
     Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize, schemars::JsonSchema,
 )]

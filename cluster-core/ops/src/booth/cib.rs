@@ -1,4 +1,4 @@
-//! `booth create ip`, `booth delete`: the address and the daemon of a site, as a group.
+//! `booth create ip` and `booth delete`: the group with a site's IP address and booth daemon.
 
 use super::config_path;
 use crate::resource::create::{self, Kind};
@@ -71,7 +71,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     cib_elements::remove(work, cib_elements::Request { ids, force_flags: request.force_flags })
 }
 
-/// The daemons that run with this configuration.
+/// The booth resources that use this configuration file.
 fn services(work: &Work<'_>, config: &str) -> Vec<Element> {
     let doc = &work.cib;
     let runs_it = |primitive: &Element| {
@@ -81,7 +81,7 @@ fn services(work: &Work<'_>, config: &str) -> Vec<Element> {
     tree::primitives(doc).into_iter().filter(runs_it).collect()
 }
 
-/// The daemon, and its address when the group holds nothing else.
+/// The id of the booth resource, and that of its IP address if their group has no other member.
 fn with_address(work: &Work<'_>, service: Element) -> Vec<String> {
     let doc = &work.cib;
     let mut ids = vec![tree::id(doc, service)];

@@ -1,6 +1,6 @@
-//! booth.conf: `name = value` lines, and tickets with the lines that follow them.
+//! Parses and writes booth.conf: global `name = value` lines, then tickets with the lines that follow each.
 
-/// A whole file; comments and order stay as they are.
+/// A parsed booth.conf. Comments and the order of lines are preserved.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BoothConf {
     global: Vec<Line>,
@@ -20,11 +20,11 @@ enum Line {
     Other(String),
 }
 
-/// The line that is neither an option nor a comment.
+/// A parse error, with the line that is neither an option nor a comment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BoothConfError(pub String);
 
-/// booth keeps names of tickets in buffers of this size.
+/// The longest ticket name that fits into booth's buffers.
 pub const TICKET_NAME_MAX: usize = 63;
 
 impl BoothConf {
@@ -82,14 +82,14 @@ impl BoothConf {
         self.tickets.push(Ticket { name: name.to_owned(), lines });
     }
 
-    /// False when there is no such ticket.
+    /// Returns false if there is no such ticket.
     pub fn remove_ticket(&mut self, name: &str) -> bool {
         let before = self.tickets.len();
         self.tickets.retain(|ticket| ticket.name != name);
         self.tickets.len() < before
     }
 
-    /// The last of duplicates counts.
+    /// The value of a global option. The last of duplicates wins.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.global.iter().rev().find_map(|line| match line {
             Line::Option(key, value) if key == name => Some(unquoted(value)),
@@ -101,7 +101,7 @@ impl BoothConf {
         self.global.push(Line::Option(name.to_owned(), value.to_owned()));
     }
 
-    /// In front of all others, instead of what was there.
+    /// Replaces a global option, and moves it to the top of the file.
     pub fn set_first(&mut self, name: &str, value: &str) {
         self.remove(name);
         self.global.insert(0, Line::Option(name.to_owned(), value.to_owned()));
@@ -132,14 +132,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_line_of_it_is_named() {
+    fn a_malformed_line_is_returned_in_the_error() {
         for (text, bad) in [("site = 1\nb\n", "b"), ("= 1", "= 1"), ("\u{0}", "\u{0}")] {
             assert_eq!(BoothConf::parse(text), Err(BoothConfError(bad.to_owned())));
         }
     }
 
     #[test]
-    fn tickets_come_and_go() {
+    fn tickets_and_options_can_be_edited() {
         let mut conf = BoothConf::parse("site = 1\n").unwrap();
         conf.add_ticket(
             "T",

@@ -1,4 +1,5 @@
-//! `booth`: tickets between clusters. The file of a booth instance, and its resources in the CIB.
+//! `booth`: tickets shared between clusters. These operations edit a booth instance's configuration file, and its
+//! resources in the CIB.
 
 pub mod cib;
 pub mod file;
@@ -8,12 +9,12 @@ pub mod ticket;
 use crate::reports::Reports;
 use rhapsody_api::messages;
 
-/// Where the files of an instance are.
+/// The directory of booth's configuration and key files.
 pub const FOLDER: &str = "/etc/booth";
-/// The instance that is meant when none is named.
+/// The name of the instance if the user gives none.
 pub const DEFAULT_NAME: &str = "booth";
 
-/// Tells when a name would lead out of the folder.
+/// Reports a name that is not a safe file name within [`FOLDER`].
 pub fn check_name(name: &str, reports: &mut Reports) {
     if name.is_empty() || name.starts_with('.') || name.contains(|c: char| c == '/' || c.is_control()) {
         reports.error(messages::booth_invalid_name(name));

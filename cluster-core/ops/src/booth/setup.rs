@@ -1,4 +1,4 @@
-//! `booth setup`: sites and arbitrators, an odd number of them.
+//! `booth setup`: creates a configuration from sites and arbitrators, whose total number must be odd.
 
 use super::file::BoothConf;
 use crate::reports::Reports;
@@ -12,7 +12,7 @@ const SITES_MIN: usize = 2;
 pub struct Request {
     pub sites: Vec<String>,
     pub arbitrators: Vec<String>,
-    /// Where the key is.
+    /// The path of the key file.
     pub authfile: String,
 }
 

@@ -18,7 +18,7 @@ const OPTIONS: &[&str] = &[
     "weights",
 ];
 
-/// Options of the whole file: as an option of a ticket booth would refuse to start.
+/// Global options. booth refuses to start if a ticket has one of them.
 const GLOBAL: &[&str] = &[
     "arbitrator",
     "authfile",
@@ -63,7 +63,7 @@ pub(crate) fn check_name(name: &str, reports: &mut Reports) {
     }
 }
 
-/// Why booth knows no ticket of this name.
+/// The error for a ticket name that booth would reject.
 fn name_problem(name: &str) -> Option<Message> {
     let letters = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     let fits = (1..=TICKET_NAME_MAX).contains(&name.len());

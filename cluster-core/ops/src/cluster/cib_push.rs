@@ -1,4 +1,4 @@
-//! `cluster cib-push`: the CIB, or a section of it, becomes what a file says.
+//! `cluster cib-push`: replaces the CIB, or one section of it, with the content of a file.
 
 use crate::property::set::warn_of_quorum_policy;
 use crate::sections;
@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt::Display;
 
-/// What `scope` may name.
+/// The valid values of `scope`.
 pub const SCOPES: &[&str] = &[
     "acls",
     "alerts",
@@ -35,7 +35,7 @@ pub struct Request {
     pub force_flags: ForceFlags,
 }
 
-/// False when there was nothing to push.
+/// Returns false if there was nothing to push.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
     let old = work.cib.clone();
     let pushed = match (&request.diff_against, &request.scope) {
@@ -53,7 +53,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
         }
     };
     if work.env.live {
-        drop_what_was_for_now(&mut work.cib, &old);
+        drop_stale_temporary_constraints(&mut work.cib, &old);
     }
     check_structure(work, &old)?;
     let policy = work.cib.property("no-quorum-policy").map(str::to_owned);
@@ -115,8 +115,7 @@ fn whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
     }
     refuse_to_undo(work, &new, request.force_flags.force())?;
     if !work.env.live {
-        // Nobody else lives in a file: it becomes the other one, status and all.
-        // Writing it is an update of it, as cibadmin counts.
+        // A file is replaced completely, including its status. As in cibadmin, the write increments `num_updates`.
         work.set_exact_version(Version { num_updates: theirs.num_updates + 1, ..theirs });
         work.cib = new;
         return Ok(());
@@ -139,8 +138,8 @@ fn whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Changes of the copy raise its epoch as changes of the cluster raise that of the cluster, so epochs do not
-/// tell what the copy has missed. The cluster's last write does.
+/// Refuses a copy that was taken before the cluster's last change. Epochs cannot show that, because edits of the copy
+/// raise its epoch too, so the record of the last write is compared.
 fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Stop> {
     let write = |cib: &Cib| Cib::LAST_WRITE.map(|name| cib.attr(cib.root(), name).map(str::to_owned));
     let ([Some(copied), copied_by], [Some(now), now_by]) = (write(new), write(&work.cib)) else {
@@ -153,22 +152,23 @@ fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Sto
     Err(Stop)
 }
 
-/// A copy or a checkpoint from the time of a move has its ban, and no command would take that back again.
-fn drop_what_was_for_now(new: &mut Cib, old: &Cib) {
-    let is_over = |id: &str| ids::for_now_by(id).is_some() && ids::find(old, id).is_none();
+/// Drops temporary constraints that the live CIB does not have. A copy or checkpoint taken during a move contains the
+/// move's constraint, and no command would remove it again.
+fn drop_stale_temporary_constraints(new: &mut Cib, old: &Cib) {
+    let is_stale = |id: &str| ids::for_now_by(id).is_some() && ids::find(old, id).is_none();
     let all = new.constraints().into_iter().flat_map(|section| new.children(section));
-    for constraint in all.filter(|e| new.attr(*e, "id").is_some_and(is_over)).collect::<Vec<_>>() {
+    for constraint in all.filter(|e| new.attr(*e, "id").is_some_and(is_stale)).collect::<Vec<_>>() {
         new.remove(constraint);
     }
 }
 
-/// Refuses what Pacemaker's schemas would refuse, unless the CIB has that mistake already.
+/// Refuses a CIB that violates Pacemaker's schemas, except for errors that the old CIB already has.
 fn check_structure(work: &mut Work<'_>, old: &Cib) -> Result<(), Stop> {
     let found: Vec<String> = work.cib.errors_since(old).iter().map(ToString::to_string).collect();
     if found.is_empty() { Ok(()) } else { work.stop(messages::cib_push_error_invalid(&found)) }
 }
 
-/// `configuration`, or a section of it.
+/// Finds `configuration`, or one of its sections.
 fn section_of(document: &Document, scope: &str) -> Option<Element> {
     let configuration = document.child(document.root(), "configuration")?;
     match scope {
@@ -187,7 +187,7 @@ fn replace(cib: &mut Cib, scope: &str, from: &Document, source: Element) {
         }
         None if scope == "configuration" => (root, 0),
         None => {
-            // Made in its place among the others, and then replaced by what comes.
+            // Create an empty section only to learn its correct position.
             let empty = sections::make(cib, scope);
             let place = (cib.parent(empty).unwrap_or(root), cib.position(empty));
             cib.remove(empty);

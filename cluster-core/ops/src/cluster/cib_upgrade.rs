@@ -1,4 +1,4 @@
-//! `cluster cib-upgrade`: the CIB in the words of the newest schema.
+//! `cluster cib-upgrade`: upgrades the CIB to the newest schema.
 
 use crate::work::{Stop, Work};
 use rhapsody_api::{Report, messages};
@@ -13,7 +13,7 @@ pub struct Request {}
 pub fn run(work: &mut Work<'_>, _: Request) -> Result<(), Stop> {
     let before = configuration(&work.cib);
     if work.upgrade() {
-        // As cibadmin counts: the name of the schema alone is no change of the configuration.
+        // Set the version as cibadmin does, for which a new schema name alone is not a configuration change.
         let mut version = work.cib.version();
         let same = before == configuration(&work.cib);
         (version.epoch, version.num_updates) = if same { (1, 2) } else { (2, 0) };

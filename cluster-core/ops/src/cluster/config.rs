@@ -1,4 +1,4 @@
-//! `cluster config show`: corosync.conf as one typed answer (pcs's `CorosyncConfDto`).
+//! `cluster config show`: corosync.conf as one typed response (pcs's `CorosyncConfDto`).
 
 use crate::conf::ConfWork;
 use crate::conf::tables;
@@ -73,7 +73,7 @@ pub fn run(work: &mut ConfWork<'_>, _: Request) -> Result<CorosyncConf, Stop> {
     })
 }
 
-/// Of the file; what nobody supports is refused.
+/// The transport in corosync.conf. An unsupported one is an error.
 pub(super) fn transport(work: &mut ConfWork<'_>) -> Result<Transport, Stop> {
     let Some(text) = work.conf.get("totem", "transport") else { return Ok(Transport::Knet) };
     match Transport::parse(text) {
@@ -85,7 +85,7 @@ pub(super) fn transport(work: &mut ConfWork<'_>) -> Result<Transport, Stop> {
     }
 }
 
-/// The options of a table that the sections have, without the prefix they carry in the file.
+/// Collects the options of `table` from the sections, without the prefix that they have in the file.
 fn known<'a>(sections: impl Iterator<Item = &'a Section>, table: &Table, prefix: &str) -> Options {
     let mut options = Options::new();
     for (key, value) in sections.flat_map(Section::pairs) {
@@ -98,7 +98,7 @@ fn known<'a>(sections: impl Iterator<Item = &'a Section>, table: &Table, prefix:
     options
 }
 
-/// Nodes are told apart by their names.
+/// The nodes of corosync.conf. Fails if one has no name, because commands identify nodes by name.
 pub(super) fn named_nodes(work: &mut ConfWork<'_>) -> Result<Vec<Node>, Stop> {
     let nodes = nodes(&work.conf);
     if nodes.iter().any(|node| node.name.is_empty()) {

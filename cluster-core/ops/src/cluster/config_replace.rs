@@ -1,4 +1,4 @@
-//! The whole corosync.conf as somebody has edited it.
+//! Replaces corosync.conf with a text that a user has edited.
 
 use crate::conf::ConfWork;
 use crate::work::Stop;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[serde(deny_unknown_fields)]
 pub struct Request {
     pub text: String,
-    /// What it was made from: what others have changed meanwhile must not be lost.
+    /// The text that was edited. The request is refused if the file has changed since.
     pub was: String,
 }
 

@@ -72,7 +72,7 @@ fn set(conf: &mut Conf, prefix: &str, mut options: Options) {
     }
 }
 
-/// Encrypted but not authenticated is no protection, and Corosync refuses it.
+/// Reports a cipher without a hash. Encryption without authentication is unsafe, and Corosync refuses it.
 pub(super) fn cipher_needs_hash(cipher: Option<&str>, hash: Option<&str>, reports: &mut Reports) {
     let on = |value: Option<&str>| value.is_some_and(|value| value != "none");
     if on(cipher) && !on(hash) {

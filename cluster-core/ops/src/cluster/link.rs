@@ -1,4 +1,4 @@
-//! `cluster link`: a link more, a link less, or other addresses and options of one.
+//! `cluster link`: adds or removes a link, or changes its addresses and options.
 
 use super::config::{Node, links, named_nodes, transport};
 use super::setup_nodes::repeated;
@@ -53,7 +53,7 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     }
     setup_links::check_one(&link_options, transport, &mut work.reports);
     let free = (0..defaults::LINKS).map(|number| number.to_string()).find(|n| !present.contains(n));
-    // What is no number was told; `01` is link 1.
+    // An invalid number has already been reported. Parsing normalizes `01` to link 1.
     let wanted = link_options.shift_remove("linknumber").and_then(|number| number.parse::<u8>().ok());
     let number = wanted.map(|number| number.to_string()).or(free).unwrap_or_default();
     if present.contains(&number) {
@@ -62,7 +62,7 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     link_check::complete(work, &nodes, &node_addr_map);
     link_check::addresses(work, &nodes, &number, &node_addr_map, transport, force_flags.force());
     work.reports.check()?;
-    // Options without a link may be left over from an edit by hand.
+    // A manual edit may have left options for a link that has no addresses.
     remove_interfaces(&mut work.conf, &number);
     set_addresses(&mut work.conf, &number, &node_addr_map);
     set_options(&mut work.conf, &number, transport, &link_options);
@@ -70,25 +70,25 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
 }
 
 pub fn remove(work: &mut ConfWork<'_>, request: Remove) -> Result<(), Stop> {
-    let gone = request.linknumber_list;
+    let removed = request.linknumber_list;
     transport_with_links(work, false)?;
     let present = numbers(&named_nodes(work)?);
-    let twice = repeated(gone.iter().map(String::as_str));
+    let twice = repeated(removed.iter().map(String::as_str));
     if !twice.is_empty() {
         work.reports.error(messages::corosync_link_number_duplication(&twice));
     }
-    let mut unknown: Vec<&String> = gone.iter().filter(|number| !present.contains(*number)).collect();
+    let mut unknown: Vec<&String> = removed.iter().filter(|number| !present.contains(*number)).collect();
     unknown.sort();
     unknown.dedup();
     if !unknown.is_empty() {
         work.reports.error(messages::corosync_link_does_not_exist_cannot_remove(&unknown, &present));
-    } else if present.iter().all(|number| gone.contains(number)) {
+    } else if present.iter().all(|number| removed.contains(number)) {
         let all = present.len();
         let message = messages::corosync_cannot_add_remove_links_too_many_few_links(all, 0, 1, false);
         work.reports.error(message);
     }
     work.reports.check()?;
-    for number in &gone {
+    for number in &removed {
         for node in node_sections(&mut work.conf) {
             node.remove(&format!("ring{number}_addr"));
         }
@@ -112,7 +112,7 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
         let mut after = links(&work.conf, transport).shift_remove(&number).unwrap_or_default();
         after.extend(link_options.clone());
         after.retain(|_, value| !value.is_empty());
-        setup_links::together(&after, transport, &mut work.reports);
+        setup_links::check_combination(&after, transport, &mut work.reports);
     }
     link_check::addresses(work, &nodes, &number, &node_addr_map, transport, force_flags.force());
     work.reports.check()?;
@@ -121,7 +121,7 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Only knet has more than one link.
+/// Fails unless the transport is knet, the only one that supports several links.
 fn transport_with_links(work: &mut ConfWork<'_>, add: bool) -> Result<Transport, Stop> {
     match transport(work)? {
         Transport::Knet => Ok(Transport::Knet),
@@ -131,7 +131,7 @@ fn transport_with_links(work: &mut ConfWork<'_>, add: bool) -> Result<Transport,
     }
 }
 
-/// A link is there when a node has an address on it.
+/// The numbers of the existing links. A link exists if any node has an address on it.
 fn numbers(nodes: &[Node]) -> Vec<String> {
     let mut numbers: Vec<String> =
         nodes.iter().flat_map(|node| node.addrs.iter().map(|address| address.link.clone())).collect();
@@ -152,58 +152,58 @@ fn set_addresses(conf: &mut Conf, number: &str, addresses: &Options) {
     }
 }
 
-fn is_of(interface: &Section, number: &str) -> bool {
+fn is_for_link(interface: &Section, number: &str) -> bool {
     interface.get("linknumber").unwrap_or("0") == number
 }
 
 fn remove_interfaces(conf: &mut Conf, number: &str) {
     for totem in conf.root_mut().sections_mut("totem") {
-        totem.remove_sections("interface", |interface| is_of(interface, number));
+        totem.remove_sections("interface", |interface| is_for_link(interface, number));
     }
 }
 
-/// Options as they are to be in the file; an empty one goes, and with the last its section.
+/// Writes a link's options. An empty value removes the option, and a section without options is removed too.
 fn set_options(conf: &mut Conf, number: &str, transport: Transport, options: &Options) {
-    let mut left: Vec<(String, &str)> = Vec::new();
+    let mut to_set: Vec<(String, &str)> = Vec::new();
     for (name, value) in options {
         let key = link_key(transport, name);
         for totem in conf.root_mut().sections_mut("totem") {
-            for interface in totem.sections_mut("interface").filter(|one| is_of(one, number)) {
+            for interface in totem.sections_mut("interface").filter(|one| is_for_link(one, number)) {
                 interface.remove(&key);
             }
         }
         match (name.as_str(), value.as_str()) {
             (_, "") | ("broadcast", "0") => {}
-            ("broadcast", "1") => left.push((key, "yes")),
-            (_, value) => left.push((key, value)),
+            ("broadcast", "1") => to_set.push((key, "yes")),
+            (_, value) => to_set.push((key, value)),
         }
     }
-    left.sort();
-    if !left.is_empty() {
+    to_set.sort();
+    if !to_set.is_empty() {
         let interface = interface(conf, number);
-        for (key, value) in left {
+        for (key, value) in to_set {
             interface.set(&key, value);
         }
     }
-    let bare = |one: &Section| is_of(one, number) && one.pairs().all(|(key, _)| key == "linknumber");
+    let bare = |one: &Section| is_for_link(one, number) && one.pairs().all(|(key, _)| key == "linknumber");
     for totem in conf.root_mut().sections_mut("totem") {
         totem.remove_sections("interface", bare);
     }
 }
 
-/// The section of a link where its options count, a new one if there is none.
+/// The last `interface` section of a link, whose options take effect. It is created if there is none.
 fn interface<'a>(conf: &'a mut Conf, number: &str) -> &'a mut Section {
-    let with = |totem: &Section| totem.sections("interface").any(|one| is_of(one, number));
+    let with = |totem: &Section| totem.sections("interface").any(|one| is_for_link(one, number));
     let holder = conf.root().sections("totem").collect::<Vec<_>>().iter().rposition(|totem| with(totem));
     let index = holder.unwrap_or(0);
     if conf.root().sections("totem").next().is_none() {
         conf.root_mut().add_section("totem");
     }
-    // There is one at the index: it was found there, or it is the first.
+    // The section exists: it was either found above, or it is the first one.
     let totem = conf.root_mut().sections_mut("totem").nth(index).expect("a totem section");
     if holder.is_none() {
         totem.add_section("interface").set("linknumber", number);
     }
-    let last = totem.sections_mut("interface").filter(|one| is_of(one, number)).last();
+    let last = totem.sections_mut("interface").filter(|one| is_for_link(one, number)).last();
     last.expect("the section was found or made above")
 }

@@ -1,4 +1,4 @@
-//! Addresses of one link: whose they are, and whether they fit to the others of the file.
+//! Checks the node addresses of one link against the nodes and the other addresses in corosync.conf.
 
 use super::config::Node;
 use super::setup_nodes::{ip_versions, repeated, unresolvable};
@@ -7,7 +7,7 @@ use crate::options::{FORBIDDEN, Options};
 use rhapsody_api::messages;
 use rhapsody_conf::{Section, Transport};
 
-/// The addresses of nodes, by name, on the link of this number as they are to be.
+/// Checks the addresses `given`, by node name, for the link `number`.
 pub(super) fn addresses(
     work: &mut ConfWork<'_>,
     nodes: &[Node],
@@ -34,7 +34,7 @@ pub(super) fn addresses(
     ip_versions(std::iter::once(link), Some(transport), ip_version, &mut work.reports);
 }
 
-/// Which nodes would be without an address on a new link?
+/// Reports the nodes that would have no address on a new link.
 pub(super) fn complete(work: &mut ConfWork<'_>, nodes: &[Node], given: &Options) {
     for node in nodes.iter().filter(|node| !given.contains_key(&node.name)) {
         work.reports.error(messages::corosync_bad_node_addresses_count(&node.name, 0, 1, 1));
@@ -45,7 +45,7 @@ fn address<'a>(node: &'a Node, number: &str) -> Option<&'a String> {
     node.addrs.iter().find(|address| address.link == number).map(|address| &address.addr)
 }
 
-/// Addresses that are given must be there once; what was doubled before is not this command's.
+/// Reports given addresses that would occur twice. Duplicates among the other addresses are ignored.
 fn unique(work: &mut ConfWork<'_>, nodes: &[Node], number: &str, given: &Options) {
     let kept = nodes.iter().flat_map(|node| {
         let replaced = given.contains_key(&node.name);

@@ -1,4 +1,4 @@
-//! `cluster`: the file that says who is in it, and nodes of other kinds in the CIB.
+//! `cluster`: operations on corosync.conf, on the CIB as a whole, and on remote and guest nodes.
 
 pub mod cib_push;
 pub mod cib_upgrade;
@@ -24,7 +24,7 @@ use crate::resource::tree;
 use crate::work::Work;
 use rhapsody_api::{Report, messages};
 
-/// The address that was given, or the node's name, which is told.
+/// Returns the given address. Without one, reports that the node's name is used, and returns that.
 fn address_or_name(work: &mut Work<'_>, name: &str, given: Option<&str>) -> String {
     if let Some(address) = given {
         return address.to_owned();
@@ -33,7 +33,7 @@ fn address_or_name(work: &mut Work<'_>, name: &str, given: Option<&str>) -> Stri
     name.to_owned()
 }
 
-/// Names of remote and guest nodes, and of the members where they are known.
+/// The names of remote and guest nodes, and in a live cluster those of the cluster nodes.
 fn node_names(work: &Work<'_>) -> Vec<String> {
     let doc = &work.cib;
     let remotes = node_remote::remotes(work).into_iter().map(|remote| tree::id(doc, remote));
@@ -43,7 +43,7 @@ fn node_names(work: &Work<'_>) -> Vec<String> {
     remotes.chain(guests.map(str::to_owned)).chain(members.iter().map(|node| node.name.clone())).collect()
 }
 
-/// The same for addresses; the name is the address where none is given.
+/// The addresses of the nodes in `node_names`. A remote or guest node without an address uses its name.
 fn node_addresses(work: &Work<'_>) -> Vec<String> {
     let doc = &work.cib;
     let value = |element, kind, name| nvset::value(doc, element, kind, name).map(str::to_owned);
@@ -58,11 +58,13 @@ fn node_addresses(work: &Work<'_>) -> Vec<String> {
     remotes.chain(guests).chain(members.iter().flat_map(|node| node.addresses.clone())).collect()
 }
 
-/// What is wrong when a name is to mean exactly one remote or guest node.
-fn none_or_many(who: &str, kind: &str, found: &[String], force: bool) -> Option<Report> {
+/// Returns a report unless `identifier` matched exactly one remote or guest node.
+fn none_or_many(identifier: &str, kind: &str, found: &[String], force: bool) -> Option<Report> {
     match found {
-        [] => Some(Report::error(messages::node_not_found_of_kind(who, kind))),
+        [] => Some(Report::error(messages::node_not_found_of_kind(identifier, kind))),
         [_] => None,
-        many => Some(Report::unless_forced(force, messages::multiple_results_found("resource", who, many))),
+        many => {
+            Some(Report::unless_forced(force, messages::multiple_results_found("resource", identifier, many)))
+        }
     }
 }

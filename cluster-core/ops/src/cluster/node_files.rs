@@ -1,25 +1,25 @@
-//! What a remote or guest node needs besides its place in the CIB, and who has to do it.
+//! Reports the steps that users must take manually for a remote or guest node: its key file and its service.
 
 use crate::work::Work;
 use rhapsody_api::{Report, messages};
 
 const FILES: &[&str] = &["pacemaker authkey"];
 
-/// Names in corosync.conf are only known in a live cluster.
-pub(super) fn tell_conflicts_unchecked(work: &mut Work<'_>) {
+/// Reports that conflicts with corosync.conf cannot be checked without a live cluster.
+pub(super) fn report_conflicts_unchecked(work: &mut Work<'_>) {
     if !work.env.live {
         work.report(Report::info(messages::corosync_node_conflict_check_skipped()));
     }
 }
 
-pub(super) fn tell_added(work: &mut Work<'_>, node: &str) {
+pub(super) fn report_setup_steps(work: &mut Work<'_>, node: &str) {
     const ACTIONS: &[&str] = &["pacemaker_remote enable", "pacemaker_remote start"];
     let live = work.env.live;
     work.report(Report::info(messages::files_distribution_skipped(FILES, &[node], live)));
     work.report(Report::info(messages::service_commands_on_nodes_skipped(ACTIONS, &[node], live)));
 }
 
-pub(super) fn tell_removed(work: &mut Work<'_>, nodes: &[String]) {
+pub(super) fn report_removal_steps(work: &mut Work<'_>, nodes: &[String]) {
     const ACTIONS: &[&str] = &["pacemaker_remote disable", "pacemaker_remote stop"];
     let live = work.env.live;
     work.report(Report::info(messages::service_commands_on_nodes_skipped(ACTIONS, nodes, live)));

@@ -1,4 +1,4 @@
-//! What is left of a node in the CIB after it was removed from the cluster: its entry and its state.
+//! Deletes the `node` and `node_state` elements of nodes that were removed from the cluster.
 
 use crate::work::{Stop, Work};
 use rhapsody_xml::Element;
@@ -19,10 +19,10 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     ];
     for (section, kind) in sections.into_iter().zip(["node", "node_state"]) {
         let Some(section) = section else { continue };
-        let gone = |doc: &rhapsody_cib::Cib, e: &Element| {
-            doc.attr(*e, "uname").is_some_and(|name| request.node_list.iter().any(|gone| gone == name))
+        let is_removed = |doc: &rhapsody_cib::Cib, e: &Element| {
+            doc.attr(*e, "uname").is_some_and(|name| request.node_list.iter().any(|node| node == name))
         };
-        let all: Vec<Element> = doc.children_named(section, kind).filter(|e| gone(doc, e)).collect();
+        let all: Vec<Element> = doc.children_named(section, kind).filter(|e| is_removed(doc, e)).collect();
         for element in all {
             doc.remove(element);
         }

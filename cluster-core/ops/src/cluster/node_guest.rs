@@ -1,4 +1,4 @@
-//! `cluster node add-guest`, `remove-guest`: a resource (a virtual machine) that is a node itself.
+//! `cluster node add-guest` and `remove-guest`: guest nodes, which are resources such as virtual machines.
 
 use super::node_files;
 use crate::options::{CIB_PORT, Check, Kind, Options, Table};
@@ -34,7 +34,7 @@ pub struct Remove {
 }
 
 pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
-    node_files::tell_conflicts_unchecked(work);
+    node_files::report_conflicts_unchecked(work);
     let name = request.node_name;
     let mut options = request.options;
     Check::new("guest", OPTIONS).attributes(&options, &mut work.reports);
@@ -58,7 +58,7 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
         let operations = doc.children(resource).position(|child| doc.name(child) == "operations");
         nvset::create(doc, resource, "meta_attributes", operations, &pairs);
     }
-    node_files::tell_added(work, &name);
+    node_files::report_setup_steps(work, &name);
     Ok(())
 }
 
@@ -73,7 +73,7 @@ fn check_names(work: &mut Work<'_>, name: &str, address: &str) {
     }
 }
 
-/// The primitive that becomes a node.
+/// Finds the primitive that is to become a guest node, and reports if it cannot be one.
 fn find(work: &mut Work<'_>, id: &str) -> Option<Element> {
     match ids::find(&work.cib, id) {
         None => {
@@ -95,20 +95,21 @@ fn find(work: &mut Work<'_>, id: &str) -> Option<Element> {
 }
 
 pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
-    let who = request.node_identifier;
+    let identifier = request.node_identifier;
     let meta = |work: &Work<'_>, guest, name| {
         nvset::value(&work.cib, guest, "meta_attributes", name).map(str::to_owned)
     };
     let found: Vec<Element> = guests(work)
         .into_iter()
         .filter(|guest| {
-            tree::id(&work.cib, *guest) == who
-                || meta(work, *guest, "remote-node").as_deref() == Some(who.as_str())
-                || meta(work, *guest, "remote-addr").as_deref() == Some(who.as_str())
+            tree::id(&work.cib, *guest) == identifier
+                || meta(work, *guest, "remote-node").as_deref() == Some(identifier.as_str())
+                || meta(work, *guest, "remote-addr").as_deref() == Some(identifier.as_str())
         })
         .collect();
     let resources: Vec<String> = found.iter().map(|guest| tree::id(&work.cib, *guest)).collect();
-    if let Some(problem) = super::none_or_many(&who, "guest", &resources, request.force_flags.force()) {
+    if let Some(problem) = super::none_or_many(&identifier, "guest", &resources, request.force_flags.force())
+    {
         work.report(problem);
         work.check()?;
     }
@@ -118,7 +119,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
             nvset::unset(&mut work.cib, guest, "meta_attributes", name);
         }
     }
-    node_files::tell_removed(work, &names);
+    node_files::report_removal_steps(work, &names);
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! `cluster node add-remote`, `remove-remote`: a node that runs resources and has no vote.
+//! `cluster node add-remote` and `remove-remote`: remote nodes, which run resources but have no vote.
 
 use super::node_files;
 use crate::resource::create::{self, Attributes, Kind};
@@ -35,7 +35,7 @@ pub struct Remove {
 }
 
 pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
-    node_files::tell_conflicts_unchecked(work);
+    node_files::report_conflicts_unchecked(work);
     let force = request.force_flags.force();
     let name = request.node_name;
     let address = super::address_or_name(work, &name, request.node_address.as_deref());
@@ -64,11 +64,12 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
     primitive.instance_attributes.insert("server".to_owned(), address);
     let section = sections::make(&mut work.cib, "resources");
     create::append(work, section, None, &primitive, &prepared);
-    node_files::tell_added(work, &name);
+    node_files::report_setup_steps(work, &name);
     Ok(())
 }
 
-/// The agent's options that users may give: the address is given in another way.
+/// The agent's metadata without `server`. Users must not set that option, because the address is a separate
+/// parameter.
 pub(crate) fn without_server(
     work: &mut Work<'_>,
     metadata: &Metadata,
@@ -84,18 +85,18 @@ pub(crate) fn without_server(
 }
 
 pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
-    let who = request.node_identifier;
+    let identifier = request.node_identifier;
     let found: Vec<String> = remotes(work)
         .into_iter()
         .filter(|remote| {
             let id = tree::id(&work.cib, *remote);
             let server = nvset::value(&work.cib, *remote, "instance_attributes", "server");
-            id == who || server == Some(who.as_str())
+            id == identifier || server == Some(identifier.as_str())
         })
         .map(|remote| tree::id(&work.cib, remote))
         .collect();
     let force = request.force_flags.force();
-    if let Some(problem) = super::none_or_many(&who, "remote", &found, force) {
+    if let Some(problem) = super::none_or_many(&identifier, "remote", &found, force) {
         if !work.env.live {
             work.warning(messages::stopping_resources_before_deleting_skipped());
         }
@@ -107,7 +108,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
         cib_elements::Request { ids: found.clone(), force_flags: ForceFlags(vec!["FORCE".to_owned()]) },
     )?;
     work.report(Report::info(messages::cib_remove_resources(&found)));
-    node_files::tell_removed(work, &found);
+    node_files::report_removal_steps(work, &found);
     Ok(())
 }
 

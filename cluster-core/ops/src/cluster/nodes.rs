@@ -1,11 +1,11 @@
-//! `cluster node add`, `cluster node remove`: who is in corosync.conf.
+//! `cluster node add` and `cluster node remove`: edit the node list of corosync.conf.
 
 use super::config::{Node as Known, named_nodes, transport};
 use super::setup::{Node, with_addresses};
 use super::setup_nodes::{self, ip_versions, name_problem, repeated, unresolvable};
 use crate::conf::ConfWork;
 use crate::options::FORBIDDEN;
-use crate::quorum::settle_two_node;
+use crate::quorum::update_two_node;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
 use rhapsody_conf::{Section, SetupNode, Transport};
@@ -25,7 +25,7 @@ pub struct Add {
 #[serde(deny_unknown_fields)]
 pub struct Remove {
     pub node_list: Vec<String>,
-    /// What it overrides is looked at where the nodes are asked.
+    /// Overrides checks that are made on the nodes. It has no effect on the edit of corosync.conf.
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
@@ -42,18 +42,19 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     addresses(work, &known, &new, links.len());
     let force = request.force_flags.force();
     unresolvable(new.iter().flat_map(|node| &node.addresses), force, work.env, &mut work.reports);
-    kinds(work, transport, &known, &new, &links);
+    check_address_families(work, transport, &known, &new, &links);
     work.reports.check()?;
     let links: Vec<String> = links.into_iter().map(str::to_owned).collect();
     let mut used: BTreeSet<u32> = work.conf.settings().nodes.iter().map(|node| node.id).collect();
     for node in &new {
-        // Never the number of a node that was removed a moment ago, as long as there are others.
+        // Use the id after the highest one, and fill gaps only on overflow, to avoid the ids of recently removed
+        // nodes.
         let id = used.last().copied().unwrap_or(0).checked_add(1);
         let id = id.or_else(|| (1..).find(|id| !used.contains(id))).unwrap_or(1);
         used.insert(id);
         add_node(work, node, &links, id);
     }
-    settle_two_node(&mut work.conf);
+    update_two_node(&mut work.conf);
     Ok(())
 }
 
@@ -95,7 +96,7 @@ fn names(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode]) {
     }
 }
 
-/// One for each link that the cluster has, and none that is somebody's already.
+/// Checks that each new node has one address for each link, and that no address is already in use.
 fn addresses(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode], links: usize) {
     let reports = &mut work.reports;
     for node in new {
@@ -118,36 +119,42 @@ fn addresses(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode], links:
     }
 }
 
-/// All addresses of a link are of one kind.
-fn kinds(work: &mut ConfWork<'_>, transport: Transport, known: &[Known], new: &[SetupNode], links: &[&str]) {
+/// Checks that all addresses of a link have the same IP version.
+fn check_address_families(
+    work: &mut ConfWork<'_>,
+    transport: Transport,
+    known: &[Known],
+    new: &[SetupNode],
+    links: &[&str],
+) {
     let of_link = links.iter().enumerate().map(|(index, link)| {
-        let there = known.iter().flat_map(|node| &node.addrs).filter(|address| address.link == *link);
-        let there = there.map(|address| address.addr.as_str());
-        let coming = new.iter().filter_map(|node| node.addresses.get(index)).map(String::as_str);
-        ((*link).to_owned(), there.chain(coming).collect())
+        let existing = known.iter().flat_map(|node| &node.addrs).filter(|address| address.link == *link);
+        let existing = existing.map(|address| address.addr.as_str());
+        let added = new.iter().filter_map(|node| node.addresses.get(index)).map(String::as_str);
+        ((*link).to_owned(), existing.chain(added).collect())
     });
     let ip_version = work.conf.get("totem", "ip_version");
     ip_versions(of_link, Some(transport), ip_version, &mut work.reports);
 }
 
 pub fn remove(work: &mut ConfWork<'_>, request: Remove) -> Result<(), Stop> {
-    let gone: BTreeSet<&String> = request.node_list.iter().collect();
+    let removed: BTreeSet<&String> = request.node_list.iter().collect();
     let known = named_nodes(work)?;
     let unknown: Vec<&&String> =
-        gone.iter().filter(|name| !known.iter().any(|node| node.name == ***name)).collect();
+        removed.iter().filter(|name| !known.iter().any(|node| node.name == ***name)).collect();
     for name in &unknown {
         work.reports.error(messages::node_not_found(name));
     }
-    if unknown.is_empty() && known.iter().all(|node| gone.contains(&node.name)) {
+    if unknown.is_empty() && known.iter().all(|node| removed.contains(&node.name)) {
         work.reports.error(messages::cannot_remove_all_cluster_nodes());
     }
     work.reports.check()?;
     for list in work.conf.root_mut().sections_mut("nodelist") {
         list.remove_sections("node", |node| {
-            node.get("name").is_some_and(|name| gone.contains(&name.to_owned()))
+            node.get("name").is_some_and(|name| removed.contains(&name.to_owned()))
         });
     }
-    settle_two_node(&mut work.conf);
+    update_two_node(&mut work.conf);
     Ok(())
 }
 
@@ -162,7 +169,7 @@ mod tests {
         node {\n        ring0_addr: 192.0.2.3\n        name: n3\n        nodeid: 3\n    }\n}\n\n\
         quorum {\n    provider: corosync_votequorum\n    two_node: 1\n}\n";
 
-    /// The nodes with their numbers afterwards, or the codes of what was told.
+    /// Runs an operation, and returns the resulting nodes with their ids, or the error codes.
     fn after(name: &str, params: Value) -> String {
         let mut conf = Conf::parse(CONF).unwrap();
         let env = Env { known_hosts: Default::default(), resolves: &|_| true, uuid: String::new() };
@@ -178,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_come_and_go() {
+    fn nodes_are_added_and_removed() {
         let add = |nodes: Value| after("rhapsody.cluster.node_add", json!({ "nodes": nodes }));
         let one = |name: &str, address: &str| json!([{"name": name, "addrs": [address]}]);
         assert_eq!(add(one("n4", "192.0.2.4")), "n1=1 n3=3 n4=4 two_node=false");
@@ -195,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn names_change() {
+    fn nodes_and_the_cluster_are_renamed() {
         let rename = |old: &str, new: &str| {
             after("cluster.rename_node_corosync", json!({"old_name": old, "new_name": new}))
         };

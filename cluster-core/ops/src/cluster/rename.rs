@@ -1,4 +1,4 @@
-//! `cluster rename`, `cluster node rename-corosync`: other names in corosync.conf.
+//! `cluster rename` and `cluster node rename-corosync`: change names in corosync.conf.
 
 use super::config::named_nodes;
 use super::setup::check_name;
@@ -22,7 +22,7 @@ pub struct Cluster {
 pub struct Node {
     pub old_name: String,
     pub new_name: String,
-    /// pcs sends it; there is nothing that it would override.
+    /// Accepted because pcs sends it. It has no effect.
     #[serde(default)]
     pub force_flags: ForceFlags,
 }

@@ -1,4 +1,4 @@
-//! `cluster node rename-cib`: the configuration calls a node by its new name.
+//! `cluster node rename-cib`: updates the constraints, fencing levels and rules that name a renamed node.
 
 use crate::sections;
 use crate::work::{Stop, Work};
@@ -20,7 +20,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if new.is_empty() || old.is_empty() {
         return work.stop(messages::option_cannot_be_empty("node name"));
     }
-    let mut told = Vec::new();
+    let mut notices = Vec::new();
     for (section, what, attribute) in
         [("constraints", "rsc_location", "node"), ("fencing-topology", "fencing-level", "target")]
     {
@@ -31,7 +31,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         for element in named {
             doc.set_attr(element, attribute, new);
             let id = doc.attr(element, "id").unwrap_or_default();
-            told.push(messages::cib_node_rename_element_updated(what, id, old, new));
+            notices.push(messages::cib_node_rename_element_updated(what, id, old, new));
         }
     }
     let Some(configuration) = work.cib.child(work.cib.root(), "configuration") else { return Err(Stop) };
@@ -47,11 +47,11 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     for expression in expressions {
         doc.set_attr(expression, "value", new);
         let rule = doc.parent(expression).and_then(|rule| doc.attr(rule, "id")).unwrap_or_default();
-        told.push(messages::cib_node_rename_element_updated("rule", rule, old, new));
+        notices.push(messages::cib_node_rename_element_updated("rule", rule, old, new));
     }
-    if told.is_empty() {
-        told.push(messages::cib_node_rename_no_change());
+    if notices.is_empty() {
+        notices.push(messages::cib_node_rename_no_change());
     }
-    work.report_all(told.into_iter().map(Report::info));
+    work.report_all(notices.into_iter().map(Report::info));
     Ok(())
 }

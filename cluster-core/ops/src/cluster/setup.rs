@@ -1,6 +1,6 @@
-//! `cluster setup`: a new corosync.conf, checked as a whole before anything is made.
+//! `cluster setup`: validates a request as a whole, and builds a new corosync.conf.
 //!
-//! [`plan`] is for whoever makes a live cluster; [`run`] makes the file alone.
+//! The setup of a live cluster calls [`plan`]. [`run`] only produces the file.
 
 use super::config_update::{cipher_needs_hash, only_with_knet};
 use super::{setup_links, setup_nodes};
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 pub const NODES_MAX: usize = 64;
 const NAME_LETTERS_MAX: usize = 256;
-/// GFS2 takes no longer names, and no other letters.
+/// GFS2 rejects longer cluster names.
 const GFS2_NAME_LETTERS_MAX: usize = 32;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -60,12 +60,12 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
         work.reports.check()?;
     }
     work.conf = plan(request, work.env, &mut work.reports)?.build();
-    // What is read back has the shape of what is written to the file.
+    // Parse the canonical text, so that the result has the same structure as the written file.
     work.conf = Conf::parse(&work.conf.canonical()).unwrap_or_default();
     Ok(())
 }
 
-/// Everything that can be known before any host is asked.
+/// Runs all checks that need no request to a host, and returns the settings of the new cluster.
 pub fn plan(request: Request, env: &Env<'_>, reports: &mut Reports) -> Result<rhapsody_conf::Setup, Stop> {
     let force = request.force_flags.force();
     check_name(&request.cluster_name, force, reports);

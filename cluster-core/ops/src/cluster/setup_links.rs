@@ -1,4 +1,4 @@
-//! Links of a cluster: their options, and the numbers that tell them apart.
+//! Checks the options of links, and assigns link numbers.
 
 use super::setup_nodes::repeated;
 use crate::conf::tables;
@@ -8,7 +8,7 @@ use rhapsody_api::messages;
 use rhapsody_conf::Transport;
 use std::collections::BTreeSet;
 
-/// The options of the links of a new cluster in which every node has so many addresses.
+/// Checks the link options of a new cluster. `addresses` is the number of addresses of each node.
 pub(super) fn check(links: &[Options], transport: Transport, addresses: usize, reports: &mut Reports) {
     for link in links {
         check_one(link, transport, reports);
@@ -21,11 +21,11 @@ pub(super) fn check(links: &[Options], transport: Transport, addresses: usize, r
     }
 }
 
-/// A link that is not there yet.
+/// Checks the options of one new link.
 pub(super) fn check_one(link: &Options, transport: Transport, reports: &mut Reports) {
     Check { kind: "link", table: tables::link(transport), update: false, force: None }.run(link, reports);
     deprecated(link, transport, reports);
-    together(link, transport, reports);
+    check_combination(link, transport, reports);
 }
 
 pub(super) fn deprecated(link: &Options, transport: Transport, reports: &mut Reports) {
@@ -34,8 +34,8 @@ pub(super) fn deprecated(link: &Options, transport: Transport, reports: &mut Rep
     }
 }
 
-/// All options a link will have: which of them need or forbid each other.
-pub(super) fn together(link: &Options, transport: Transport, reports: &mut Reports) {
+/// Checks the options that require or exclude each other. `link` must have all options that the link will have.
+pub(super) fn check_combination(link: &Options, transport: Transport, reports: &mut Reports) {
     if transport == Transport::Knet {
         for (one, other) in [("ping_interval", "ping_timeout"), ("ping_timeout", "ping_interval")] {
             if link.contains_key(one) && !link.contains_key(other) {
@@ -54,7 +54,7 @@ fn numbers(links: &[Options], addresses: usize, reports: &mut Reports) {
         reports.error(messages::corosync_link_number_duplication(&twice));
     }
     for number in given {
-        // What is no link number at all was told before.
+        // An invalid link number has already been reported.
         if number.parse::<usize>().is_ok_and(|n| n < 8 && n >= addresses) {
             let existing: Vec<String> = (0..addresses).map(|n| n.to_string()).collect();
             reports.error(messages::corosync_link_does_not_exist_cannot_update(number, &existing));
@@ -62,7 +62,7 @@ fn numbers(links: &[Options], addresses: usize, reports: &mut Reports) {
     }
 }
 
-/// Links as given; those without a number take the free ones in order.
+/// Gives each link without a number the lowest free one.
 pub(super) fn numbered(links: Vec<Options>) -> Vec<Options> {
     let taken: BTreeSet<String> = links.iter().filter_map(|link| link.get("linknumber").cloned()).collect();
     let mut free = (0..links.len() * 2).map(|number| number.to_string()).filter(|n| !taken.contains(n));

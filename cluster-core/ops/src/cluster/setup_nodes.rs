@@ -1,4 +1,4 @@
-//! Nodes of a new cluster: names and addresses, which must fit together.
+//! Checks the names and addresses of a new cluster's nodes.
 
 use crate::conf::Env;
 use crate::options::FORBIDDEN;
@@ -54,7 +54,7 @@ fn names(nodes: &[SetupNode], reports: &mut Reports) {
     }
 }
 
-/// Why no node can have this name; `what` says whose it is.
+/// The error for an invalid node name. `what` describes the name in the message.
 pub(super) fn name_problem(what: &str, name: &str) -> Option<Message> {
     match name {
         "" => Some(messages::option_cannot_be_empty(what)),
@@ -63,7 +63,7 @@ pub(super) fn name_problem(what: &str, name: &str) -> Option<Message> {
     }
 }
 
-/// As many addresses as there may be, and none of them empty.
+/// Checks that the node has an allowed number of addresses, and that none is empty.
 pub(super) fn addresses_of(node: &SetupNode, allowed: RangeInclusive<usize>, reports: &mut Reports) {
     let count = node.addresses.len();
     if !allowed.contains(&count) {
@@ -83,7 +83,7 @@ fn duplicates(nodes: &[SetupNode], reports: &mut Reports) {
     }
 }
 
-/// Sorted, each of them once.
+/// The values that occur more than once, sorted and without duplicates.
 pub(super) fn repeated<'a>(all: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     let mut seen = BTreeSet::new();
     let twice: BTreeSet<&str> = all.filter(|one| !seen.insert(*one)).collect();
@@ -106,7 +106,7 @@ pub(super) fn unresolvable<'a>(
     }
 }
 
-/// Every node has an address on every link.
+/// Checks that all nodes have the same number of addresses.
 fn counts(nodes: &[SetupNode], reports: &mut Reports) {
     let counts: Vec<(&str, usize)> =
         nodes.iter().map(|node| (node.name.as_str(), node.addresses.len())).collect();
@@ -115,14 +115,15 @@ fn counts(nodes: &[SetupNode], reports: &mut Reports) {
     }
 }
 
-/// Of links, each with its number and its addresses.
+/// Checks that each link's addresses have one IP version, which must match `ip_version`. `links` yields the number
+/// and the addresses of each link.
 pub(super) fn ip_versions<'a>(
     links: impl Iterator<Item = (String, Vec<&'a str>)>,
     transport: Option<Transport>,
     ip_version: Option<&str>,
     reports: &mut Reports,
 ) {
-    // Multicast needs one family, and it is the old one unless said otherwise.
+    // The multicast transport needs a single address family, which defaults to IPv4.
     let ip_version = ip_version.or((transport == Some(Transport::Udp)).then_some("ipv4"));
     let mut mixed = Vec::new();
     for (link, addresses) in links {

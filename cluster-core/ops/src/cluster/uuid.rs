@@ -1,4 +1,4 @@
-//! `cluster config uuid generate`: a name for this cluster that no other has.
+//! `cluster config uuid generate`: gives the cluster a new UUID.
 
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};

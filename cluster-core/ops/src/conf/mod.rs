@@ -2,7 +2,7 @@
 //! the file of a cluster.
 //!
 //! [`run`] is the entry point, as `rhapsody_ops::run` is for the CIB. An operation that fails leaves the
-//! file as it was. What an operation needs from the outside (addresses of hosts, a random number)
+//! file as it was. External input (addresses of hosts, a random UUID)
 //! is in [`Env`].
 
 pub mod tables;
@@ -19,17 +19,17 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// What surrounds an operation.
+/// The external input of an operation.
 pub struct Env<'a> {
-    /// The first address of each host that is known.
+    /// The first address of each known host.
     pub known_hosts: BTreeMap<String, String>,
-    /// Does this name have an address?
+    /// Whether a host name resolves to an address.
     pub resolves: &'a dyn Fn(&str) -> bool,
-    /// 32 hexadecimal digits, never used before.
+    /// A fresh UUID, as 32 hexadecimal digits.
     pub uuid: String,
 }
 
-/// What an operation works on.
+/// The working copy of corosync.conf, with an operation's environment and reports.
 pub struct ConfWork<'a> {
     pub conf: Conf,
     pub env: &'a Env<'a>,
@@ -89,7 +89,7 @@ where
         .or_else(|error| work.reports.stop(messages::api_invalid_result(&error.to_string())))
 }
 
-/// `None` if there is no such operation.
+/// The declaration of an operation; `None` if there is no such operation.
 pub fn declaration(name: &str) -> Option<&'static Declaration> {
     OPERATIONS.iter().map(|operation| &operation.declaration).find(|command| command.name() == name)
 }
@@ -99,7 +99,7 @@ pub fn permission(name: &str) -> Option<Permission> {
     declaration(name).map(|command| command.signature.permission)
 }
 
-/// All operations, for the documentation and for tests that look for gaps.
+/// The signatures of all operations, for the documentation and for tests of completeness.
 pub fn signatures() -> impl Iterator<Item = Signature> {
     OPERATIONS.iter().map(|operation| operation.declaration.signature)
 }

@@ -1,4 +1,4 @@
-//! The options of corosync.conf that commands take, by what they belong to.
+//! The options of corosync.conf that commands accept, grouped by section.
 
 use crate::options::{FLAG, Kind, ON_OFF, Table};
 use rhapsody_conf::Transport;
@@ -75,7 +75,7 @@ pub const QUORUM: &Table = &[
 
 pub const DEVICE: &Table = &[("sync_timeout", Kind::Positive), ("timeout", Kind::Positive)];
 
-/// `tie_breaker` also takes a node id, which the file knows.
+/// The table accepts any `tie_breaker`, because the valid node ids depend on the file.
 pub const DEVICE_NET: &Table = &[
     ("algorithm", Kind::Required("'ffsplit', 'lms'")),
     ("connect_timeout", Kind::Range(1000, 120_000)),
@@ -102,7 +102,7 @@ pub fn link(transport: Transport) -> &'static Table {
     if transport == Transport::Knet { KNET_LINK } else { UDP_LINK }
 }
 
-/// Of a link that is there: its number stays.
+/// The options that an update of a link accepts, which exclude its number.
 pub fn link_update(transport: Transport) -> &'static Table {
     match link(transport) {
         [("linknumber", _), others @ ..] => others,
@@ -110,7 +110,7 @@ pub fn link_update(transport: Transport) -> &'static Table {
     }
 }
 
-/// How messages name the family of a transport.
+/// The name of the transport's family in messages.
 pub fn family(transport: Transport) -> &'static str {
     if transport == Transport::Knet { "knet" } else { "udp/udpu" }
 }

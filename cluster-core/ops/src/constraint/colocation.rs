@@ -63,7 +63,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if request.options.contains_key("influence") {
         work.require_schema((3, 6));
     }
-    // One role given means the other is any running instance.
+    // If only one role is given, the other defaults to Started.
     if role.is_some() != with_role.is_some() {
         role.get_or_insert_with(|| "Started".to_owned());
         with_role.get_or_insert_with(|| "Started".to_owned());
@@ -88,7 +88,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Today's word of a role; the old words are taken, and answered.
+/// Normalizes a role. A legacy name is accepted with a deprecation warning.
 fn role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>, Stop> {
     let Some(given) = given else { return Ok(None) };
     let Some(role) = values::role(given) else {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
-    /// Look whether rules are in effect now.
+    /// Evaluate whether each rule is currently in effect.
     pub evaluate_rules: bool,
 }
 

@@ -23,7 +23,7 @@ pub struct Request {
     pub resource: String,
     pub is_pattern: bool,
     pub preferences: Vec<Preference>,
-    /// Id of the constraint; made up when not given.
+    /// The id of the constraint; generated if absent.
     pub id: Option<String>,
     pub resource_discovery: Option<String>,
     pub force: bool,
@@ -49,7 +49,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         if let Some(message) = ids::problem(id, "constraint id") {
             return work.stop(message);
         }
-        // The same id again replaces the constraint.
+        // Reusing the id of a location constraint replaces that constraint.
         let old = ids::find(&work.cib, id);
         match old.filter(|old| work.cib.name(*old) == "rsc_location") {
             Some(old) => work.cib.remove(old),
@@ -73,7 +73,7 @@ fn warn_unchecked(work: &mut Work<'_>) {
     }
 }
 
-/// Live, a node must be known; in a file nobody can tell.
+/// Checks that the nodes exist. This is only possible in a live cluster.
 fn check_nodes(work: &mut Work<'_>, request: &Request) {
     if !work.env.live || request.force {
         return;
@@ -88,8 +88,8 @@ fn check_nodes(work: &mut Work<'_>, request: &Request) {
 fn add(work: &mut Work<'_>, request: &Request, preference: &Preference) {
     let attribute = if request.is_pattern { "rsc-pattern" } else { "rsc" };
     if request.id.is_none() {
-        // A node is preferred or avoided once: what was said before is replaced.
-        for old in same(work, attribute, &request.resource, &preference.node) {
+        // A new preference replaces earlier ones for the same resource and node.
+        for old in existing_preferences(work, attribute, &request.resource, &preference.node) {
             work.cib.remove(old);
         }
     }
@@ -110,7 +110,7 @@ fn add(work: &mut Work<'_>, request: &Request, preference: &Preference) {
     }
 }
 
-fn same(work: &Work<'_>, attribute: &str, resource: &str, node: &str) -> Vec<Element> {
+fn existing_preferences(work: &Work<'_>, attribute: &str, resource: &str, node: &str) -> Vec<Element> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Vec::new() };
     let is_same = |other| doc.name(other) == "rsc_location" && doc.attr(other, "node") == Some(node);

@@ -21,12 +21,12 @@ const ACTIONS: &[&str] = &["demote", "promote", "start", "stop"];
 const KINDS: &[&str] = &["Mandatory", "Optional", "Serialize"];
 const LOSS: &[&str] = &["demote", "fence", "freeze", "stop"];
 
-/// One of these words, which are taken in any letters.
+/// Finds `value` among `words`, ignoring case, and returns its canonical spelling.
 fn word(value: &str, words: &'static [&'static str]) -> Option<&'static str> {
     words.iter().find(|word| word.eq_ignore_ascii_case(value)).copied()
 }
 
-/// A score, or the report that it is none.
+/// Reports an invalid score.
 fn check_score(work: &mut Work<'_>, score: &str) {
     Kind::Score.check("score", score, &mut work.reports);
 }
@@ -37,33 +37,33 @@ fn check_discovery(work: &mut Work<'_>, discovery: &str, force: bool) {
     check.value("resource-discovery", kind, discovery, &mut work.reports);
 }
 
-/// A resource that a constraint may name; the members of clones and bundles only by force.
+/// Checks that a constraint may name this resource. A member of a clone or bundle requires `force`.
 fn check_resource(work: &mut Work<'_>, id: &str, force: bool) {
     match tree::find(&work.cib, id) {
         None => work.error(messages::id_not_found_of_resource(id)),
-        // Who forces it is told nothing.
+        // With `force`, there is not even a warning.
         Some(_) if force => {}
         Some(resource) => check_not_inside(work, resource, false),
     }
 }
 
-/// What is inside of a clone or bundle runs where that does.
+/// Reports a resource within a clone or bundle, because constraints should name the clone or bundle instead.
 fn check_not_inside(work: &mut Work<'_>, resource: Element, force: bool) {
     let doc = &work.cib;
-    if let Some(outer) = clone_around(doc, resource) {
+    if let Some(outer) = enclosing_clone(doc, resource) {
         let kind = if doc.name(outer) == "bundle" { "bundle" } else { "clone" };
         let (id, outer) = (tree::id(doc, resource), tree::id(doc, outer));
         work.forceable(force, messages::resource_for_constraint_is_multiinstance(&id, kind, &outer));
     }
 }
 
-/// The clone or bundle around a resource that is inside of one.
-fn clone_around(doc: &Document, resource: Element) -> Option<Element> {
+/// The clone or bundle that contains the resource, if any.
+fn enclosing_clone(doc: &Document, resource: Element) -> Option<Element> {
     let top = tree::top(doc, resource);
     (top != resource && (tree::is_clone(doc, top) || doc.name(top) == "bundle")).then_some(top)
 }
 
-/// A new constraint element with an id that is free.
+/// Appends a constraint element. The caller must have checked that the id is unused.
 fn append(work: &mut Work<'_>, name: &str, id: &str) -> Element {
     let section = sections::make(&mut work.cib, "constraints");
     let element = work.cib.append(section, name);
@@ -80,7 +80,7 @@ fn check_id(work: &mut Work<'_>, id: &str) {
     }
 }
 
-/// Refuses a constraint that others say already; `shown` makes the line for one of them.
+/// Refuses a constraint that duplicates those in `same`. `shown` formats one of them for the message.
 fn refuse_duplicates(
     work: &mut Work<'_>,
     same: &[Element],

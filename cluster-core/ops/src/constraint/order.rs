@@ -59,7 +59,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
             (&request.then, &then_action),
         );
     }
-    tell(work, &request, &first_action, &then_action);
+    report_adding(work, &request, &first_action, &then_action);
     let id = attributes.iter().find(|(name, _)| name == "id").map(|(_, id)| id.clone()).unwrap_or_default();
     let element = append(work, "rsc_order", &id);
     work.cib.set_attr(element, "first", &request.first);
@@ -80,7 +80,7 @@ fn action(work: &mut Work<'_>, given: Option<&str>) -> Result<String, Stop> {
     work.stop(messages::invalid_option_value_allowed("action", given, ACTIONS))
 }
 
-/// Members of one group are ordered by the group itself.
+/// Refuses an order between members of one group, which the group already orders.
 pub(super) fn check_groups(work: &mut Work<'_>, ids: &[&String]) -> Result<(), Stop> {
     let doc = &work.cib;
     let mut groups: Vec<Element> = Vec::new();
@@ -147,8 +147,8 @@ fn check_duplicates(
     refuse_duplicates(work, &same, crate::dto::constraints::short_order)
 }
 
-/// pcs prints what it is about to add; people and scripts look for the line.
-fn tell(work: &mut Work<'_>, request: &Request, first_action: &str, then_action: &str) {
+/// Reports the new constraint in pcs's wording, which users and scripts look for.
+fn report_adding(work: &mut Work<'_>, request: &Request, first_action: &str, then_action: &str) {
     let given = request.options.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     let mut options: Vec<_> = given.filter(|(name, _)| !matches!(*name, "kind" | "score")).collect();
     options.extend([("first-action", first_action), ("then-action", then_action)]);

@@ -1,4 +1,4 @@
-//! Constraints that are valid, but do not have the effect that their words suggest.
+//! Reports constraints that are valid, but do not have the effect that their wording suggests.
 
 use super::set::Set;
 use crate::resource::tree;
@@ -11,7 +11,8 @@ fn clone_named(doc: &Document, id: &str) -> Option<Element> {
     tree::find(doc, id).filter(|resource| tree::is_clone(doc, *resource))
 }
 
-/// The scheduler ignores a role that the clone never has, so any instance would do.
+/// Reports a colocation with the promoted role of a clone that is not promotable. The scheduler would ignore the
+/// role, and accept any instance.
 pub(super) fn check_colocated_role(work: &mut Work<'_>, id: &str, role: Option<&str>, force: bool) {
     let is_plain = |clone| !tree::is_promotable(&work.cib, clone);
     if role.and_then(values::role) == Some("Promoted") && clone_named(&work.cib, id).is_some_and(is_plain) {
@@ -19,7 +20,7 @@ pub(super) fn check_colocated_role(work: &mut Work<'_>, id: &str, role: Option<&
     }
 }
 
-/// Each side is a resource and its action.
+/// Warns that "start A then promote B" does not demote B when A stops. Each side is a resource and its action.
 pub(super) fn check_mandatory_order(work: &mut Work<'_>, first: (&str, &str), then: (&str, &str)) {
     let is_promotable = |clone| tree::is_promotable(&work.cib, clone);
     if (first.1, then.1) == ("start", "promote") && clone_named(&work.cib, then.0).is_some_and(is_promotable)

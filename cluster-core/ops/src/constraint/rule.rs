@@ -113,7 +113,7 @@ fn check_options(work: &mut Work<'_>, request: &Request, force: bool) {
     }
 }
 
-/// The same rule for the same resource; scores and ids do not count.
+/// Reports constraints that have the same rule for the same resource, ignoring ids, scores and roles.
 fn check_duplicates(
     work: &mut Work<'_>,
     request: &Request,
@@ -137,7 +137,7 @@ fn check_duplicates(
     duplicates(work, &same, force);
 }
 
-/// A rule without what only names or weighs it.
+/// A comparable form of a rule, without its ids, scores and role.
 fn shape(doc: &rhapsody_xml::Document, element: rhapsody_xml::Element) -> String {
     let mut attributes: Vec<String> = doc
         .attrs(element)

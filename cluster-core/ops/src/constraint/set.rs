@@ -123,7 +123,7 @@ fn run(work: &mut Work<'_>, request: Request, kind: Kind) -> Result<(), Stop> {
     Ok(())
 }
 
-/// First and last letter.
+/// The first and last character of an id, from which pcs builds the ids of set constraints.
 fn short(id: &str) -> String {
     id.chars().next().into_iter().chain(id.chars().last()).collect()
 }
@@ -194,7 +194,7 @@ fn check_set(work: &mut Work<'_>, set: &Set) {
     }
 }
 
-/// A resource or a tag.
+/// Checks that the id names a resource or a tag that a constraint may refer to.
 pub(super) fn check_member(work: &mut Work<'_>, id: &str, force: bool) {
     match tree::find(&work.cib, id) {
         Some(resource) => check_not_inside(work, resource, force),
@@ -210,7 +210,7 @@ fn members(doc: &Document, set: Element) -> Vec<String> {
         .collect()
 }
 
-/// Sets of the same resources in the same order; options do not count.
+/// Reports constraints whose sets have the same resources in the same order. Options are ignored.
 fn check_duplicates(work: &mut Work<'_>, sets: &[Set], kind: Kind, force: bool) {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return };
@@ -226,7 +226,7 @@ fn check_duplicates(work: &mut Work<'_>, sets: &[Set], kind: Kind, force: bool) 
     duplicates(work, &same, force);
 }
 
-/// Tells about constraints that say the same.
+/// Reports the duplicate constraints in `same`, if there are any.
 pub(super) fn duplicates(work: &mut Work<'_>, same: &[String], force: bool) {
     if !same.is_empty() {
         work.report(Report::info(messages::duplicate_constraints_list(same)));

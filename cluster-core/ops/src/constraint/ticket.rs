@@ -22,7 +22,7 @@ pub struct Request {
     pub duplication_alowed: bool,
 }
 
-/// booth must be able to have the ticket of a constraint.
+/// Checks that the ticket has a name that booth accepts.
 pub(super) fn check_name(work: &mut Work<'_>, ticket: &str) {
     if ticket.is_empty() {
         work.error(messages::required_options_are_missing("", &["ticket"]));
@@ -34,11 +34,11 @@ pub(super) fn check_name(work: &mut Work<'_>, ticket: &str) {
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let mut options = request.options.clone();
     let check = Check::new("", &[("id", Kind::Any), ("loss-policy", Kind::OneOf(LOSS))]);
-    // The role is not an option for users: they say it before the resource.
+    // Users give the role before the resource, so it is not listed among the allowed options.
     check.names(options.keys().filter(|name| *name != "rsc-role"), &mut work.reports);
     if let Some(role) = options.get_mut("rsc-role") {
         match values::role(role) {
-            Some(today) => *role = today.to_owned(),
+            Some(canonical) => *role = canonical.to_owned(),
             None => work.error(messages::invalid_option_value("rsc-role", role, values::ROLES)),
         }
     }

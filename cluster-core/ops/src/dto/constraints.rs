@@ -1,4 +1,4 @@
-//! Constraints as data: what `constraint config --output-format json` prints.
+//! Constraints as data, in the shape of `constraint config --output-format json`.
 
 use super::rule::{self, Expression, InEffect};
 use crate::sections;

@@ -41,7 +41,7 @@ pub struct AttributeLevel {
     pub devices: Vec<String>,
 }
 
-/// All levels, by what they are for.
+/// Reads all fencing levels, grouped by the type of their target.
 pub fn read(doc: &Document) -> Levels {
     let mut levels = Levels::default();
     let Some(section) = sections::get(doc, "fencing-topology") else { return levels };

@@ -1,4 +1,4 @@
-//! Typed answers, shaped as pcs's `--output-format json` prints them.
+//! Typed responses, in the shape of pcs's `--output-format json`.
 
 pub mod agents;
 pub mod constraints;

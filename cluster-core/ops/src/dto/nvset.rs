@@ -28,7 +28,7 @@ impl Nvset {
     }
 }
 
-/// A rule about which nothing is known.
+/// An [`InEffect`] function that evaluates no rule.
 pub fn unknown(_: Element) -> Option<&'static str> {
     None
 }
@@ -40,7 +40,7 @@ pub fn read(doc: &Document, block: Element, in_effect: InEffect<'_>) -> Nvset {
         name: doc.attr(pair, "name").unwrap_or_default().to_owned(),
         value: doc.attr(pair, "value").unwrap_or_default().to_owned(),
     };
-    // In the order of their ids, whatever order they were set in: two dumps compare line by line.
+    // Sort by id, so that two dumps can be compared line by line.
     let mut nvpairs: Vec<Nvpair> = doc.children_named(block, "nvpair").map(pair).collect();
     nvpairs.sort_by(|left, right| left.id.cmp(&right.id));
     Nvset {

@@ -1,4 +1,4 @@
-//! Resources as data: what `resource config --output-format json` prints.
+//! Resources as data, in the shape of `resource config --output-format json`.
 
 use super::nvset::{self, Nvset};
 use rhapsody_cib::boolean::is_true;
@@ -139,7 +139,7 @@ pub struct Bundle {
     pub instance_attributes: Vec<Nvset>,
 }
 
-/// All resources of a CIB, each kind in document order of the kinds' elements.
+/// Reads all resources of a CIB. Each list is in document order.
 pub fn read(doc: &Document) -> Resources {
     let mut resources = Resources::default();
     let Some(section) = crate::sections::get(doc, "resources") else { return resources };
@@ -219,7 +219,7 @@ fn read_clone(doc: &Document, element: Element) -> Clone {
     }
 }
 
-/// `<master>` of old CIBs is a promotable clone.
+/// Adds `promotable=true`, which the legacy `<master>` element implies.
 fn as_promotable(blocks: &mut Vec<Nvset>) {
     if blocks.iter().any(|block| block.get("promotable").is_some()) {
         return;

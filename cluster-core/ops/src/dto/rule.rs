@@ -15,7 +15,7 @@ pub struct DatePart {
     pub options: Options,
 }
 
-/// One expression of a rule, or a rule: the fields of pcs's answers.
+/// A rule, or one expression of a rule. The fields are those of pcs's responses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Expression {
@@ -30,7 +30,7 @@ pub struct Expression {
     pub as_string: String,
 }
 
-/// Is a rule in effect? None when nobody has looked.
+/// Returns a rule's `in_effect` state, or `None` if the rule is not evaluated.
 pub type InEffect<'a> = &'a dyn Fn(Element) -> Option<&'static str>;
 
 /// Reads a `rule` element.
@@ -97,7 +97,7 @@ fn text_of_rule(rule: &Expression) -> String {
     parts.join(&format!(" {operator} "))
 }
 
-/// A name or value as the rule parser reads it back.
+/// Quotes a name or value if necessary, so that the rule parser reads it back unchanged.
 fn quote(text: &str) -> String {
     const KEYWORDS: &[&str] = &["and", "or", "string", "integer", "number", "version"];
     let is_plain = !text.is_empty()
@@ -140,7 +140,7 @@ fn text(expression: &Expression) -> String {
     }
 }
 
-/// `2030-01-01 10:00:00 +02:00` without its blanks.
+/// Rewrites a date such as `2030-01-01 10:00:00 +02:00` without spaces.
 fn one_word(date: &str) -> String {
     date.trim().replacen(' ', "T", 1).replace(' ', "")
 }

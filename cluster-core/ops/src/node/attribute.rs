@@ -1,4 +1,4 @@
-//! `node attribute`, `node utilization`, `resource utilization`.
+//! `node attribute`, `node utilization` and `resource utilization`: read and set attributes.
 
 use crate::dto::nvset::{self as dto, Nvset};
 use crate::resource::{create::Attributes, tree};
@@ -58,18 +58,19 @@ pub struct Request {
     pub force: bool,
 }
 
-/// `node attribute NODE name=value`; what is removed must be there.
+/// `node attribute NODE name=value`. Unless forced, an attribute to remove must exist.
 pub fn set(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let sets = request.attributes.values().any(|value| !value.is_empty());
-    let remote =
-        |work: &mut Work<'_>| if sets { super::standby::make_known(work, &request.name) } else { None };
+    let remote = |work: &mut Work<'_>| {
+        if sets { super::standby::add_remote_node_element(work, &request.name) } else { None }
+    };
     let Some(node) = super::find(work, &request.name).or_else(|| remote(work)) else {
         let attribute = request.attributes.keys().next().map(String::as_str).unwrap_or_default();
         return work.stop(messages::node_not_found_for_attribute(&request.name, attribute));
     };
     for (name, value) in &request.attributes {
-        let there = nvset::value(&work.cib, node, "instance_attributes", name).is_some();
-        if value.is_empty() && !there && !request.force {
+        let exists = nvset::value(&work.cib, node, "instance_attributes", name).is_some();
+        if value.is_empty() && !exists && !request.force {
             return work.stop(messages::attribute_does_not_exist(name, &request.name));
         }
         super::standby::set(work, node, name, value);

@@ -1,4 +1,4 @@
-//! `node standby`, `unstandby`, `maintenance`, `unmaintenance`: one attribute of some nodes or of all.
+//! `node standby`, `unstandby`, `maintenance` and `unmaintenance`: set one attribute on some or all nodes.
 
 use crate::resource::tree;
 use crate::work::{Stop, Work};
@@ -65,7 +65,7 @@ fn all(work: &Work<'_>) -> Vec<String> {
     names
 }
 
-/// Nodes that resources make.
+/// The names of remote and guest nodes, which resources define.
 fn remotes(work: &Work<'_>) -> Vec<String> {
     let doc = &work.cib;
     tree::primitives(doc)
@@ -87,9 +87,9 @@ fn switch(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) -> R
         let known = remotes(work).contains(name);
         match super::find(work, name) {
             Some(node) => nodes.push(node),
-            // There is nothing to switch off at a node that has never had an element.
+            // A remote node without a `node` element has no attribute to clear.
             None if known && !on => {}
-            None if known => nodes.extend(make_known(work, name)),
+            None if known => nodes.extend(add_remote_node_element(work, name)),
             None => work.error(messages::node_not_found(name)),
         }
     }
@@ -97,14 +97,14 @@ fn switch(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) -> R
     for node in nodes {
         let value = if on { "on" } else { "" };
         set(work, node, attribute, value);
-        // The reason and the end of an earlier one, which pcsd has noted.
+        // Clear the reason and the end time that pcsd recorded for an earlier standby or maintenance.
         set(work, node, &format!("rhapsody-{attribute}"), "");
     }
     Ok(())
 }
 
-/// A remote node, or one of corosync.conf that has not joined yet, gets its node element.
-pub(super) fn make_known(work: &mut Work<'_>, name: &str) -> Option<Element> {
+/// Creates the `node` element of a remote or guest node. Returns `None` for any other name.
+pub(super) fn add_remote_node_element(work: &mut Work<'_>, name: &str) -> Option<Element> {
     if !remotes(work).iter().any(|remote| remote == name) {
         return None;
     }

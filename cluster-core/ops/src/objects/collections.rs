@@ -1,4 +1,4 @@
-//! Groups and clones. Both wrap resources that already exist.
+//! Reads and writes the specs of groups and clones. Both wrap resources that already exist.
 
 use super::{Target, attributes, changes, description};
 use crate::resource::create::Attributes;

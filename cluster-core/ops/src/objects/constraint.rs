@@ -1,4 +1,4 @@
-//! Constraints of all four types. One that differs from its spec is replaced in its position.
+//! Reads and writes the specs of constraints. A constraint that differs from its spec is replaced in place.
 
 use super::Target;
 use crate::constraint::{colocation, location, order, rule, set, ticket};
@@ -106,7 +106,7 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSp
     let before = work.cib.clone();
     work.cib.remove(old);
     let new = create(work, target, spec)?;
-    // The spec may only have left out defaults.
+    // The spec may have differed only by omitting defaults.
     if current == json!(read(&work.cib, new)) {
         work.cib = before;
         return Ok(());

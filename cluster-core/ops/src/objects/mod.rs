@@ -223,7 +223,7 @@ fn description(cib: &Cib, element: Element) -> Option<String> {
 }
 
 impl Target<'_> {
-    /// Its element, once it has been created.
+    /// The object's element. Fails if it has not been created yet.
     fn element(&self, cib: &Cib) -> Result<Element, Stop> {
         self.existing.or_else(|| ids::find(cib, self.id)).ok_or(Stop)
     }

@@ -1,4 +1,4 @@
-//! Primitives and fence devices.
+//! Reads and writes the specs of primitives and fence devices.
 
 use super::{Target, attributes, changes, description};
 use crate::node::attribute;
@@ -94,7 +94,7 @@ pub(super) fn write_fence_device(
 ) -> Result<(), Stop> {
     if let Some(device) = target.existing {
         let agent = agent::stonith(work, &spec.agent)?;
-        // Creation adds this unasked, and the same spec must not remove it again.
+        // Creation adds `provides` implicitly, so applying the same spec again must not remove it.
         if let Some(provides) = nvset::value(&work.cib, device, "meta_attributes", "provides")
             && work.env.agents.metadata(&agent).is_ok_and(|metadata| metadata.provides_unfencing())
         {

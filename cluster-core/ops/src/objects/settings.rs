@@ -1,4 +1,4 @@
-//! Nodes' settings and cluster properties.
+//! Reads and writes the specs of nodes and cluster properties.
 
 use super::{Kind, Target, attributes, changes};
 use crate::node::attribute;

@@ -1,10 +1,12 @@
+//! Tests of PUT and PATCH on the objects of a configuration.
+
 use super::*;
 use crate::table::{OBJECT_PATCH, OBJECT_PUT};
 use crate::{Call, Env, Outcome};
 use rhapsody_agents_catalog::NoAgents;
 
 fn run(call: Call<Request, Written>, cib: &mut Cib, kind: Kind, id: &str, spec: &Value) -> Outcome {
-    // No agent is installed here.
+    // The tests have no agents, so resources must be forced.
     let flags = if matches!(kind, Kind::Resource | Kind::FenceDevice) { vec!["FORCE"] } else { vec![] };
     let request = Request { kind, id: id.to_owned(), spec: spec.clone(), force_flags: flags.into() };
     let env = Env { agents: &NoAgents, now: 0, live: true, nodes: Vec::new() };
@@ -88,7 +90,7 @@ fn put_reaches_the_spec_and_is_idempotent() {
 }
 
 #[test]
-fn patch_changes_only_what_it_names() {
+fn patch_changes_only_the_given_fields() {
     let cib = &mut cluster();
     run(OBJECT_PATCH, cib, Kind::Resource, "a", &json!({"parameters": {"x": "1", "y": "2"}}));
     run(OBJECT_PATCH, cib, Kind::Resource, "a", &json!({"parameters": {"x": null, "z": "3"}}));
@@ -119,7 +121,7 @@ fn bad_specs_are_refused_with_their_cause() {
 }
 
 #[test]
-fn a_changed_operation_keeps_what_is_nested_in_it_and_brings_no_defaults() {
+fn a_changed_operation_keeps_its_nested_sets_and_adds_no_defaults() {
     let cib = &mut cluster();
     let stop = |timeout| json!({"operations": [{"name": "stop", "interval": "0s", "timeout": timeout}]});
     assert!(run(OBJECT_PATCH, cib, Kind::Resource, "a", &stop("5")).changed);

@@ -16,7 +16,7 @@ pub fn same<T: Serialize>(left: &T, right: &T) -> bool {
 
 /// A form that is equal for objects with the same meaning.
 pub fn canonical<T: Serialize>(object: &T) -> Value {
-    essence(json!(object), 0)
+    normalize(json!(object), 0)
 }
 
 /// The objects to remove and those to create. One that differs is in both lists.
@@ -67,7 +67,7 @@ fn canonical_rule(text: &str) -> Option<String> {
     Some(dto::rule::read(&scratch, written, &nvset::unknown).as_string)
 }
 
-fn essence(value: Value, depth: usize) -> Value {
+fn normalize(value: Value, depth: usize) -> Value {
     match value {
         Value::Object(mut fields) => {
             // A rule is compared by its text.
@@ -77,7 +77,7 @@ fn essence(value: Value, depth: usize) -> Value {
                 if let Some(text) = fields["as_string"].as_str().and_then(canonical_rule) {
                     fields.insert("as_string".to_owned(), text.into());
                 }
-                // The default score.
+                // Drop the default score.
                 if let Some(Value::Object(options)) = fields.get_mut("options")
                     && options.get("score").is_some_and(|score| score == "INFINITY")
                 {
@@ -89,19 +89,19 @@ fn essence(value: Value, depth: usize) -> Value {
                 }
             }
             if fields.contains_key("first_resource_id") {
-                // An order starts by default, and `then` does what `first` does.
+                // `first_action` defaults to `start`, and `then_action` to `first_action`.
                 let given = |name: &str| fields.get(name).filter(|action| !action.is_null()).cloned();
                 let first = given("first_action").unwrap_or_else(|| "start".into());
                 let then = given("then_action").unwrap_or_else(|| first.clone());
                 fields.extend([("first_action".to_owned(), first), ("then_action".to_owned(), then)]);
             }
-            // Commands write a role in the words of the CIB's schema.
+            // Commands spell a role as the CIB's schema requires, so normalize it.
             for (_, role) in fields.iter_mut().filter(|(name, _)| name.ends_with("role")) {
                 if let Some(current) = role.as_str().and_then(crate::values::role) {
                     *role = current.into();
                 }
             }
-            // The default role.
+            // Drop the default role.
             fields.retain(|name, value| !(name.ends_with("role") && value == "Started"));
             for name in ["in_effect", "set_id"] {
                 fields.shift_remove(name);
@@ -109,13 +109,17 @@ fn essence(value: Value, depth: usize) -> Value {
             if depth > 0 {
                 fields.shift_remove("id");
             }
-            let fields = fields.into_iter().map(|(name, value)| (name, essence(value, depth + 1)));
+            let fields = fields.into_iter().map(|(name, value)| (name, normalize(value, depth + 1)));
             Value::Object(fields.filter(|(_, value)| !is_empty(value)).collect())
         }
         Value::Array(values) => {
-            let mut values: Vec<Value> =
-                values.into_iter().map(|value| essence(value, depth + 1)).filter(|v| !is_empty(v)).collect();
-            // Pairs and operations have names; members of groups and sets have an order.
+            let mut values: Vec<Value> = values
+                .into_iter()
+                .map(|value| normalize(value, depth + 1))
+                .filter(|v| !is_empty(v))
+                .collect();
+            // The order of pairs and operations, which have names, is irrelevant. That of group and set members
+            // counts.
             if values.iter().all(|value| value.get("name").is_some()) {
                 values.sort_by_key(|value| value.to_string());
             }

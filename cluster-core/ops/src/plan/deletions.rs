@@ -1,4 +1,4 @@
-//! What a plan deletes, by the sections of a cluster file.
+//! Finds the objects that a plan deletes, by the sections of a cluster file.
 
 use super::operator;
 use crate::resource::tree;
@@ -6,7 +6,7 @@ use indexmap::IndexSet;
 use rhapsody_cib::{Cib, Element};
 use std::fmt;
 
-/// More are counted, not named.
+/// A message names at most this many objects, and counts the rest.
 const NAMED_MAX: usize = 10;
 
 /// An object, or one member of it.
@@ -46,7 +46,7 @@ pub fn entries(cib: &Cib) -> IndexSet<Entry> {
             _ => continue,
         };
         let id = tree::id(cib, element);
-        // A ban goes with its resource.
+        // Temporary constraints, such as bans, may be deleted with their resource.
         if section != "constraints" || !operator::is_temporary_constraint(&id) {
             let members = [None].into_iter().chain(members(cib, element).into_iter().map(Some));
             found.extend(members.map(|member| Entry { section, noun, id: id.clone(), member }));

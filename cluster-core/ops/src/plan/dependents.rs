@@ -1,11 +1,12 @@
-//! A replaced resource is deleted first, and takes with it whatever names it. Only what the file has comes back.
+//! Finds the losses that replacing a resource would cause. The resource is deleted first, with every object that
+//! refers to it, and only the objects in the file are created again.
 
 use super::{operator, resources};
 use crate::configuration::Configuration;
 use crate::resource::tree;
 use rhapsody_cib::{Cib, Element, boolean};
 
-/// Why the plan would lose an object that the file leaves alone, if it would.
+/// Returns a refusal if the plan would delete an object or an operator's setting that the file does not mention.
 pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_state: bool) -> Option<String> {
     let replaced = resources::replaced(current.resources.as_ref()?, wanted.resources.as_ref()?);
     let configuration = cib.child(cib.root(), "configuration").filter(|_| !replaced.is_empty())?;
@@ -40,7 +41,8 @@ pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_st
     None
 }
 
-/// Why the plan would end an operator's maintenance, if it would: by removing a group or clone and keeping a member.
+/// Returns a refusal if the plan would end an operator's maintenance, by removing a group or clone and keeping a
+/// member.
 pub fn lost_maintenance(cib: &Cib, current: &Configuration, wanted: &Configuration) -> Option<String> {
     let (old, new) = (current.resources.as_ref()?, wanted.resources.as_ref()?);
     let groups = old.groups.iter().map(|it| (&it.id, &it.meta_attributes));

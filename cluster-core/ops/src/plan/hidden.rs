@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 /// The value as read-only users see it, if it holds a secret or the placeholder of one.
 pub fn shown(name: &str, value: &str) -> Option<String> {
-    // Unless its name marks it, a secret stands in an address or among options.
+    // If the name does not mark a secret, one can only occur in a URL or in a list of options.
     if !value.contains(['@', '=']) && !secrets::is_secret(name) {
         return None;
     }
@@ -17,7 +17,7 @@ pub fn shown(name: &str, value: &str) -> Option<String> {
     (shown != value || secrets::is_shown_as(name, &value.replace(HIDDEN, "x"), value)).then_some(shown)
 }
 
-/// Hides the secrets of a step, in it and in its reports.
+/// Hides the secrets in a step's request and in its reports.
 pub fn in_step(step: Step, unmarked: &BTreeSet<String>, reports: &mut [Report]) -> Step {
     let (mut params, mut found) = (step.request.params(), BTreeSet::new());
     each_text("", &mut params, &mut |name, value| {
@@ -46,7 +46,8 @@ fn each_text(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut Str
     }
 }
 
-/// Replaces the placeholders in `wanted` with the current values. The step that would write one refuses it.
+/// Replaces the placeholders in `wanted` with the current values. A placeholder without a current value stays, and
+/// the step that would write it fails.
 pub fn put_back(current: &Configuration, wanted: &mut Configuration) -> Result<(), serde_json::Error> {
     if serde_json::to_string(wanted)?.contains(HIDDEN) {
         let mut value = serde_json::to_value(&*wanted)?;
@@ -56,28 +57,28 @@ pub fn put_back(current: &Configuration, wanted: &mut Configuration) -> Result<(
     Ok(())
 }
 
-fn walk(there: &Value, wanted: &mut Value) {
-    match (there, wanted) {
-        (Value::Object(there), Value::Object(wanted)) => {
+fn walk(existing: &Value, wanted: &mut Value) {
+    match (existing, wanted) {
+        (Value::Object(existing), Value::Object(wanted)) => {
             let name = wanted.get("name").and_then(Value::as_str).unwrap_or_default();
             let values =
-                (wanted.get("value").and_then(Value::as_str), there.get("value").and_then(Value::as_str));
+                (wanted.get("value").and_then(Value::as_str), existing.get("value").and_then(Value::as_str));
             if let (Some(shown), Some(value)) = values
                 && secrets::is_shown_as(name, value, shown)
             {
                 wanted.insert("value".to_owned(), value.into());
             }
             for (name, wanted) in wanted.iter_mut() {
-                if let Some(there) = there.get(name) {
-                    walk(there, wanted);
+                if let Some(existing) = existing.get(name) {
+                    walk(existing, wanted);
                 }
             }
         }
-        (Value::Array(there), Value::Array(wanted)) => {
+        (Value::Array(existing), Value::Array(wanted)) => {
             let hides = |wanted: &Value| wanted.to_string().contains(HIDDEN);
             for (at, wanted) in wanted.iter_mut().enumerate().filter(|(_, wanted)| hides(wanted)) {
-                if let Some(there) = counterpart(there, at, wanted) {
-                    walk(there, wanted);
+                if let Some(existing) = counterpart(existing, at, wanted) {
+                    walk(existing, wanted);
                 }
             }
         }
@@ -85,17 +86,19 @@ fn walk(there: &Value, wanted: &mut Value) {
     }
 }
 
-/// Objects have ids and attributes have names; attribute sets may have neither.
-fn counterpart<'a>(there: &'a [Value], at: usize, wanted: &Value) -> Option<&'a Value> {
+/// Finds the current item for `wanted` by its id or name, or else by position, because attribute sets may have
+/// neither.
+fn counterpart<'a>(existing: &'a [Value], at: usize, wanted: &Value) -> Option<&'a Value> {
     for key in ["id", "name"] {
-        if let Some(called) = wanted.get(key).and_then(Value::as_str).filter(|called| !called.is_empty()) {
-            let found = there.iter().find(|there| there.get(key).and_then(Value::as_str) == Some(called));
+        if let Some(label) = wanted.get(key).and_then(Value::as_str).filter(|label| !label.is_empty()) {
+            let found =
+                existing.iter().find(|existing| existing.get(key).and_then(Value::as_str) == Some(label));
             if found.is_some() {
                 return found;
             }
         }
     }
-    there.get(at)
+    existing.get(at)
 }
 
 #[cfg(test)]
@@ -105,7 +108,7 @@ mod tests {
 
     #[test]
     fn placeholders_become_the_current_values() {
-        let there = json!({"a": [
+        let existing = json!({"a": [
             {"id": "f", "sets": [{"id": "s", "pairs": [
                 {"id": "1", "name": "ip", "value": "x"}, {"id": "2", "name": "passwd", "value": "s1"}]}]},
             {"id": "g", "recipients": [{"id": "r", "value": "https://u:pw@hook/"}]},
@@ -115,7 +118,7 @@ mod tests {
             {"id": "f", "sets": [{"pairs": [
                 {"name": "passwd", "value": "****"}, {"name": "ip", "value": "****"}, {"name": "token", "value": "****"}]}]},
         ]});
-        walk(&there, &mut wanted);
+        walk(&existing, &mut wanted);
         assert_eq!(
             wanted,
             json!({"a": [

@@ -9,7 +9,7 @@ use serde_json::Value;
 /// A value takes up to a few hundred bytes once it is parsed.
 const VALUES_MAX: usize = 4_000_000;
 
-/// Counts what begins a value, outside of strings.
+/// Estimates the number of values, by counting commas and opening brackets outside of strings.
 fn count_values(text: &str) -> usize {
     let (mut count, mut in_string, mut escaped) = (0, false, false);
     for byte in text.bytes() {
@@ -28,7 +28,7 @@ pub fn parse(text: &str) -> Result<Configuration, String> {
         let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
         format!("{error}{}", typography::hint(line))
     })?;
-    // A value has no lines, so the text is read again to find the place of an error.
+    // A `Value` has no line numbers, so the text is parsed again to locate an error.
     let located = |problem: String| {
         let mut json = serde_json::Deserializer::from_str(text);
         let error = serde_path_to_error::deserialize::<_, Configuration>(&mut json).err();
@@ -52,7 +52,7 @@ pub fn parse(text: &str) -> Result<Configuration, String> {
     Ok(wanted)
 }
 
-/// serde quotes a string of the wrong type, and it may be a password.
+/// Removes the string that serde quotes in a type error, because it may be a password.
 fn without_value(error: &str) -> String {
     match error.strip_prefix("invalid type: string ").and_then(|rest| rest.rsplit_once(", expected ")) {
         Some((_, expected)) => format!("invalid type: string, expected {expected}"),
@@ -77,7 +77,7 @@ fn unknown_field(given: &Value, known: &Value, path: &str) -> Option<String> {
             let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
             match known.get(name) {
                 Some(known) => unknown_field(value, known, &path),
-                // A section that is null is as good as absent.
+                // A null section counts as absent.
                 None if value.is_null() => None,
                 None => Some(path),
             }
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn little_is_enough_and_unknown_fields_are_named() {
+    fn fields_are_optional_and_unknown_ones_are_named() {
         let wanted = parse(
             r#"{"resources": {"primitives": [{"id": "a", "agent_name": {"standard": "ocf", "type": "D"}}]}}"#,
         );

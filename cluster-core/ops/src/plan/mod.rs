@@ -102,9 +102,9 @@ pub struct Refusal {
 pub enum Cause {
     /// The file is wrong, or asks for what no operation can do.
     Impossible(String),
-    /// The reports say why.
+    /// The step failed. The plan's reports have the reason.
     Failed(Box<Step>),
-    /// The step succeeds, but the difference stays.
+    /// The step succeeds, but does not remove the difference.
     NoProgress(Box<Step>),
 }
 

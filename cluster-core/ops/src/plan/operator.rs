@@ -16,13 +16,14 @@ pub fn is_agents_property_set(id: &str) -> bool {
     id.ends_with("_replication") || id == "SAPHanaSR"
 }
 
-/// Promotion scores, the replication state that the agents of PostgreSQL and SAP HANA record, and pcsd's notes.
+/// Matches promotion scores, the replication state of the PostgreSQL and SAP HANA agents, and pcsd's own attributes.
 fn is_agents_node_attribute(name: &str) -> bool {
     ["master-", "hana_", "lpa_", "rhapsody-"].iter().any(|prefix| name.starts_with(prefix))
         || name.ends_with("-data-status")
 }
 
-/// Removes from `current` the state that `wanted` does not name. Returns the operators' part of it, in words.
+/// Removes from `current` the state that `wanted` does not name. Returns a description of each removed item that an
+/// operator had set.
 pub fn leave_out(current: &mut Configuration, wanted: &Configuration) -> Vec<String> {
     let mut found = Vec::new();
     let mut strip = |owner: &str, sets: &mut [Nvset], wanted: &[Nvset], operators: &[&str]| {

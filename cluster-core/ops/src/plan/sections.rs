@@ -100,7 +100,7 @@ pub fn between(current: &Configuration, wanted: &Configuration) -> Difference {
     all
 }
 
-/// An id that a file may leave out.
+/// Converts an id that a file may omit: an empty one becomes `None`.
 pub fn given(id: &str) -> Option<String> {
     Some(id.to_owned()).filter(|id| !id.is_empty())
 }
@@ -313,7 +313,7 @@ fn tags(
             ids.cloned().collect()
         };
         let (idref_add, mut idref_remove) = (only_in(tag, old), only_in(old, tag));
-        // A tag that loses all its members is removed, so it waits for the new ones.
+        // A tag that loses all its members is removed, so postpone the removals until the new members exist.
         if idref_add.is_empty() && idref_remove.len() == old.idref_list.len() && !tag.idref_list.is_empty() {
             idref_remove.clear();
         }

@@ -93,7 +93,7 @@ impl Force for create::Request {
     }
 }
 
-/// `Variant ROW: request [the fields that --force sets];`
+/// Generates [`Request`] from rows of the form `Variant ROW: request [the fields that --force sets];`.
 macro_rules! requests {
     ($($variant:ident $row:ident: $request:ty [$($force:ident)*];)*) => {
         /// The operations that plans consist of.

@@ -1,4 +1,4 @@
-//! `property config`: the cluster properties that are set.
+//! `property config` and `property describe`: read the cluster properties and their metadata.
 
 use crate::dto::nvset::{self, Nvset};
 use crate::sections;

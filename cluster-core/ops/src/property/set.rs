@@ -1,4 +1,4 @@
-//! `property set` and `unset`.
+//! `property set` and `property unset`: validate and write cluster properties.
 
 use super::config::READONLY;
 use crate::options::{Check, Kind};
@@ -48,7 +48,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The block that is written: pcs's and Pacemaker's own, else the first.
+/// The first property set, which is the one that this command writes.
 fn first_block(work: &Work<'_>, section: Element) -> Option<Element> {
     let doc = &work.cib;
     let blocks: Vec<Element> = doc.children_named(section, "cluster_property_set").collect();
@@ -69,7 +69,7 @@ fn check_known(work: &mut Work<'_>, given: &IndexMap<String, String>, force: boo
     let is_option = |name: &&String| !name.starts_with(rhapsody_api::readiness::ACKNOWLEDGED_PREFIX);
     let invalid: Vec<&String> = given.keys().filter(set).filter(is_option).filter(is_unknown).collect();
     let known = described.parameters.iter().map(|parameter| &parameter.name);
-    // The message is pcs's, word for word.
+    // Leave out the properties that only Rhapsody has, so that the message matches pcs's exactly.
     let known = known.filter(|name| !NOT_IN_PCS.contains(&name.as_str()));
     let allowed: Vec<&String> = known.filter(|name| !is_readonly(name)).collect();
     if !readonly.is_empty() {
@@ -103,7 +103,7 @@ fn check_values(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bo
     }
 }
 
-/// What the value of a property must be, by the type in its description.
+/// The valid values of a property, according to the type in its metadata.
 fn kind_of(parameter: &Parameter) -> Kind {
     match parameter.kind.as_str() {
         "boolean" => Kind::Fits(
@@ -136,10 +136,10 @@ fn check_removed(work: &mut Work<'_>, given: &IndexMap<String, String>, force: b
     }
 }
 
-/// Of two nodes that lose each other one fences the other. Of more each part may fence nodes of the
-/// other and start what these ran, while the rest of that part does the same.
+/// Returns a warning for `no-quorum-policy=ignore` with more than two nodes.
 ///
-/// The warning, where one is due.
+/// If two nodes lose contact, one fences the other. With more nodes, each partition may fence some nodes of the other
+/// and recover their resources, while the rest of that partition does the same.
 pub fn risk_of_quorum_policy(cib: &Cib, policy: Option<&str>) -> Option<Message> {
     let nodes = sections::get(cib, "nodes").map_or(0, |section| cib.children_named(section, "node").count());
     (policy == Some("ignore") && nodes > 2).then(|| messages::quorum_ignored(nodes))
@@ -159,7 +159,7 @@ fn warn_without_effect(work: &mut Work<'_>, given: &IndexMap<String, String>) {
     }
 }
 
-/// Without fencing the promise that nothing runs twice is off; say so.
+/// Warns when fencing is disabled, because a resource may then run on two nodes at once.
 fn warn_fencing_off(work: &mut Work<'_>, given: &IndexMap<String, String>) {
     for name in ["fencing-enabled", "stonith-enabled"] {
         if let Some(value) = given.get(name).filter(|value| boolean::parse(value) == Some(false)) {

@@ -1,4 +1,4 @@
-//! `quorum config`: the options and the device as they stand in the file.
+//! `quorum config`: reads the quorum options and the quorum device from corosync.conf.
 
 use super::device_section;
 use crate::conf::ConfWork;

@@ -1,7 +1,7 @@
-//! `quorum device`: add, change, remove the arbitrator and its heuristics.
+//! `quorum device`: adds, updates and removes the quorum device and its heuristics.
 
 use super::update::WITHOUT_DEVICE;
-use super::{config, has_device, settle_two_node};
+use super::{config, has_device, update_two_node};
 use crate::conf::ConfWork;
 use crate::conf::tables::{DEVICE, DEVICE_NET, HEURISTICS};
 use crate::options::{Check, Kind, Options};
@@ -48,7 +48,7 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
         return work.reports.stop(messages::qdevice_already_defined());
     }
     let force = request.force_flags.force();
-    let given = Given {
+    let given = DeviceOptions {
         model: &request.model,
         model_options: &request.model_options,
         generic_options: &request.generic_options,
@@ -58,7 +58,7 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     };
     model(&request.model, force, &mut work.reports);
     given.check(&work.conf, &mut work.reports);
-    heuristics_run_something(&request.heuristics_options, &mut work.reports);
+    warn_if_heuristics_lack_exec(&request.heuristics_options, &mut work.reports);
     work.reports.check()?;
     for name in WITHOUT_DEVICE {
         work.conf.remove("quorum", name);
@@ -66,7 +66,7 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     let mut device = Section::new("device");
     set(&mut device, &request.generic_options);
     device.set("model", &request.model);
-    settle_votes(&mut device, &request.model, &request.model_options);
+    update_votes(&mut device, &request.model, &request.model_options);
     for (name, options) in
         [(request.model.as_str(), &request.model_options), ("heuristics", &request.heuristics_options)]
     {
@@ -81,13 +81,13 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     if let Some(quorum) = work.conf.root_mut().sections_mut("quorum").last() {
         quorum.push_section(device);
     }
-    settle_two_node(&mut work.conf);
+    update_two_node(&mut work.conf);
     Ok(())
 }
 
 pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
     let Some(before) = config::device(&work.conf) else { return not_defined(work) };
-    let given = Given {
+    let given = DeviceOptions {
         model: &before.model,
         model_options: &request.model_options,
         generic_options: &request.generic_options,
@@ -98,7 +98,7 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
     given.check(&work.conf, &mut work.reports);
     if !request.heuristics_options.is_empty() {
         let after = merged(&before.heuristics_options, &request.heuristics_options);
-        heuristics_run_something(&after, &mut work.reports);
+        warn_if_heuristics_lack_exec(&after, &mut work.reports);
     }
     work.reports.check()?;
     let Some(device) =
@@ -116,7 +116,7 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
         if device.sections(name).next().is_none() {
             device.add_section(name);
         }
-        // Removed from all of them, set where it counts.
+        // Remove an option from all sections of this name, but set it only in the last, which takes effect.
         for section in device.sections_mut(name) {
             options.keys().filter(|key| options[*key].is_empty()).for_each(|key| {
                 section.remove(key);
@@ -127,7 +127,7 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
         }
         device.remove_sections(name, |section| section.is_empty());
     }
-    settle_votes(device, &before.model, &request.model_options);
+    update_votes(device, &before.model, &request.model_options);
     Ok(())
 }
 
@@ -139,7 +139,7 @@ pub fn remove(work: &mut ConfWork<'_>, _: Remove) -> Result<(), Stop> {
     if removed == 0 {
         return not_defined(work);
     }
-    settle_two_node(&mut work.conf);
+    update_two_node(&mut work.conf);
     Ok(())
 }
 
@@ -159,8 +159,8 @@ fn not_defined<T>(work: &mut ConfWork<'_>) -> Result<T, Stop> {
     work.reports.stop(messages::qdevice_not_defined())
 }
 
-/// What a command says about a device.
-struct Given<'a> {
+/// The options of a request to add or update the device.
+struct DeviceOptions<'a> {
     model: &'a str,
     model_options: &'a Options,
     generic_options: &'a Options,
@@ -169,7 +169,7 @@ struct Given<'a> {
     force: bool,
 }
 
-impl Given<'_> {
+impl DeviceOptions<'_> {
     fn check(&self, conf: &Conf, reports: &mut Reports) {
         let force = Some(self.force);
         if self.model == "net" {
@@ -200,7 +200,8 @@ impl Given<'_> {
         }
     }
 
-    /// The values of these are known; what else they might be, corosync-qdevice may know.
+    /// Checks these two options against their known values. The errors can be forced, because corosync-qdevice may
+    /// accept others.
     fn algorithm_and_tie_breaker(&self, check: &Check<'_>, conf: &Conf, reports: &mut Reports) {
         const ALGORITHMS: Kind = Kind::OneOf(&["ffsplit", "lms"]);
         let value = |name: &str| self.model_options.get(name).filter(|value| !value.is_empty());
@@ -224,7 +225,7 @@ impl Given<'_> {
         let check =
             Check { kind: "heuristics", table: HEURISTICS, update: self.update, force: Some(self.force) };
         check.run_with_pattern(&others, Some("exec_NAME"), reports);
-        // What they run is for the shell to judge.
+        // The commands are not validated beyond being non-empty.
         Check { table: &[], ..check }.user_defined(&execs, Kind::Text("a command to be run"), reports);
     }
 }
@@ -238,7 +239,7 @@ fn model(model: &str, force: bool, reports: &mut Reports) {
     }
 }
 
-fn heuristics_run_something(options: &Options, reports: &mut Reports) {
+fn warn_if_heuristics_lack_exec(options: &Options, reports: &mut Reports) {
     let on = options.get("mode").is_some_and(|mode| mode == "on" || mode == "sync");
     if on && !options.keys().any(|name| name.starts_with("exec_")) {
         reports.warning(messages::corosync_quorum_heuristics_enabled_with_no_exec());
@@ -252,7 +253,7 @@ fn merged(before: &Options, change: &Options) -> Options {
     after
 }
 
-/// Empty values remove; new ones come in the order of their names.
+/// Sets options in the order of their names. An empty value removes the option.
 fn set(section: &mut Section, options: &Options) {
     let mut options: Vec<(&String, &String)> = options.iter().collect();
     options.sort();
@@ -265,8 +266,9 @@ fn set(section: &mut Section, options: &Options) {
     }
 }
 
-/// The fifty-fifty split has one vote; the last man standing counts for itself.
-fn settle_votes(device: &mut Section, model: &str, model_options: &Options) {
+/// Sets the device's votes for its algorithm: one for `ffsplit`, and none for `lms`, whose votes follow from the
+/// number of nodes.
+fn update_votes(device: &mut Section, model: &str, model_options: &Options) {
     match model_options.get("algorithm").map(String::as_str) {
         Some("ffsplit") if model == "net" => device.set("votes", "1"),
         Some("lms") if model == "net" => {

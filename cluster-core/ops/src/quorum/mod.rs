@@ -1,4 +1,4 @@
-//! `quorum`: votes, in corosync.conf.
+//! `quorum`: operations on the quorum section of corosync.conf.
 
 pub mod config;
 pub mod device;
@@ -6,18 +6,18 @@ pub mod update;
 
 use rhapsody_conf::{Conf, Section};
 
-/// Is a quorum device defined?
+/// Whether a quorum device is defined.
 pub(crate) fn has_device(conf: &Conf) -> bool {
     device_section(conf).is_some()
 }
 
-/// The last one counts.
+/// The last `device` section, which is the one that takes effect.
 pub(crate) fn device_section(conf: &Conf) -> Option<&Section> {
     conf.root().sections("quorum").flat_map(|quorum| quorum.sections("device")).last()
 }
 
-/// `two_node` is on exactly with two nodes, no device and no tie breaker.
-pub(crate) fn settle_two_node(conf: &mut Conf) {
+/// Turns `two_node` on if there are exactly two nodes, no quorum device and no tie breaker, and off otherwise.
+pub(crate) fn update_two_node(conf: &mut Conf) {
     let nodes: usize = conf.root().sections("nodelist").map(|list| list.sections("node").count()).sum();
     let tie_breaker = conf.get("quorum", "auto_tie_breaker") == Some("1");
     if nodes == 2 && !tie_breaker && !has_device(conf) {

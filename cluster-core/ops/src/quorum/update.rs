@@ -1,6 +1,6 @@
 //! `quorum update`: options of votequorum.
 
-use super::{has_device, settle_two_node};
+use super::{has_device, update_two_node};
 use crate::conf::ConfWork;
 use crate::conf::tables::QUORUM;
 use crate::options::{Check, Options};
@@ -16,7 +16,7 @@ pub struct Request {
     pub quorum_options: Options,
 }
 
-/// A device decides what these would.
+/// Options that cannot be combined with a quorum device.
 pub(super) const WITHOUT_DEVICE: &[&str] =
     &["auto_tie_breaker", "last_man_standing", "last_man_standing_window"];
 
@@ -38,7 +38,7 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
         Some(value) => Some(value.as_str()).filter(|value| !value.is_empty()),
         None => work.conf.get("quorum", name),
     };
-    // What is there already is not complained about when nothing of it is touched.
+    // An existing inconsistency is only reported if the request sets the window.
     if options.get("last_man_standing_window").is_some_and(|window| !window.is_empty()) {
         window_needs_last_man(after("last_man_standing"), &mut work.reports);
     }
@@ -51,7 +51,7 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
             value => work.conf.set("quorum", name, value),
         }
     }
-    settle_two_node(&mut work.conf);
+    update_two_node(&mut work.conf);
     let stops_waiting = options.get("wait_for_all").is_some_and(|value| value == "0");
     if stops_waiting && work.conf.get("quorum", "two_node") == Some("1") {
         work.reports.warning(messages::pair_without_waiting());

@@ -1,4 +1,4 @@
-//! Which agent is meant, and what it says about itself.
+//! Resolves agent names and fetches their metadata, with the reports for the user.
 
 use crate::work::{Stop, Work};
 use rhapsody_agents_catalog::{AgentName, Metadata};
@@ -19,11 +19,11 @@ pub fn find(work: &mut Work<'_>, text: &str) -> Result<AgentName, Stop> {
     }
 }
 
-/// As [`find`], for a resource that is to run.
+/// As [`find`], but refuses a systemd template, which cannot run.
 pub fn find_to_run(work: &mut Work<'_>, text: &str) -> Result<AgentName, Stop> {
     let name = find(work, text)?;
     if is_template(&name) {
-        // It would not start, and what cannot be stopped either has its nodes fenced, one after the other.
+        // A template can neither start nor stop, and the failed stops would get one node after another fenced.
         return work.stop(messages::agent_name_is_template(&name.to_string()));
     }
     Ok(name)
@@ -33,7 +33,7 @@ fn is_template(name: &AgentName) -> bool {
     matches!(name.standard.as_str(), "systemd" | "service") && name.kind.ends_with('@')
 }
 
-/// A fence agent, which is named by its type.
+/// The name of a fence agent, which users give as a bare type.
 pub fn stonith(work: &mut Work<'_>, kind: &str) -> Result<AgentName, Stop> {
     match kind.contains(':') {
         true => work.stop(messages::invalid_stonith_agent_name(kind)),
@@ -41,7 +41,7 @@ pub fn stonith(work: &mut Work<'_>, kind: &str) -> Result<AgentName, Stop> {
     }
 }
 
-/// Metadata of an agent; with `force` an agent that is not there is taken as it is named.
+/// The agent's metadata. If it is unavailable, that is reported as an error, or with `force` as a warning.
 pub fn metadata(work: &mut Work<'_>, name: &AgentName, force: bool) -> Option<Arc<Metadata>> {
     let metadata = work.env.agents.metadata(name);
     metadata.inspect_err(|error| work.forceable(force, error.message())).ok()
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_template_is_no_unit() {
+    fn only_a_unit_without_an_instance_is_a_template() {
         let is = |name: &str| is_template(&AgentName::parse(name).unwrap());
         assert!(is("systemd:redis-server@") && is("service:redis-server@"));
         assert!(!is("systemd:redis-server@one") && !is("systemd:redis-server"));

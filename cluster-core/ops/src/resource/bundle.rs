@@ -1,4 +1,4 @@
-//! Bundles: a container that runs a primitive.
+//! Creates a primitive in a bundle, and has the lookups that the bundle operations share.
 
 use super::create::{self, Kind};
 use super::tree;
@@ -18,7 +18,7 @@ pub struct CreateInRequest {
     pub allow_not_accessible_resource: bool,
 }
 
-/// A new primitive inside of a bundle.
+/// Creates a primitive in an existing bundle.
 pub fn create_in(work: &mut Work<'_>, request: CreateInRequest) -> Result<(), Stop> {
     let primitive = &request.primitive;
     let prepared = create::prepare(work, primitive, Kind::Resource)?;
@@ -48,7 +48,7 @@ pub fn find(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     }
 }
 
-/// The cluster reaches into a bundle by an address or by a port.
+/// The network options of which the cluster needs one to connect to a bundle's container.
 pub(super) const ACCESS: [&str; 2] = ["control-port", "ip-range-start"];
 
 pub(super) fn network_has(doc: &Document, bundle: Element, option: &str) -> bool {

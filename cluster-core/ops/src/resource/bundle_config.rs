@@ -1,4 +1,4 @@
-//! `resource bundle create`, `update`, `reset`.
+//! `resource bundle create`, `update` and `reset`: validate and write a bundle's settings.
 
 use super::create::{Attributes, pairs};
 use super::update::set_meta;
@@ -31,7 +31,7 @@ const STORAGE: &[&str] = &["id", "options", "source-dir", "source-dir-root", "ta
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub bundle_id: String,
-    /// Of a new bundle: `docker` or `podman`.
+    /// `docker` or `podman`. It applies only to a new bundle.
     pub container_type: Option<String>,
     pub container_options: Attributes,
     pub network_options: Attributes,
@@ -54,7 +54,7 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     }
     check_parts(work, &request, None);
     work.check()?;
-    tell_meta(work, &request.meta_attributes);
+    warn_meta_not_validated(work, &request.meta_attributes);
     if kind == "podman" {
         work.require_schema((3, 2));
     }
@@ -80,13 +80,14 @@ fn meta_of(request: &Request) -> Attributes {
     meta
 }
 
-fn tell_meta(work: &mut Work<'_>, meta: &Attributes) {
+fn warn_meta_not_validated(work: &mut Work<'_>, meta: &Attributes) {
     if meta.values().any(|value| !value.is_empty()) {
         work.warning(messages::meta_attrs_not_validated_unsupported_type(&["bundle"]));
     }
 }
 
-/// Writes all parts that a new or emptied bundle gets; its meta attributes are the caller's.
+/// Writes the container options, network and mappings of a new or reset bundle. The caller writes the meta
+/// attributes.
 fn fill(work: &mut Work<'_>, bundle: Element, container: Element, request: &Request) {
     set_all(&mut work.cib, container, &request.container_options);
     if !request.network_options.is_empty() || !request.port_map_add.is_empty() {
@@ -106,7 +107,7 @@ fn set_all(doc: &mut Document, element: Element, options: &Attributes) {
     }
 }
 
-/// A part of a bundle, made when it is missing.
+/// Returns the named child of a bundle, and creates it if it is missing.
 fn part(doc: &mut Document, bundle: Element, name: &str) -> Element {
     doc.child(bundle, name).unwrap_or_else(|| doc.append(bundle, name))
 }
@@ -114,21 +115,28 @@ fn part(doc: &mut Document, bundle: Element, name: &str) -> Element {
 fn add_maps(work: &mut Work<'_>, bundle: Element, request: &Request) {
     let doc = &mut work.cib;
     let bundle_id = doc.attr(bundle, "id").unwrap_or_default().to_owned();
-    // An id that is asked for is not given to another mapping.
+    // Generated ids must avoid the ids that the request gives to other mappings.
     let all = request.port_map_add.iter().chain(&request.storage_map_add);
-    let asked: Vec<String> = all.filter_map(|options| options.get("id").cloned()).collect();
+    let requested: Vec<String> = all.filter_map(|options| options.get("id").cloned()).collect();
     if !request.port_map_add.is_empty() {
         let network = part(doc, bundle, "network");
         for options in &request.port_map_add {
             let name = options.get("port").or(options.get("range")).cloned().unwrap_or_default();
             let base = format!("{bundle_id}-port-map-{}", ids::sanitized_part(&name));
-            add_map(doc, network, "port-mapping", options, &base, &asked);
+            add_map(doc, network, "port-mapping", options, &base, &requested);
         }
     }
     if !request.storage_map_add.is_empty() {
         let storage = part(doc, bundle, "storage");
         for options in &request.storage_map_add {
-            add_map(doc, storage, "storage-mapping", options, &format!("{bundle_id}-storage-map"), &asked);
+            add_map(
+                doc,
+                storage,
+                "storage-mapping",
+                options,
+                &format!("{bundle_id}-storage-map"),
+                &requested,
+            );
         }
     }
 }
@@ -139,11 +147,11 @@ fn add_map(
     name: &str,
     options: &Attributes,
     base: &str,
-    asked: &[String],
+    requested: &[String],
 ) {
     let id = options.get("id").cloned().unwrap_or_else(|| {
         let mut taken = ids::taken(doc);
-        taken.extend(asked.iter().cloned());
+        taken.extend(requested.iter().cloned());
         ids::free_among(&taken, base)
     });
     let element = doc.append(parent, name);
@@ -159,7 +167,7 @@ pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     check_accessible(work, bundle, &request);
     let removed = find_maps(work, bundle, &request);
     work.check()?;
-    tell_meta(work, &request.meta_attributes);
+    warn_meta_not_validated(work, &request.meta_attributes);
     set_all(&mut work.cib, container, &request.container_options);
     if request.network_options.values().any(|value| !value.is_empty())
         || (!request.network_options.is_empty() && work.cib.child(bundle, "network").is_some())
@@ -175,7 +183,7 @@ pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// A change that takes the way to the inner resource.
+/// Reports an update that would leave the cluster unable to connect to the bundle's resource.
 fn check_accessible(work: &mut Work<'_>, bundle: Element, request: &Request) {
     let stays = |name: &str| match request.network_options.get(name) {
         Some(value) => !value.is_empty(),
@@ -223,14 +231,14 @@ fn find_maps(work: &mut Work<'_>, bundle: Element, request: &Request) -> Vec<Ele
     found
 }
 
-/// Everything but the inner resource as if newly made.
+/// Replaces all settings of a bundle, and keeps its resource.
 pub fn reset(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let bundle = bundle::find(work, &request.bundle_id)?;
     let container = container(work, bundle)?;
     check_container(work, &request, None);
     check_parts(work, &request, None);
     work.check()?;
-    tell_meta(work, &request.meta_attributes);
+    warn_meta_not_validated(work, &request.meta_attributes);
     let doc = &mut work.cib;
     clear_attributes(doc, container);
     for name in ["network", "storage"] {
@@ -260,30 +268,30 @@ fn clear_attributes(doc: &mut Document, element: Element) {
     }
 }
 
-/// `now` is the container that is changed; a new one needs an image.
-fn check_container(work: &mut Work<'_>, request: &Request, now: Option<Element>) {
+/// Checks the container options. `existing` is the container to update; without one, `image` is required.
+fn check_container(work: &mut Work<'_>, request: &Request, existing: Option<Element>) {
     let options = &request.container_options;
     let removing = |name: &str| options.get(name).is_some_and(String::is_empty);
     let image = options.get("image");
-    if (now.is_none() && image.is_none_or(String::is_empty)) || removing("image") {
+    if (existing.is_none() && image.is_none_or(String::is_empty)) || removing("image") {
         work.error(messages::required_options_are_missing("container", &["image"]));
     }
     for (name, kind) in [("promoted-max", COUNT), ("replicas", REPLICAS), ("replicas-per-host", REPLICAS)] {
-        if let Some(value) = options.get(name).filter(|value| now.is_none() || !value.is_empty()) {
+        if let Some(value) = options.get(name).filter(|value| existing.is_none() || !value.is_empty()) {
             kind.check(name, value, &mut work.reports);
         }
     }
-    if let Some(now) = now
+    if let Some(existing) = existing
         && options.get("promoted-max").is_some_and(|value| !value.is_empty())
-        && work.cib.has_attr(now, "masters")
+        && work.cib.has_attr(existing, "masters")
         && !removing("masters")
     {
         work.error(messages::prerequisite_option_must_not_be_set("container", "promoted-max", "masters"));
     }
-    check_names(work, options, now.is_none(), CONTAINER, "container", request.force_options);
+    check_names(work, options, existing.is_none(), CONTAINER, "container", request.force_options);
 }
 
-/// `new` is what did not exist before: nothing can be removed from it.
+/// Reports unknown option names. Unless the element is `new`, an empty value is a removal and may have any name.
 fn check_names(
     work: &mut Work<'_>,
     options: &Attributes,
@@ -301,7 +309,7 @@ fn check_names(
         return;
     }
     work.forceable(force, messages::invalid_options(word, &invalid, known));
-    // Words that no schema knows would make the whole CIB invalid.
+    // An attribute that no schema allows would make the whole CIB invalid, so it fails even when forced.
     if force && invalid.iter().any(|name| name != "masters" && !options[name].is_empty()) {
         work.error(messages::cib_push_error_schema());
     }
@@ -325,17 +333,17 @@ fn check_parts(work: &mut Work<'_>, request: &Request, bundle: Option<Element>) 
     }
 }
 
-/// Ids of new mappings are free, also among themselves and of the new bundle.
+/// Checks that the ids of new mappings are unused, and differ from each other and from the bundle's id.
 fn check_map_ids(work: &mut Work<'_>, request: &Request) {
-    let mut asked = vec![&request.bundle_id];
+    let mut requested = vec![&request.bundle_id];
     let ports = request.port_map_add.iter().map(|map| (map, "port-map id"));
     let storages = request.storage_map_add.iter().map(|map| (map, "storage-map id"));
     for (id, what) in ports.chain(storages).filter_map(|(map, what)| Some((map.get("id")?, what))) {
-        if asked.contains(&id) {
+        if requested.contains(&id) {
             work.error(messages::id_already_exists(id));
         } else {
             work.check_new_id(id, what);
-            asked.push(id);
+            requested.push(id);
         }
     }
 }

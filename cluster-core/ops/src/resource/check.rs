@@ -1,4 +1,4 @@
-//! Health checks. They are ordinary resources and constraints, so every engine and every tool knows them.
+//! Health checks. They are ordinary resources and constraints, so they work with every engine and tool.
 //!
 //! A service's check is in no group, and its orders are optional. Adding, removing or refreshing it therefore
 //! restarts nothing, although no engine probes a resource that has a `container`.
@@ -16,7 +16,8 @@ use serde::{Deserialize, Serialize};
 
 pub const SERVICE_CHECK: &str = "ocf:rhapsody:ServiceCheck";
 pub const NODE_CHECK: &str = "ocf:rhapsody:NodeCheck";
-/// For passing a check that bans. A node without a result is not banned, but must not win by a preference either.
+/// The score of a node that passes a check that bans. A node without a result is not banned, but must not win by a
+/// location preference either.
 pub const PASSING_SCORE: i64 = 10_000;
 /// A check can fail on every node for an outside cause, and the service must come back when that is over.
 const FAILURE_TIMEOUT: &str = "2min";
@@ -40,7 +41,8 @@ impl CheckRequest {
         self.options.shift_remove(name)
     }
 
-    /// Takes the options that are no parameters; the rest are the agent's.
+    /// Builds the request for the check's primitive. `id` and `interval` are taken out of the options, and the rest
+    /// become the agent's parameters.
     fn primitive(
         mut self,
         doc: &Document,
@@ -69,7 +71,8 @@ fn attributes<const N: usize>(pairs: [(&str, &str); N]) -> Attributes {
     pairs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// The agent gives an attempt half of it at most, and needs time to publish the result.
+/// The monitor timeout for a check whose attempts time out after `attempt`. The agent spends at most half of it on an
+/// attempt, and needs time to publish the result.
 pub fn monitor_timeout(attempt: Option<&str>) -> String {
     let attempt_s = attempt.and_then(duration::parse_ms).map_or(5, |ms| ms.div_ceil(1000));
     format!("{}s", attempt_s.saturating_mul(2).saturating_add(20))
@@ -203,7 +206,7 @@ fn followers(doc: &Document, first: Element) -> Vec<String> {
         .collect()
 }
 
-/// What starts directly after a primitive, by its group or by an order without sets.
+/// The resources that start directly after a primitive, by its group or by an order without sets.
 fn dependents(doc: &Document, service: Element) -> Vec<String> {
     let mut found = followers(doc, service);
     if let Some(group) = tree::parent(doc, service) {
@@ -217,7 +220,7 @@ fn dependents(doc: &Document, service: Element) -> Vec<String> {
     found
 }
 
-/// Each check, with a resource that waits for its service but not for it.
+/// Finds the resources that wait for a service but not for its check. Returns pairs of check and resource.
 pub fn not_awaited(doc: &Document) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for check in tree::primitives(doc) {
@@ -229,8 +232,9 @@ pub fn not_awaited(doc: &Document) -> Vec<(String, String)> {
     found
 }
 
-/// What is removed with a primitive: a service's checks, and the rules that were made for a NodeCheck.
-pub(crate) fn belongings(doc: &Document, primitive: Element) -> Vec<Element> {
+/// The elements to remove with a primitive: a service's checks, or the location constraints that were created for a
+/// NodeCheck.
+pub(crate) fn owned_elements(doc: &Document, primitive: Element) -> Vec<Element> {
     let id = tree::id(doc, primitive);
     if tree::agent_of(doc, primitive) != NODE_CHECK {
         return of_service(doc, &id);

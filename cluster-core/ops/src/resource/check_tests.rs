@@ -1,3 +1,5 @@
+//! Tests of the operations that create health checks.
+
 use super::*;
 use crate::work::Env;
 use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Metadata, Validation};
@@ -5,7 +7,7 @@ use rhapsody_cib::Cib;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// Every agent exists, and takes `port` and `ip`.
+/// A catalog in which every agent exists, with the parameters `port` and `ip`.
 struct AnyAgent;
 
 impl Agents for AnyAgent {
@@ -39,7 +41,7 @@ fn cib() -> Cib {
     .unwrap()
 }
 
-/// The first error, if it is refused.
+/// Runs an operation, and returns its first error, if any.
 fn run(cib: &mut Cib, command: &str, params: Value) -> Option<String> {
     let outcome =
         crate::run(command, params, cib, &Env { agents: &AnyAgent, now: 0, live: true, nodes: Vec::new() });
@@ -51,7 +53,7 @@ fn check(cib: &mut Cib, verb: &str, id: &str, options: Value) -> Option<String> 
 }
 
 #[test]
-fn what_follows_a_service_waits_for_its_check() {
+fn dependents_of_a_service_wait_for_its_check() {
     let mut cib = cib();
     for (id, waiting) in [("web", "cache"), ("cache", "mail")] {
         assert_eq!(check(&mut cib, "check_add", id, json!({"port": "80"})), None);
@@ -78,7 +80,7 @@ fn a_check_that_could_not_work_is_refused() {
 }
 
 #[test]
-fn nothing_of_a_check_outlives_a_deletion() {
+fn deletion_removes_checks_and_their_constraints() {
     let mut cib = cib();
     let service = json!({"unit": "shop", "address": "192.0.2.1", "port": "80"});
     assert_eq!(check(&mut cib, "create_service", "shop", service), None);

@@ -18,7 +18,7 @@ pub struct Request {
     pub clone_id: Option<String>,
     pub meta_attributes: Attributes,
     pub allow_incompatible_clone_meta_attributes: bool,
-    /// `promotable` among the meta attributes comes from the command's name.
+    /// The command is `promotable`, which has added that meta attribute itself.
     pub promotable: bool,
 }
 
@@ -66,7 +66,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// What constraints said of the resource is now a matter of the clone.
+/// Makes the constraints that name the resource `old` name its clone `new` instead.
 fn point_constraints(work: &mut Work<'_>, old: &str, new: &str) {
     for constraint in super::references::constraints_naming(&work.cib, old) {
         for name in ["rsc", "with-rsc", "first", "then"] {
@@ -90,7 +90,7 @@ pub fn agents_in(work: &Work<'_>, resource: Element) -> Vec<(String, String, Opt
         .collect()
 }
 
-/// Clone options that the agents inside cannot serve.
+/// Reports clone options that the agents of the cloned primitives do not support.
 pub fn check_options(
     work: &mut Work<'_>,
     meta: &Attributes,
@@ -126,7 +126,7 @@ pub struct CloneOptions {
     pub disabled: bool,
 }
 
-/// Puts a resource into a new clone at its place; returns the clone's id.
+/// Moves a resource into a new clone, and returns the clone's id. A group that becomes empty is removed.
 pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> String {
     let doc = &mut work.cib;
     let id = match &options.id {
@@ -135,8 +135,8 @@ pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> S
     };
     let Some(parent) = doc.parent(resource) else { return id };
     let group = (doc.name(parent) == "group").then_some(parent);
-    let home = group.and_then(|group| doc.parent(group)).unwrap_or(parent);
-    let clone = doc.append(home, "clone");
+    let clone_parent = group.and_then(|group| doc.parent(group)).unwrap_or(parent);
+    let clone = doc.append(clone_parent, "clone");
     doc.set_attr(clone, "id", &id);
     let mut meta = pairs(&options.meta);
     if options.disabled {
@@ -167,7 +167,7 @@ pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> S
     id
 }
 
-/// An agent that acts on notifications, in a promotable clone that does not ask for them.
+/// Suggests `notify=true` for a promotable clone whose agent has a `notify` action.
 pub fn warn_notify(work: &mut Work<'_>, metadata: Option<&Metadata>, clone: &str, meta: &Attributes) {
     let is_on = |name: &str| meta.get(name).is_some_and(|value| boolean::is_true(value));
     if is_on("promotable")

@@ -30,11 +30,11 @@ pub struct Request {
     pub allow_not_suitable_command: bool,
     pub use_default_operations: Option<bool>,
     pub ensure_disabled: bool,
-    /// Errors rather than warnings when the agent itself refuses its options.
+    /// Makes it an error, not a warning, if the agent rejects its options.
     pub enable_agent_self_validation: bool,
 }
 
-/// The primitive is made for another command, which says so where it matters.
+/// The kind of primitive to create, which selects the checks and their wording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Resource,
@@ -50,14 +50,14 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// What is known once all checks have passed.
+/// The result of [`prepare`], which [`append`] needs to write the primitive.
 pub struct Prepared {
     pub name: AgentName,
     pub metadata: Option<Arc<Metadata>>,
     pub operations: Vec<OperationOptions>,
 }
 
-/// All checks of a new primitive; nothing is written yet.
+/// Runs all checks of a new primitive, without writing it.
 pub fn prepare(work: &mut Work<'_>, request: &Request, kind: Kind) -> Result<Prepared, Stop> {
     let name = match kind {
         Kind::Resource | Kind::Remote => agent::find_to_run(work, &request.resource_agent_name)?,
@@ -83,7 +83,7 @@ pub fn prepare(work: &mut Work<'_>, request: &Request, kind: Kind) -> Result<Pre
     let operations = operations::complete(work, given, metadata.as_deref(), with_defaults);
     check_attributes(work, request, kind, &name, metadata.as_deref());
     check_meta(work, request, kind);
-    check_special(work, request, kind, &name);
+    check_remote_or_guest(work, request, kind, &name);
     work.check()?;
     Ok(Prepared { name, metadata, operations })
 }
@@ -138,7 +138,7 @@ fn check_attributes(
     validate(work, request, name, metadata, &given);
 }
 
-/// A fence agent reads one option a line, so it cannot be given a line break.
+/// Reports line breaks in the options of a fence agent, which reads one option per line.
 pub fn check_single_lines(work: &mut Work<'_>, agent: &AgentName, given: &Attributes) {
     for (name, value) in given.iter().filter(|_| agent.is_stonith()) {
         if name.contains('\n') || value.contains('\n') {
@@ -147,7 +147,8 @@ pub fn check_single_lines(work: &mut Work<'_>, agent: &AgentName, given: &Attrib
     }
 }
 
-/// Options that must differ between resources of one agent.
+/// Reports values of unique parameters that another resource of the same agent already has. `own` is the resource
+/// being updated.
 pub fn check_unique(
     work: &mut Work<'_>,
     name: &AgentName,
@@ -191,7 +192,7 @@ pub fn check_unique(
     }
 }
 
-/// Lets the agent judge its options.
+/// Runs the agent's `validate-all` action on the options.
 fn validate(
     work: &mut Work<'_>,
     request: &Request,
@@ -215,7 +216,7 @@ fn validate(
     }
 }
 
-/// Tells what the agent said.
+/// Reports the output of a failed validation: as a forceable error if `strict`, otherwise as a warning.
 pub fn validation_failed(work: &mut Work<'_>, output: &str, strict: bool, force: bool) {
     let result = messages::agent_self_validation_result(output);
     if strict {
@@ -233,7 +234,7 @@ fn check_meta(work: &mut Work<'_>, request: &Request, kind: Kind) {
     warn_meta_without_effect(work, what, &given);
 }
 
-/// Meta attributes that the cluster does not know; `what` is a `primitive` or `stonith`.
+/// Warns of meta attributes that the cluster does not know. `what` is `primitive` or `stonith`.
 pub fn warn_meta_without_effect(work: &mut Work<'_>, what: &str, given: &Attributes) {
     let described = work.env.agents.described(Described::PrimitiveMeta);
     let mut known: Vec<&str> = described.parameters.iter().map(|parameter| parameter.name.as_str()).collect();
@@ -248,8 +249,9 @@ pub fn warn_meta_without_effect(work: &mut Work<'_>, what: &str, given: &Attribu
     }
 }
 
-/// Remote and guest nodes are more than a resource.
-fn check_special(work: &mut Work<'_>, request: &Request, kind: Kind, name: &AgentName) {
+/// Checks a resource that would define a remote or guest node. Those have their own commands, and need an unused name
+/// and address.
+fn check_remote_or_guest(work: &mut Work<'_>, request: &Request, kind: Kind, name: &AgentName) {
     let force = request.allow_not_suitable_command;
     if name.is_remote() && kind != Kind::Remote {
         work.forceable(force, messages::use_command_node_add_remote());
@@ -270,7 +272,7 @@ fn check_special(work: &mut Work<'_>, request: &Request, kind: Kind, name: &Agen
     }
 }
 
-/// Writes the primitive into its place, disabled if that is asked for, and returns it.
+/// Writes the primitive below `parent`, disabled if requested, and returns it.
 pub fn append(
     work: &mut Work<'_>,
     parent: Element,

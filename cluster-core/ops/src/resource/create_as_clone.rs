@@ -20,7 +20,7 @@ pub struct Request {
 
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let mut primitive = request.primitive;
-    // It is the clone that is disabled.
+    // Disable the clone instead of the primitive.
     let disabled = std::mem::take(&mut primitive.ensure_disabled);
     if !request.clone_meta_options.is_empty() {
         work.warning(messages::meta_attrs_not_validated_unsupported_type(&["clone"]));
@@ -55,7 +55,7 @@ mod tests {
     use serde_json::{from_value, json};
 
     #[test]
-    fn fields_of_the_primitive_are_beside_the_others_and_no_more_are_taken() {
+    fn primitive_fields_are_flattened_and_unknown_fields_are_refused() {
         let request: Request = from_value(json!({"resource_id": "r", "clone_id": "c"})).unwrap();
         assert_eq!((request.primitive.resource_id.as_str(), request.clone_id.as_deref()), ("r", Some("c")));
         let request: group::CreateRequest = from_value(json!({"resource_id": "r", "group_id": "g"})).unwrap();

@@ -1,4 +1,4 @@
-//! `resource create ... group`, `resource group add`: where a resource goes in a group.
+//! `resource create ... group` and `resource group add`: place resources in a group.
 
 use super::{create, references, tree};
 use crate::work::{Stop, Work};
@@ -72,7 +72,7 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
     if elements.is_empty() {
         work.error(messages::add_remove_items_not_specified(&request.group_id));
     }
-    check_left_behind(work, group.flatten(), &elements);
+    check_emptied_groups(work, group.flatten(), &elements);
     work.check()?;
     let group = match group.flatten() {
         Some(group) => group,
@@ -100,7 +100,8 @@ pub(crate) fn adopt(
     Ok(())
 }
 
-/// The group, or None for one to be made; reports what else has this id.
+/// Looks up the group. Returns `Some(None)` if it must be created, and `None`, with an error, if another element has
+/// the id.
 fn find_or_check(work: &mut Work<'_>, id: &str, members: &[String]) -> Option<Option<Element>> {
     if let Some(found) = ids::find(&work.cib, id) {
         if work.cib.name(found) == "group" {
@@ -130,7 +131,7 @@ fn check_member(work: &mut Work<'_>, element: Element) {
     }
 }
 
-/// The member next to which others are put.
+/// Finds and checks the member next to which the resources are to be placed.
 fn check_adjacent(
     work: &mut Work<'_>,
     group: Option<Element>,
@@ -153,8 +154,8 @@ fn check_adjacent(
     found
 }
 
-/// A group that constraints or permissions speak of does not vanish by losing its members.
-fn check_left_behind(work: &mut Work<'_>, target: Option<Element>, moving: &[Element]) {
+/// Refuses to empty a group that constraints or ACL permissions refer to, because it would be removed.
+fn check_emptied_groups(work: &mut Work<'_>, target: Option<Element>, moving: &[Element]) {
     let doc = &work.cib;
     let mut groups: Vec<Element> = Vec::new();
     for element in moving {
@@ -168,13 +169,13 @@ fn check_left_behind(work: &mut Work<'_>, target: Option<Element>, moving: &[Ele
     for group in groups {
         let id = tree::id(doc, group);
         let clone = tree::parent(doc, group).map(|clone| tree::id(doc, clone));
-        let (gone, left): (Vec<Element>, Vec<Element>) =
+        let (leaving, left): (Vec<Element>, Vec<Element>) =
             tree::members(doc, group).into_iter().partition(|member| moving.contains(member));
         let named =
             references::is_needed(doc, &id) || clone.is_some_and(|id| references::is_needed(doc, &id));
         if left.is_empty() && named {
-            let gone: Vec<String> = gone.iter().map(|member| tree::id(doc, *member)).collect();
-            work.reports.error(messages::cannot_leave_group_empty_after_move(&id, &gone));
+            let leaving: Vec<String> = leaving.iter().map(|member| tree::id(doc, *member)).collect();
+            work.reports.error(messages::cannot_leave_group_empty_after_move(&id, &leaving));
         }
     }
 }
@@ -188,7 +189,7 @@ fn new(work: &mut Work<'_>, id: &str, position: Option<usize>) -> Element {
     group
 }
 
-/// Moves resources into a group; groups that become empty go away.
+/// Moves resources into a group, and removes the groups that become empty.
 fn place(work: &mut Work<'_>, group: Element, elements: &[Element], adjacent: Option<Element>, after: bool) {
     let doc = &mut work.cib;
     let mut last = adjacent;
@@ -197,7 +198,7 @@ fn place(work: &mut Work<'_>, group: Element, elements: &[Element], adjacent: Op
         let position = match last {
             Some(neighbour) => {
                 let at = doc.position(neighbour);
-                // Taking the element out of the same group first moves what follows it.
+                // Removing the element from an earlier position in the same group shifts the target by one.
                 let shift = usize::from(old_parent == Some(group) && doc.position(*element) < at);
                 at - shift + usize::from(after || n > 0)
             }

@@ -85,7 +85,7 @@ fn remove(cib: &mut Cib, id: &str) -> bool {
     found.inspect(|found| cib.remove(*found)).is_some()
 }
 
-/// The bans and preferences of `resource`, on `node` or on all nodes. Without a resource, all that there are.
+/// The bans and preferences of `resource`, on `node` or on all nodes. Without a resource, those of all resources.
 pub fn find(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<Element> {
     let matches = |location: &Element| {
         let id = cib.attr(*location, "id").unwrap_or_default();

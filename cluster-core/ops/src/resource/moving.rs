@@ -1,4 +1,4 @@
-//! `resource ban`, `move-with-constraint`, `clear`: location constraints made for the moment.
+//! `resource ban`, `move-with-constraint` and `clear`: create and remove the location constraints of a manual move.
 
 use super::move_constraints::{self, Placement};
 use super::tree;
@@ -29,11 +29,12 @@ fn find(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     }
 }
 
-/// Where a resource runs now, when that is one node; of a clone the one node where it is promoted.
+/// The node on which a resource runs, if there is exactly one. Otherwise the only node on which it is promoted, if
+/// any.
 fn current_node(work: &Work<'_>, id: &str) -> Option<String> {
     let doc = &work.cib;
     let status = doc.child(doc.root(), "status")?;
-    let is_it = |e: &Element| {
+    let is_history = |e: &Element| {
         let found = doc.attr(*e, "id").filter(|_| doc.name(*e) == "lrm_resource");
         found.is_some_and(|found| found == id || found.split(':').next() == Some(id))
     };
@@ -41,7 +42,7 @@ fn current_node(work: &Work<'_>, id: &str) -> Option<String> {
     for state in doc.children_named(status, "node_state") {
         let name = doc.attr(state, "uname").unwrap_or_default();
         let roles: Vec<Active> =
-            doc.descendants(state).filter(is_it).filter_map(|e| is_active(work, e)).collect();
+            doc.descendants(state).filter(is_history).filter_map(|e| active_role(work, e)).collect();
         active.extend((!roles.is_empty()).then_some(name));
         promoted.extend(roles.contains(&Active::Promoted).then_some(name));
     }
@@ -57,14 +58,15 @@ enum Active {
     Promoted,
 }
 
-/// The last operation that says something decides.
-fn is_active(work: &Work<'_>, resource: Element) -> Option<Active> {
+/// The role of an `lrm_resource`, according to its last start, stop, monitor, promote or demote. `None` if it is not
+/// active.
+fn active_role(work: &Work<'_>, resource: Element) -> Option<Active> {
     let doc = &work.cib;
     let call = |op: &Element| doc.attr(*op, "call-id").and_then(|id| id.parse::<i64>().ok()).unwrap_or(-1);
-    let telling = |op: &Element| {
+    let shows_role = |op: &Element| {
         matches!(doc.attr(*op, "operation"), Some("start" | "stop" | "monitor" | "promote" | "demote"))
     };
-    let last = doc.children_named(resource, "lrm_rsc_op").filter(telling).max_by_key(call)?;
+    let last = doc.children_named(resource, "lrm_rsc_op").filter(shows_role).max_by_key(call)?;
     match (doc.attr(last, "operation")?, doc.attr(last, "rc-code")?) {
         ("stop", _) => None,
         ("promote", "0") | (_, "8") => Some(Active::Promoted),
@@ -75,7 +77,7 @@ fn is_active(work: &Work<'_>, resource: Element) -> Option<Active> {
 
 fn node(work: &mut Work<'_>, request: &Request) -> Result<String, Stop> {
     if let Some(node) = &request.node {
-        return known(work, node).map(|()| node.clone());
+        return check_node_exists(work, node).map(|()| node.clone());
     }
     let found = tree::find(&work.cib, &request.resource_id);
     let inner = found.map(|found| tree::primitives_in(&work.cib, found)).unwrap_or_default();
@@ -86,8 +88,8 @@ fn node(work: &mut Work<'_>, request: &Request) -> Result<String, Stop> {
     }
 }
 
-/// In a running cluster all nodes are known: another name would send the resource nowhere.
-fn known(work: &mut Work<'_>, node: &str) -> Result<(), Stop> {
+/// Refuses an unknown node. This is only possible in a live cluster, where all nodes are known.
+fn check_node_exists(work: &mut Work<'_>, node: &str) -> Result<(), Stop> {
     if !work.env.live || crate::node::is_known(work, node) {
         return Ok(());
     }
@@ -97,12 +99,12 @@ fn known(work: &mut Work<'_>, node: &str) -> Result<(), Stop> {
 pub fn ban(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let resource = find(work, &request.resource_id)?;
     check_promoted(work, resource, &request, "ban")?;
-    let request = until(work, request)?;
+    let request = resolve_lifetime(work, request)?;
     ban_until(work, request)
 }
 
-/// The lifetime as the time at which it ends.
-fn until(work: &mut Work<'_>, request: Request) -> Result<Request, Stop> {
+/// Replaces the request's lifetime with the time at which it ends.
+fn resolve_lifetime(work: &mut Work<'_>, request: Request) -> Result<Request, Stop> {
     let Some(lifetime) = &request.lifetime else { return Ok(request) };
     let Some(end) = move_constraints::end_of(lifetime, work.env.now) else {
         let hint = "an ISO 8601 duration (e.g. P1D, PT30M)";
@@ -117,7 +119,7 @@ fn ban_until(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let id = &request.resource_id;
     let name = move_constraints::ban_id(id, &node);
     let message = messages::resource_ban_constraint_created(id, &node, &name, request.master);
-    // Who bans from being promoted is told twice by pcs, and scripts count.
+    // pcs prints this warning twice for a ban from the promoted role, and scripts count the lines.
     for _ in 0..if request.master { 2 } else { 1 } {
         work.warning(message.clone());
     }
@@ -129,15 +131,15 @@ fn ban_until(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 pub fn move_with_constraint(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let resource = find(work, &request.resource_id)?;
     check_promoted(work, resource, &request, "move")?;
-    let request = until(work, request)?;
+    let request = resolve_lifetime(work, request)?;
     let id = request.resource_id.clone();
     match &request.node {
         Some(node) => {
             let node = node.clone();
-            known(work, &node)?;
+            check_node_exists(work, &node)?;
             let (role, end) = (role(work, &request), request.lifetime.as_deref());
             let placement = Placement { resource: &id, role: &role, node: &node, end };
-            // Each of the two is a change of its own.
+            // Lifting the ban and adding the preference each advance the epoch.
             if placement.prefer(&mut work.cib) {
                 work.count_changes(2);
             }
@@ -204,7 +206,7 @@ mod tests {
     use rhapsody_agents_catalog::NoAgents;
     use rhapsody_cib::Cib;
 
-    /// Bans `r` from `n` on 21 November 2026 at 12; the CIB after it and the codes of the reports.
+    /// Bans `r` from `n` on 21 November 2026 at 12:00 UTC. Returns the resulting CIB and the report codes.
     fn ban(lifetime: &str) -> (String, Vec<String>) {
         run("resource.ban", lifetime)
     }
@@ -247,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_duration_makes_no_ban() {
+    fn an_invalid_lifetime_creates_no_ban() {
         for lifetime in ["", "P", "PT", "later", "5m", "2026-12-24", "PT99999999999999H", "P1X"] {
             let (cib, codes) = ban(lifetime);
             assert!(!cib.contains("rsc_location"), "{lifetime}: {cib}");

@@ -16,7 +16,7 @@ use std::sync::Arc;
 #[serde(default, deny_unknown_fields)]
 pub struct AddRequest {
     pub resource_id: String,
-    /// With `name`.
+    /// The options of the operation, including its `name`.
     pub operation: OperationOptions,
     pub force: bool,
 }
@@ -26,7 +26,7 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
     let operation = prepare(work, primitive, request.operation, None, request.force)?;
     check_same_interval(work, primitive, &operation, None)?;
     let name = &operation["name"];
-    // One look at a promotable clone for each role is no repetition.
+    // A promotable clone has one monitor for each role, and these are not duplicates.
     let of_role = |role: Option<&str>| match name.as_str() {
         "monitor" => values::role(role.unwrap_or("Started")),
         _ => None,
@@ -61,7 +61,7 @@ fn metadata(work: &Work<'_>, primitive: Element) -> Option<Arc<Metadata>> {
     work.env.agents.metadata(&name).ok()
 }
 
-/// Checks one operation and gives it its interval; `old` is the one that it replaces.
+/// Checks one operation and adds its default interval. `old` is the operation that it replaces.
 fn prepare(
     work: &mut Work<'_>,
     primitive: Element,
@@ -91,7 +91,7 @@ fn ops(doc: &Document, primitive: Element) -> Vec<Element> {
     doc.children_named(operations, "op").collect()
 }
 
-/// The same operation with the same interval may be there once only.
+/// Refuses an operation if the primitive has another with the same name and interval.
 fn check_same_interval(
     work: &mut Work<'_>,
     primitive: Element,
@@ -174,7 +174,7 @@ pub fn update(
     Ok(())
 }
 
-/// Attributes in the order they had: an operation that is what it was is no change.
+/// Restores the previous order of the attributes, so that rewriting an identical operation does not change the CIB.
 fn keep_order(doc: &mut Document, element: Element, order: &[String]) {
     let mut attributes: Vec<(String, String)> =
         doc.attrs(element).map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
@@ -208,7 +208,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     };
     let primitive = primitive(work, &request.id)?;
     let doc = &work.cib;
-    // The name alone stands for all operations of that name; with options, all of them must be given.
+    // A name alone matches all operations of that name. With options, an operation must have exactly those.
     let exact = wanted.len() > 1;
     let fits = |op: &Element| {
         let attributes: Vec<(&str, &str)> = doc.attrs(*op).filter(|(name, _)| *name != "id").collect();

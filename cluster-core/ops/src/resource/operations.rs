@@ -1,4 +1,4 @@
-//! Operations of a resource: checks, defaults from the agent, writing them.
+//! Checks a resource's operations, adds the agent's defaults, and writes them to the CIB.
 
 use crate::options::{Kind, Table};
 use crate::reports::Reports;
@@ -32,7 +32,7 @@ const ON_FAIL: &[&str] =
 const TRUTH: Kind =
     Kind::Fits(|text| values::TRUTHS.iter().any(|word| word.eq_ignore_ascii_case(text)), values::TRUTH_HINT);
 const TIME: Kind = Kind::Fits(values::is_duration, INTERVAL_HINT);
-/// In the order in which pcs complains of them.
+/// The options with typed values, in the order in which pcs reports their errors.
 const VALUES: &Table = &[
     ("on-fail", Kind::OneOf(ON_FAIL)),
     ("record-pending", TRUTH),
@@ -41,7 +41,7 @@ const VALUES: &Table = &[
     ("timeout", TIME),
     ("start-delay", TIME),
 ];
-/// Those of an operation, in today's words.
+/// The roles that an operation can have, by their current names.
 pub const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
 /// Actions of an agent that the cluster never schedules by itself.
 const NEVER_DEFAULT: &[&str] = &["meta-data", "metadata", "status", "validate-all"];
@@ -50,23 +50,24 @@ fn option<'a>(operation: &'a OperationOptions, name: &str) -> Option<&'a str> {
     operation.get(name).map(String::as_str)
 }
 
-/// Checks operations that a user gave, and brings their roles to today's words.
+/// Checks the operations that a user gave, and replaces legacy role names.
 pub fn check(work: &mut Work<'_>, given: &mut [OperationOptions], metadata: Option<&Metadata>, force: bool) {
     for operation in given.iter_mut() {
         if let Some(role) = operation.get("role").cloned()
-            && let Some(today) = values::role(&role)
+            && let Some(canonical) = values::role(&role)
         {
             if values::is_old_role(&role) {
-                work.reports.deprecation(messages::deprecated_option_value("role", &role, today));
+                work.reports.deprecation(messages::deprecated_option_value("role", &role, canonical));
             }
-            operation.insert("role".to_owned(), today.to_owned());
+            operation.insert("role".to_owned(), canonical.to_owned());
         }
         check_options(operation, &mut work.reports);
     }
     let names: Vec<String> = given.iter().filter_map(|operation| operation.get("name").cloned()).collect();
     if let Some(metadata) = metadata {
         let mut allowed: Vec<&str> = metadata.actions.iter().map(|action| action.name.as_str()).collect();
-        // The cluster starts and stops a fence device without its agent, which so does not list these.
+        // The cluster starts and stops a fence device without running its agent, so the metadata may omit these
+        // actions.
         if metadata.name.starts_with("stonith:") {
             allowed.extend(["start", "stop"].into_iter().filter(|name| !metadata.has_action(name)));
         }
@@ -78,17 +79,17 @@ pub fn check(work: &mut Work<'_>, given: &mut [OperationOptions], metadata: Opti
     check_repeated(work, given);
 }
 
-/// The actions of an agent that nobody can ask are not known to be any.
+/// Warns of each operation's name, because the actions of an absent agent are unknown.
 pub fn check_of_absent_agent(work: &mut Work<'_>, given: &[OperationOptions]) {
     let names: Vec<String> = given.iter().filter_map(|operation| operation.get("name").cloned()).collect();
     check_names(&names, &[], true, &mut work.reports);
 }
 
 fn check_names(names: &[String], allowed: &[&str], force: bool, reports: &mut Reports) {
-    let mut told: Vec<&String> = Vec::new();
+    let mut reported: Vec<&String> = Vec::new();
     for name in names {
-        if !allowed.contains(&name.as_str()) && !told.contains(&name) {
-            told.push(name);
+        if !allowed.contains(&name.as_str()) && !reported.contains(&name) {
+            reported.push(name);
             let message = match allowed {
                 [] => messages::invalid_option_value_without_hint("operation name", name),
                 _ => messages::invalid_option_value("operation name", name, allowed),
@@ -133,7 +134,7 @@ fn same_kind(left: &OperationOptions, right: &OperationOptions) -> bool {
     left.get("name") == right.get("name")
 }
 
-/// The same operation may be there twice with different intervals only.
+/// Reports operations that have the same name and interval.
 fn check_repeated(work: &mut Work<'_>, given: &[OperationOptions]) {
     let mut found: IndexMap<(String, u64), Vec<String>> = IndexMap::new();
     for operation in given {
@@ -156,7 +157,7 @@ pub(crate) fn default_interval(name: &str) -> String {
     if name == "monitor" { "60s".to_owned() } else { "0s".to_owned() }
 }
 
-/// The operations a new resource gets: those given, and the agent's where nothing was given.
+/// The operations of a new resource: the given ones, and the agent's defaults for the other actions.
 pub fn complete(
     work: &mut Work<'_>,
     given: Vec<OperationOptions>,
@@ -183,7 +184,7 @@ pub fn complete(
     all
 }
 
-/// What the agent's metadata recommend.
+/// The operations that the agent's metadata recommends. Without `all`, and for fence agents, only the monitors.
 pub(crate) fn default_operations(metadata: Option<&Metadata>, all: bool) -> Vec<OperationOptions> {
     let Some(metadata) = metadata else { return Vec::new() };
     let stonith = metadata.name.starts_with("stonith:");
@@ -215,7 +216,7 @@ pub(crate) fn default_operations(metadata: Option<&Metadata>, all: bool) -> Vec<
     operations
 }
 
-/// Agents that name the same interval twice get the next second.
+/// If an agent's defaults repeat an action's interval, adds seconds until it is unique.
 fn make_unique(work: &mut Work<'_>, defaults: &mut [OperationOptions]) {
     let mut used: Vec<(String, u64)> = Vec::new();
     for operation in defaults {
@@ -235,7 +236,7 @@ fn make_unique(work: &mut Work<'_>, defaults: &mut [OperationOptions]) {
     }
 }
 
-/// Order of attributes as tools write them.
+/// The attributes of an `op`, in the order in which other tools write them.
 const ATTRIBUTES: &[&str] = &[
     "name",
     "interval",

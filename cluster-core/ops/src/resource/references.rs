@@ -1,4 +1,4 @@
-//! What refers to an element, and must go or change when the element goes.
+//! Finds the references to an element, and removes them when the element is removed.
 
 use crate::sections;
 use rhapsody_xml::{Document, Element};
@@ -34,14 +34,14 @@ fn permissions_naming(doc: &Document, id: &str) -> Vec<Element> {
         .collect()
 }
 
-/// Do constraints (sets too) or ACL permissions name this id?
+/// Whether a constraint, a resource set or an ACL permission names this id.
 pub fn is_needed(doc: &Document, id: &str) -> bool {
     !constraints_naming(doc, id).is_empty()
         || !permissions_naming(doc, id).is_empty()
         || members_naming(doc, id).iter().any(|member| doc.name(*member) == "resource_ref")
 }
 
-/// Removes everything that refers to an element which is about to go, and what becomes empty by that.
+/// Removes all references to an element that is about to be removed, and the containers that become empty.
 pub fn forget(doc: &mut Document, element: Element) {
     let Some(id) = doc.attr(element, "id").map(str::to_owned) else { return };
     forget_id(doc, &id);
@@ -61,7 +61,7 @@ pub fn forget_id(doc: &mut Document, id: &str) {
     forget_device(doc, id);
 }
 
-/// Takes a device out of the fencing levels; levels without devices go.
+/// Removes a device from the fencing levels, and removes the levels that become empty.
 pub fn forget_device(doc: &mut Document, id: &str) {
     let Some(section) = sections::get(doc, "fencing-topology") else { return };
     let levels: Vec<Element> = doc.children_named(section, "fencing-level").collect();
@@ -79,7 +79,7 @@ pub fn forget_device(doc: &mut Document, id: &str) {
     }
 }
 
-/// Removes an element and all that refers to it or to anything inside of it.
+/// Removes an element, and all references to it or to its descendants.
 pub fn remove(doc: &mut Document, element: Element) {
     let inside: Vec<String> =
         doc.descendants(element).filter_map(|inner| doc.attr(inner, "id")).map(str::to_owned).collect();

@@ -1,8 +1,7 @@
-//! `resource relations`: what starts, stops or lives with a resource, as a tree.
+//! `resource relations`: the orders and the containment relations of a resource, as a tree.
 //!
-//! Resources and relations alternate. The tree is grown level by level, so that whatever can be
-//! reached in several ways is shown in full where it is nearest to the root; everywhere else it
-//! is only named.
+//! Levels of resources and of relations alternate. The tree is built breadth-first, so that an item that can be
+//! reached in several ways is expanded nearest to the root. Everywhere else it is only named.
 
 use super::tree;
 use crate::sections;
@@ -19,7 +18,7 @@ pub struct Request {
     pub resource_id: String,
 }
 
-/// What a node of the tree is, in the order in which siblings are shown.
+/// The kind of a tree node. Siblings are shown in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
@@ -35,11 +34,11 @@ pub enum Kind {
 pub struct Node {
     pub kind: Kind,
     pub id: String,
-    /// Of a resource: its agent, or `group`, `clone`, `bundle`.
+    /// For a resource, its agent, or `group`, `clone` or `bundle`.
     pub resource: Option<String>,
-    /// Of a relation: what it says, line by line.
+    /// For a relation, the lines that describe it.
     pub details: Vec<String>,
-    /// Shown in full at another place of the tree.
+    /// The node is expanded at another place in the tree.
     pub elsewhere: bool,
     pub members: Vec<Node>,
 }
@@ -53,11 +52,11 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<Node, Stop> {
     if tree::is_stonith(doc, root) {
         return work.stop(messages::resource_does_not_accept_stonith(None));
     }
-    Ok(grow(doc, root))
+    Ok(build_tree(doc, root))
 }
 
-/// A node while the tree grows; parents and children are positions in one list.
-struct Growing {
+/// A node of the tree under construction. Its parent and children are indices into one list.
+struct PendingNode {
     kind: Kind,
     element: Element,
     parent: Option<usize>,
@@ -65,8 +64,8 @@ struct Growing {
     children: Vec<usize>,
 }
 
-fn grow(doc: &Document, root: Element) -> Node {
-    let mut all = vec![Growing {
+fn build_tree(doc: &Document, root: Element) -> Node {
+    let mut all = vec![PendingNode {
         kind: Kind::Resource,
         element: root,
         parent: None,
@@ -80,33 +79,33 @@ fn grow(doc: &Document, root: Element) -> Node {
             all[at].elsewhere = true;
             continue;
         }
-        for (kind, element) in around(doc, &all, at) {
+        for (kind, element) in neighbours(doc, &all, at) {
             let child = all.len();
             all[at].children.push(child);
             queue.push_back(child);
-            all.push(Growing { kind, element, parent: Some(at), elsewhere: false, children: vec![] });
+            all.push(PendingNode { kind, element, parent: Some(at), elsewhere: false, children: vec![] });
         }
     }
     finish(doc, &all, 0)
 }
 
-/// What is next to a node; the way that leads to it is left out.
-fn around(doc: &Document, all: &[Growing], at: usize) -> Vec<(Kind, Element)> {
+/// The neighbours of a node, except those through which it was reached.
+fn neighbours(doc: &Document, all: &[PendingNode], at: usize) -> Vec<(Kind, Element)> {
     let node = &all[at];
-    let way: Vec<(Kind, Element)> = std::iter::successors(node.parent, |parent| all[*parent].parent)
+    let ancestors: Vec<(Kind, Element)> = std::iter::successors(node.parent, |parent| all[*parent].parent)
         .map(|above| (all[above].kind, all[above].element))
         .collect();
     if node.kind != Kind::Resource {
         let members = members(doc, node.kind, node.element).into_iter();
         return members
             .map(|member| (Kind::Resource, member))
-            .filter(|member| !way.contains(member))
+            .filter(|member| !ancestors.contains(member))
             .collect();
     }
     let resource = node.element;
     let mut found: Vec<(Kind, Element)> = orders_of(doc, resource);
     if doc.name(resource) != "primitive" {
-        // Reached from the only member: there is nobody else in it.
+        // A container that was reached from its only member has no other member to show.
         let below = node.parent.is_some_and(|parent| all[parent].kind == Kind::Outer);
         if !below || tree::members(doc, resource).len() > 1 {
             found.push((Kind::Inner, resource));
@@ -116,13 +115,13 @@ fn around(doc: &Document, all: &[Growing], at: usize) -> Vec<(Kind, Element)> {
     if let Some(outer) = tree::parent(doc, resource).filter(|_| !above) {
         found.push((Kind::Outer, outer));
     }
-    found.into_iter().filter(|relation| way.first() != Some(relation)).collect()
+    found.into_iter().filter(|relation| ancestors.first() != Some(relation)).collect()
 }
 
 fn members(doc: &Document, kind: Kind, relation: Element) -> Vec<Element> {
     let named =
         |element: Element, attribute: &str| doc.attr(element, attribute).and_then(|id| tree::find(doc, id));
-    // Members of sets in the order of their ids, which decides what is nearest among equals.
+    // Members of sets are sorted by id, which decides where an item is expanded among equally near places.
     match kind {
         Kind::Resource => Vec::new(),
         Kind::Inner => tree::members(doc, relation),
@@ -148,7 +147,7 @@ fn orders_of(doc: &Document, resource: Element) -> Vec<(Kind, Element)> {
         .collect()
 }
 
-fn finish(doc: &Document, all: &[Growing], at: usize) -> Node {
+fn finish(doc: &Document, all: &[PendingNode], at: usize) -> Node {
     let node = &all[at];
     let mut members: Vec<Node> = node.children.iter().map(|child| finish(doc, all, *child)).collect();
     members.sort_by(|left, right| (left.kind, &left.id).cmp(&(right.kind, &right.id)));
@@ -205,7 +204,7 @@ fn details(doc: &Document, kind: Kind, relation: Element) -> Vec<String> {
     }
 }
 
-/// Attributes by name, without those that are shown otherwise. Truths are shown as words.
+/// Formats the attributes, sorted by name and except those in `without`. Booleans are shown as `true` and `false`.
 fn options(doc: &Document, element: Element, without: &[&str]) -> String {
     let all: BTreeSet<(&str, &str)> =
         doc.attrs(element).filter(|(name, _)| !without.contains(name)).collect();
@@ -227,7 +226,7 @@ mod tests {
              </configuration></cib>"
         ))
         .unwrap();
-        grow(&doc, tree::find(&doc, root).unwrap())
+        build_tree(&doc, tree::find(&doc, root).unwrap())
     }
 
     fn shape(node: &Node) -> String {
@@ -249,7 +248,7 @@ mod tests {
     const DUMMY: &str = "class='ocf' provider='x' type='D'";
 
     #[test]
-    fn a_ring_ends_where_it_began() {
+    fn a_cycle_of_orders_is_expanded_once() {
         let resources =
             format!("<primitive id='a' {DUMMY}/><primitive id='b' {DUMMY}/><primitive id='c' {DUMMY}/>");
         let ring = "<rsc_order id='1' first='a' then='b'/><rsc_order id='2' first='b' then='c'/>\
@@ -260,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_inside_of_a_clone_beside_its_only_member() {
+    fn a_clone_reached_from_its_member_has_no_inner_relation() {
         let resources = format!(
             "<clone id='c'><group id='g'><primitive id='a' {DUMMY}/><primitive id='b' {DUMMY}/></group></clone>"
         );
@@ -269,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn sets_name_what_does_not_exist_without_following_it() {
+    fn missing_set_members_are_named_but_not_followed() {
         let resources = format!("<primitive id='a' {DUMMY}/>");
         let set = "<rsc_order id='s'><resource_set id='x' sequential='0'><resource_ref id='gone'/>\
                    <resource_ref id='a'/></resource_set></rsc_order>";

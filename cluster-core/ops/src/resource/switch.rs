@@ -1,4 +1,5 @@
-//! `resource enable`, `disable`, `manage`, `unmanage`: meta attributes of resources and what is around them.
+//! `resource enable`, `disable`, `manage` and `unmanage`: set `target-role` and `is-managed` on resources, their
+//! parents and their members.
 
 use super::{bundle, tree};
 use crate::work::{ForceFlags, Stop, Work};
@@ -20,11 +21,11 @@ pub struct Request {
 #[serde(default, deny_unknown_fields)]
 pub struct ManageRequest {
     pub resource_or_tag_ids: Vec<String>,
-    /// Switch monitor operations too.
+    /// Also enable or disable the monitor operations.
     pub with_monitor: bool,
 }
 
-/// What can be named: resources, and tags for their members.
+/// The element types that a request may name. A tag stands for its members.
 const SWITCHED: &[&str] = &["bundle", "clone", "group", "master", "primitive", "tag"];
 
 /// The resources with these ids; a tag stands for its members.
@@ -61,26 +62,27 @@ pub fn find(work: &mut Work<'_>, names: &[String]) -> Result<Vec<Element>, Stop>
     Ok(found)
 }
 
-fn wraps(doc: &Document, element: Element) -> bool {
+fn is_clone_or_bundle(doc: &Document, element: Element) -> bool {
     tree::is_clone(doc, element) || doc.name(element) == "bundle"
 }
 
-/// Everything that must not say "stopped" for a resource to start: itself, what is around it, and
-/// of clones and bundles what is inside.
+/// The elements whose `target-role` is cleared to enable a resource: the resource, its parent clone or bundle, and
+/// its members if it is a clone or bundle.
 fn to_enable(doc: &Document, resource: Element) -> Vec<Element> {
     let mut all = vec![resource];
-    if wraps(doc, resource) {
+    if is_clone_or_bundle(doc, resource) {
         all.extend(tree::members(doc, resource));
     }
     if let Some(parent) = tree::parent(doc, resource)
-        && wraps(doc, parent)
+        && is_clone_or_bundle(doc, parent)
     {
         all.push(parent);
     }
     all
 }
 
-/// A bundle that nothing can reach inside of is none for the scheduler, so switching it does nothing.
+/// Refuses a bundle whose resource the cluster cannot connect to. The scheduler ignores such a bundle, so enabling or
+/// disabling it would have no effect.
 fn refuse_unusable(work: &mut Work<'_>, resources: &[Element]) {
     for resource in resources {
         let doc = &work.cib;
@@ -121,7 +123,7 @@ pub fn disable(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Disabling the last fence device switches off a promise.
+/// Refuses, unless forced, to disable the last means of fencing.
 fn warn_fencing(work: &mut Work<'_>, resources: &[Element], force: bool) {
     let doc = &work.cib;
     if !resources.iter().any(|resource| tree::is_stonith(doc, *resource)) {
@@ -133,7 +135,7 @@ fn warn_fencing(work: &mut Work<'_>, resources: &[Element], force: bool) {
     let left = tree::primitives(doc).into_iter().any(|primitive| {
         tree::is_stonith(doc, primitive) && !resources.contains(&primitive) && !stopped(primitive)
     });
-    // A device that is disabled already promises nothing.
+    // Disabling devices that are already disabled loses nothing.
     let off = |resource: &Element| {
         tree::primitives_in(doc, *resource)
             .into_iter()
@@ -151,18 +153,18 @@ fn warn_unmanaged(work: &mut Work<'_>, resource: Element) {
         nvset::value(doc, element, "meta_attributes", "is-managed").and_then(rhapsody_cib::boolean::parse)
             == Some(false)
     };
-    let mut around = Some(resource);
+    let mut ancestor = Some(resource);
     let mut found = false;
-    while let Some(element) = around {
+    while let Some(element) = ancestor {
         found |= unmanaged(element);
-        around = tree::parent(doc, element);
+        ancestor = tree::parent(doc, element);
     }
     if found {
         work.warning(messages::resource_is_unmanaged(&tree::id(doc, resource)));
     }
 }
 
-/// Sets a meta attribute; a new block goes in front of everything else.
+/// Sets a meta attribute. A new attribute set becomes the element's first child.
 pub fn set(work: &mut Work<'_>, element: Element, name: &str, value: &str) {
     let doc = &mut work.cib;
     match doc.child(element, "meta_attributes") {
@@ -173,15 +175,15 @@ pub fn set(work: &mut Work<'_>, element: Element, name: &str, value: &str) {
     }
 }
 
-/// Removes a meta attribute wherever it is.
+/// Removes a meta attribute from all of the element's sets.
 fn unset(work: &mut Work<'_>, element: Element, name: &str) {
     nvset::unset(&mut work.cib, element, "meta_attributes", name);
 }
 
-/// What `manage` and `unmanage` touch for a resource.
+/// The elements from which `manage` removes `is-managed`: the resource, its descendants and its ancestors.
 fn to_manage(doc: &Document, resource: Element) -> Vec<Element> {
     let mut all = vec![resource];
-    if wraps(doc, resource) {
+    if is_clone_or_bundle(doc, resource) {
         for member in tree::members(doc, resource) {
             all.push(member);
             all.extend(tree::members(doc, member));
@@ -189,12 +191,12 @@ fn to_manage(doc: &Document, resource: Element) -> Vec<Element> {
     } else {
         all.extend(tree::members(doc, resource));
     }
-    let mut around = tree::parent(doc, resource);
-    while let Some(parent) = around {
-        if wraps(doc, parent) || doc.name(parent) == "group" {
+    let mut ancestor = tree::parent(doc, resource);
+    while let Some(parent) = ancestor {
+        if is_clone_or_bundle(doc, parent) || doc.name(parent) == "group" {
             all.push(parent);
         }
-        around = tree::parent(doc, parent);
+        ancestor = tree::parent(doc, parent);
     }
     all
 }

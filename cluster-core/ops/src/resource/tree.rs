@@ -1,4 +1,4 @@
-//! Looking around among the resources.
+//! Lookups in the tree of resources: parents, members, kinds and agents.
 
 use crate::ids;
 use crate::sections;
@@ -27,7 +27,7 @@ pub fn primitives(doc: &Document) -> Vec<Element> {
     doc.descendants(section).filter(|element| doc.name(*element) == "primitive").collect()
 }
 
-/// The clone or bundle (or group) directly around a resource.
+/// The group, clone or bundle that directly contains a resource.
 pub fn parent(doc: &Document, resource: Element) -> Option<Element> {
     doc.parent(resource).filter(|parent| KINDS.contains(&doc.name(*parent)))
 }
@@ -37,7 +37,7 @@ pub fn members(doc: &Document, resource: Element) -> Vec<Element> {
     doc.children(resource).filter(|child| matches!(doc.name(*child), "primitive" | "group")).collect()
 }
 
-/// The outermost resource around this one (itself when it stands alone).
+/// The outermost resource that contains this one, or the resource itself.
 pub fn top(doc: &Document, resource: Element) -> Element {
     let mut top = resource;
     while let Some(parent) = parent(doc, top) {
@@ -51,17 +51,17 @@ pub fn primitives_in(doc: &Document, resource: Element) -> Vec<Element> {
     doc.descendants(resource).filter(|element| doc.name(*element) == "primitive").collect()
 }
 
-/// The outermost resources that `new` does not have any more. A group or clone whose primitives remain is only
-/// dissolved, and not among them.
+/// The outermost resources of `old` that `new` lacks. A group or clone whose primitives remain was only dissolved,
+/// and is not included.
 pub fn gone(old: &Document, new: &Document) -> Vec<Element> {
     let mut found = Vec::new();
     let mut todo: Vec<Element> = sections::get(old, "resources").into_iter().collect();
     while let Some(parent) = todo.pop() {
         for child in old.children(parent).filter(|child| is_resource(old, *child)) {
             let remains = |resource| find(new, &id(old, resource)).is_some();
-            let there = remains(child)
+            let survives = remains(child)
                 || (old.name(child) != "bundle" && primitives_in(old, child).into_iter().any(remains));
-            if there { todo.push(child) } else { found.push(child) }
+            if survives { todo.push(child) } else { found.push(child) }
         }
     }
     found
@@ -93,7 +93,7 @@ pub fn id(doc: &Document, element: Element) -> String {
     doc.attr(element, "id").unwrap_or_default().to_owned()
 }
 
-/// What an id names, in words: `resource`, `group`, `clone`, ...
+/// The users' term for an element's type: `resource`, `group`, `clone`, ...
 pub fn kind_of(doc: &Document, element: Element) -> String {
     match doc.name(element) {
         "primitive" if is_stonith(doc, element) => "stonith resource".to_owned(),
@@ -103,7 +103,7 @@ pub fn kind_of(doc: &Document, element: Element) -> String {
     }
 }
 
-/// The element with this id, whatever it is.
+/// The element of any type with this id.
 pub fn any(doc: &Document, id: &str) -> Option<Element> {
     ids::find(doc, id)
 }

@@ -1,4 +1,4 @@
-//! `resource unclone`, `resource ungroup` and `group remove`: back to where a resource stands alone.
+//! `resource unclone`, `resource ungroup` and `group remove`: take resources out of their clone or group.
 
 use super::{references, tree};
 use crate::sections;
@@ -27,7 +27,7 @@ pub fn unclone(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         return work.stop(messages::not_a_clone(id));
     };
     let parent = work.cib.parent(clone);
-    // A member of a cloned group leaves the group, the rest stays a clone.
+    // A member of a cloned group leaves the group, and the other members stay cloned.
     let inner = tree::members(&work.cib, clone);
     let leaves = work.cib.name(found) == "primitive"
         && tree::parent(&work.cib, found).is_some_and(|group| work.cib.name(group) == "group");
@@ -52,7 +52,7 @@ pub fn unclone(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 #[serde(default, deny_unknown_fields)]
 pub struct UngroupRequest {
     pub group_id: String,
-    /// Empty: all of them.
+    /// The members to remove from the group; all if empty.
     pub resource_ids: Vec<String>,
 }
 
@@ -77,12 +77,12 @@ pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop>
     if whole && leaving.len() > 1 && clone.is_some() {
         return work.stop(messages::cannot_remove_all_from_cloned_group(id));
     }
-    let home = match clone {
+    let destination = match clone {
         Some(clone) if whole => clone,
         _ => sections::make(&mut work.cib, "resources"),
     };
     for member in leaving {
-        work.cib.move_to(member, home, usize::MAX);
+        work.cib.move_to(member, destination, usize::MAX);
     }
     if whole {
         for constraint in dependent_constraints(work, id) {
@@ -94,7 +94,7 @@ pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop>
     Ok(())
 }
 
-/// Constraints that go when the group goes, tags that hold only it included.
+/// The constraints that are removed with the group, including those on a tag whose only member it is.
 fn dependent_constraints(work: &Work<'_>, id: &str) -> Vec<Element> {
     let doc = &work.cib;
     let mut found = Vec::new();

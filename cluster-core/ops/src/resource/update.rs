@@ -51,7 +51,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Changes meta attributes; where there are none yet, they are put at `position` or last.
+/// Updates meta attributes. If the resource has no set yet, one is created at `position`, or last.
 pub(super) fn set_meta(work: &mut Work<'_>, resource: Element, meta: &Attributes, position: Option<usize>) {
     let doc = &mut work.cib;
     match doc.child(resource, "meta_attributes") {
@@ -67,7 +67,7 @@ pub(super) fn set_meta(work: &mut Work<'_>, resource: Element, meta: &Attributes
     }
 }
 
-/// Options of a clone are its meta attributes.
+/// Updates a clone. All given options become meta attributes.
 fn update_clone(work: &mut Work<'_>, clone: Element, request: &Request) -> Result<(), Stop> {
     if !request.operations.is_empty() {
         return work.stop(messages::op_on_clone(&request.resource_id));
@@ -80,13 +80,13 @@ fn update_clone(work: &mut Work<'_>, clone: Element, request: &Request) -> Resul
     if meta.values().any(|value| !value.is_empty()) {
         work.warning(messages::meta_attrs_not_validated_unsupported_type(&["clone"]));
     }
-    modernise(work, clone);
+    convert_master(work, clone);
     set_meta(work, clone, &meta, None);
     Ok(())
 }
 
-/// `<master>` is what a promotable clone was before Pacemaker 2.
-fn modernise(work: &mut Work<'_>, clone: Element) {
+/// Converts a `<master>`, the promotable clone from before Pacemaker 2, to a `<clone>`.
+fn convert_master(work: &mut Work<'_>, clone: Element) {
     if work.cib.name(clone) == "master" {
         work.cib.rename(clone, "clone");
         let promotable = [("promotable".to_owned(), "true".to_owned())];
@@ -108,11 +108,11 @@ fn check_options(work: &mut Work<'_>, resource: Element, request: &Request) {
     let given = pairs(&request.instance_attributes);
     let current = current(work, resource);
     let has_now = |name: &str| current.iter().any(|(known, _)| known == name);
-    // What is already there may be removed or changed, even when the agent does not know it.
+    // An existing option may be changed or removed even if the agent does not know it.
     let new: Vec<(String, String)> = given.iter().filter(|(name, _)| !has_now(name)).cloned().collect();
     let mut reports: Vec<Report> = check::known_only(subject, &metadata, extra, &new);
     let after = after(&current, &given);
-    let touched_required = given.iter().any(|(name, _)| touches(&metadata, name));
+    let touched_required = given.iter().any(|(name, _)| is_required(&metadata, name));
     if touched_required {
         reports
             .extend(check::required(subject, &metadata, |name| after.iter().any(|(known, _)| known == name)));
@@ -130,9 +130,9 @@ fn check_options(work: &mut Work<'_>, resource: Element, request: &Request) {
     validate(work, request, &name, &current, &after);
 }
 
-/// Lets the agent judge its options. What was wrong before is no reason to refuse a change now; who
-/// did not ask for the agent's judgement is not told of it, so that one run of the agent is enough
-/// as long as the new options are right.
+/// Runs the agent's validation on the new options. If the current options are already invalid, the change is not
+/// refused. That is reported only if validation was requested, so otherwise valid new options need just one run of
+/// the agent.
 fn validate(
     work: &mut Work<'_>,
     request: &Request,
@@ -141,10 +141,10 @@ fn validate(
     after: &[(String, String)],
 ) {
     let agents = work.env.agents;
-    let judge = |options: &[(String, String)]| agents.validate(name, options);
+    let run_agent = |options: &[(String, String)]| agents.validate(name, options);
     let strict = request.enable_agent_self_validation;
     if strict {
-        match judge(current) {
+        match run_agent(current) {
             Validation::Valid => {}
             Validation::Unknown => return,
             Validation::Invalid(output) => {
@@ -154,14 +154,14 @@ fn validate(
             }
         }
     }
-    let Validation::Invalid(output) = judge(after) else { return };
-    if strict || judge(current) == Validation::Valid {
+    let Validation::Invalid(output) = run_agent(after) else { return };
+    if strict || run_agent(current) == Validation::Valid {
         create::validation_failed(work, &output, strict, request.force);
     }
 }
 
-/// A required option, or an old name of one.
-fn touches(metadata: &Metadata, name: &str) -> bool {
+/// Whether the name is that of a required parameter, or a deprecated name of one.
+fn is_required(metadata: &Metadata, name: &str) -> bool {
     let required = |parameter: &Parameter| parameter.required;
     metadata.parameter(name).is_some_and(|parameter| {
         required(parameter)
@@ -186,7 +186,7 @@ fn after(current: &[(String, String)], given: &[(String, String)]) -> Vec<(Strin
     all.into_iter().collect()
 }
 
-/// Guest nodes are made and unmade by their own commands.
+/// Refuses, unless forced, to change `remote-node`, because guest nodes have their own commands.
 fn check_guest(work: &mut Work<'_>, resource: Element, meta: &Attributes, force: bool) {
     let now = nvset::value(&work.cib, resource, "meta_attributes", "remote-node").map(str::to_owned);
     match (meta.get("remote-node").map(String::as_str), now) {
@@ -226,7 +226,7 @@ pub fn meta(work: &mut Work<'_>, request: MetaRequest) -> Result<(), Stop> {
         create::warn_meta_without_effect(work, what, &request.meta_attrs);
     }
     work.check()?;
-    modernise(work, resource);
+    convert_master(work, resource);
     set_meta(work, resource, &request.meta_attrs, None);
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! How often an agent is asked about its options, and what is made of its answers.
+//! Tests of how often an update runs the agent's validation, and of how it reports the results.
 
 use crate::work::Env;
 use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Metadata, Validation};
@@ -6,13 +6,13 @@ use rhapsody_cib::Cib;
 use std::cell::Cell;
 use std::sync::Arc;
 
-/// Its agent refuses options of which one is `wrong`.
+/// A catalog whose agent rejects any option with the value `wrong`, and which counts the validations.
 #[derive(Default)]
-struct Judge {
-    asked: Cell<u32>,
+struct CountingAgents {
+    validations: Cell<u32>,
 }
 
-impl Agents for Judge {
+impl Agents for CountingAgents {
     fn installed(&self) -> Vec<AgentName> {
         Vec::new()
     }
@@ -29,7 +29,7 @@ impl Agents for Judge {
     }
 
     fn validate(&self, _: &AgentName, options: &[(String, String)]) -> Validation {
-        self.asked.set(self.asked.get() + 1);
+        self.validations.set(self.validations.get() + 1);
         match options.iter().any(|(_, value)| value == "wrong") {
             true => Validation::Invalid("no".to_owned()),
             false => Validation::Valid,
@@ -37,7 +37,8 @@ impl Agents for Judge {
     }
 }
 
-/// Updates `b` of a resource whose `a` is given; the codes of the reports, and how often the agent ran.
+/// Updates the parameter `b` of a resource with the given `a`. Returns whether that succeeded, the report codes, and
+/// the number of validations.
 fn update(a: &str, b: &str, strict: bool) -> (bool, Vec<String>, u32) {
     let mut cib = Cib::parse(&format!(
         "<cib epoch='1' num_updates='0' admin_epoch='0' validate-with='pacemaker-3.9'><configuration><crm_config/>\
@@ -46,14 +47,14 @@ fn update(a: &str, b: &str, strict: bool) -> (bool, Vec<String>, u32) {
          </configuration><status/></cib>"
     ))
     .unwrap();
-    let agents = Judge::default();
+    let agents = CountingAgents::default();
     let env = Env { agents: &agents, now: 0, live: false, nodes: Vec::new() };
     let params = serde_json::json!({
         "resource_id": "r", "instance_attributes": {"b": b}, "enable_agent_self_validation": strict,
     });
     let outcome = crate::run("rhapsody.resource.update", params, &mut cib, &env);
     let codes = outcome.reports.into_iter().map(|report| report.message.code).collect();
-    (outcome.done, codes, agents.asked.get())
+    (outcome.done, codes, agents.validations.get())
 }
 
 #[test]
@@ -71,7 +72,7 @@ fn options_that_the_agent_refuses_are_warned_of_or_refused() {
 }
 
 #[test]
-fn what_was_wrong_before_is_not_held_against_a_change() {
+fn already_invalid_options_do_not_block_a_change() {
     assert_eq!(update("wrong", "y", false), (true, vec![], 2));
     let skipped = "AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED";
     assert_eq!(update("wrong", "y", true), (true, vec![skipped.to_owned()], 1));

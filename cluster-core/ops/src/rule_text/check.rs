@@ -1,4 +1,4 @@
-//! What is wrong with the dates, numbers and places of a [`Rule`].
+//! Validates the dates and numbers of a [`Rule`], and that its kinds of expression are allowed where it is used.
 
 use super::{Pairs, Rule};
 use crate::options::{Check, Kind, Table};
@@ -8,7 +8,7 @@ use rhapsody_api::messages;
 use rhapsody_cib::time;
 use std::cmp::Ordering;
 
-/// Which expressions a place takes.
+/// The kinds of expression that a rule may contain in a given place.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Takes {
     pub attributes: bool,
@@ -41,7 +41,7 @@ const DATE_SPEC: &Table = &[
 ];
 
 impl Rule {
-    /// Reports everything that is wrong with the values.
+    /// Reports disallowed expressions and invalid values.
     pub(super) fn check(&self, takes: Takes, reports: &mut Reports) {
         if !takes.attributes && self.asks_for_attribute() {
             reports.error(messages::rule_expression_not_allowed("EXPRESSION"));

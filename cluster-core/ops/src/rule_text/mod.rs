@@ -1,6 +1,6 @@
 //! Rules as users write them: `#uname eq n1 and (date gt 2030-01-01 or defined ping)`.
 //!
-//! [`read`] parses the words and judges dates and numbers, [`Rule::write`] makes the elements.
+//! [`read`] parses and validates the text, and [`Rule::write`] creates the CIB elements.
 
 mod check;
 mod parse;
@@ -48,13 +48,14 @@ type Pairs = Vec<(String, String)>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum ParseError {
-    /// Where the words stop making sense (columns begin at 1).
+    /// A syntax error at this column, counted from 1.
     Syntax { column: usize },
     /// The limit and its unit.
     TooLarge(usize, &'static str),
 }
 
-/// A rule, or None where it makes no sense; the reports also have what is wrong with its values.
+/// Parses and validates a rule. Returns `None` if it cannot be parsed. Invalid values are reported, but the rule is
+/// still returned.
 pub fn read(text: &str, takes: Takes, reports: &mut Reports) -> Option<Rule> {
     match parse(text) {
         Ok(rule) => {
@@ -72,7 +73,7 @@ pub fn read(text: &str, takes: Takes, reports: &mut Reports) -> Option<Rule> {
 }
 
 impl Rule {
-    /// Does it ask about the resource? Such rules limit what a default applies to.
+    /// Whether the rule has a resource expression. Such rules limit the resources that a default applies to.
     pub fn asks_for_resource(&self) -> bool {
         match self {
             Rule::All(parts) | Rule::Any(parts) => parts.iter().any(Rule::asks_for_resource),
@@ -100,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn dates_are_judged() {
+    fn dates_are_validated() {
         let problems = |text: &str| {
             let mut reports = Reports::default();
             read(text, Takes::default(), &mut reports).unwrap();

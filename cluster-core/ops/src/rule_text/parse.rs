@@ -1,4 +1,5 @@
-//! From the words to a [`Rule`]. Keywords are taken in any case; `and` and `or` bind alike, from the left.
+//! Parses text into a [`Rule`]. Keywords are case-insensitive. `and` and `or` have the same precedence, and associate
+//! to the left.
 
 use super::{Pairs, ParseError, Rule};
 
@@ -65,22 +66,22 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
     if found.len() > WORDS_MAX { Err(ParseError::TooLarge(WORDS_MAX, "words")) } else { Ok(found) }
 }
 
-/// Nesting beyond this is nobody's rule.
+/// The deepest nesting that is accepted, far beyond any real rule.
 const DEPTH_MAX: usize = 64;
 const TOO_DEEP: ParseError = ParseError::TooLarge(DEPTH_MAX, "levels of nesting");
-/// Nor are more words.
+/// The most tokens that a rule may have.
 const WORDS_MAX: usize = 5000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Joint {
+enum Operator {
     And,
     Or,
 }
 
-fn joined(word: Joint, parts: Vec<Rule>) -> Rule {
+fn joined(word: Operator, parts: Vec<Rule>) -> Rule {
     match word {
-        Joint::And => Rule::All(parts),
-        Joint::Or => Rule::Any(parts),
+        Operator::And => Rule::All(parts),
+        Operator::Or => Rule::Any(parts),
     }
 }
 
@@ -90,7 +91,7 @@ struct Parser {
     end: usize,
 }
 
-/// Types of values; a value with the name of one needs its type before it.
+/// The types of values. A value that equals one of these names must be quoted or preceded by its type.
 const KINDS: &[&str] = &["string", "integer", "number", "version"];
 
 const COMPARISONS: &[&str] = &["lt", "gt", "lte", "gte", "eq", "ne"];
@@ -113,7 +114,7 @@ impl Parser {
         Err(ParseError::Syntax { column: self.tokens.get(self.at).map_or(self.end, |token| token.column) })
     }
 
-    /// The next word as a keyword would be spelled.
+    /// The next token in lower case, unless it is quoted.
     fn peek(&self) -> Option<String> {
         self.keyword(self.at)
     }
@@ -136,16 +137,17 @@ impl Parser {
         }
     }
 
-    /// `a or b and c` is `(a or b) and c`; what stands in parentheses stays a rule of its own.
+    /// Parses expressions joined by `and` and `or`. `a or b and c` is `(a or b) and c`, and a group in parentheses
+    /// stays a nested rule.
     fn chain(&mut self, depth: usize) -> Result<Rule, ParseError> {
         if depth > DEPTH_MAX {
             return Err(TOO_DEEP);
         }
         let first = self.single(depth)?;
-        let Some(mut word) = self.joint() else { return Ok(first) };
+        let Some(mut word) = self.operator() else { return Ok(first) };
         let mut parts = vec![first];
         let mut left = 0;
-        while let Some(next) = self.joint() {
+        while let Some(next) = self.operator() {
             if next != word {
                 left += 1;
                 if left > DEPTH_MAX {
@@ -160,10 +162,10 @@ impl Parser {
         Ok(joined(word, parts))
     }
 
-    fn joint(&self) -> Option<Joint> {
+    fn operator(&self) -> Option<Operator> {
         match self.peek().as_deref() {
-            Some("and") => Some(Joint::And),
-            Some("or") => Some(Joint::Or),
+            Some("and") => Some(Operator::And),
+            Some("or") => Some(Operator::Or),
             _ => None,
         }
     }
@@ -205,7 +207,7 @@ impl Parser {
         }
     }
 
-    /// `interval=10s`, which begins with a digit; other words are not part of the expression.
+    /// Parses an optional `interval=10s`. Its value must begin with a digit.
     fn interval(&mut self) -> Result<Option<String>, ParseError> {
         match self.peek().as_deref().and_then(|word| word.strip_prefix("interval=")) {
             Some(interval) if !interval.starts_with(|c: char| c.is_ascii_digit()) => self.fail(),
@@ -316,11 +318,12 @@ mod tests {
         }
     }
 
-    /// The shape of a rule: letters of the attributes, `&` and `|` around what they join.
+    /// Parses a shorthand, in which a letter is `defined LETTER` and `&` and `|` are the operators. Returns the
+    /// parsed structure in that shorthand, with parentheses.
     fn shape(text: &str) -> String {
         fn of(rule: &Rule) -> String {
-            let list = |joint: &str, parts: &[Rule]| {
-                format!("({})", parts.iter().map(of).collect::<Vec<_>>().join(joint))
+            let list = |operator: &str, parts: &[Rule]| {
+                format!("({})", parts.iter().map(of).collect::<Vec<_>>().join(operator))
             };
             match rule {
                 Rule::All(parts) => list("&", parts),

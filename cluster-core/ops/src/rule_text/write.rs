@@ -1,13 +1,13 @@
-//! From a [`Rule`] to elements.
+//! Writes a [`Rule`] as CIB elements.
 
 use super::{Pairs, Rule};
 use crate::ids;
 use rhapsody_xml::{Document, Element};
 use std::collections::{HashMap, HashSet};
 
-/// The ids of [`ids::free`], without searching from the start for each part of a rule.
+/// Generates the same ids as [`ids::free`], without searching from the start for each part of a rule.
 struct FreeIds {
-    /// Also all ids of a document that has no index.
+    /// The ids generated so far. For a document without an index, it also has all existing ids.
     given: HashSet<String>,
     /// For each base, the number to try next.
     next: HashMap<String, usize>,

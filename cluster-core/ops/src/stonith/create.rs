@@ -1,4 +1,4 @@
-//! `stonith create`: a fence device.
+//! `stonith create`: creates a fence device.
 
 use crate::resource::create::{self, Attributes, Kind};
 use crate::resource::group;
@@ -57,7 +57,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         enable_agent_self_validation: request.enable_agent_self_validation,
     };
     let prepared = create::prepare(work, &primitive, Kind::Stonith)?;
-    // What the agent says counts more than what the user believes.
+    // If the agent's metadata requires unfencing, that overrides the user's `provides`.
     if prepared.metadata.as_ref().is_some_and(|metadata| metadata.provides_unfencing()) {
         primitive.meta_attributes.insert("provides".to_owned(), "unfencing".to_owned());
     }

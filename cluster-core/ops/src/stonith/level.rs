@@ -15,7 +15,7 @@ pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Levels, Stop> {
     Ok(levels::read(&work.cib))
 }
 
-/// What a level is for: a node, a pattern of node names, or an attribute of nodes.
+/// The target of a fencing level: a node, a pattern of node names, or a node attribute.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "type", content = "value", rename_all = "snake_case")]
 pub enum Target {
@@ -31,8 +31,8 @@ impl Default for Target {
 }
 
 impl Target {
-    /// Its type and its value, as messages have them.
-    fn told(&self) -> (&'static str, String) {
+    /// The target's type and value, for messages.
+    fn type_and_value(&self) -> (&'static str, String) {
         match self {
             Target::Node(name) => ("node", name.clone()),
             Target::Pattern(pattern) => ("pattern", pattern.clone()),
@@ -72,7 +72,7 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
     add_forcing(work, request, force_node)
 }
 
-/// Here `request.force` covers only the devices.
+/// As [`add`], but `request.force` covers only the devices, and `force_node` covers the target.
 pub(super) fn add_forcing(work: &mut Work<'_>, request: AddRequest, force_node: bool) -> Result<(), Stop> {
     check_level(work, &request.level);
     check_node(work, &request.target, force_node);
@@ -92,7 +92,7 @@ pub(super) fn add_forcing(work: &mut Work<'_>, request: AddRequest, force_node: 
     work.check()?;
     let same = find(work, Some(&request.level), Some(&request.target), &request.devices);
     if !same.is_empty() {
-        let (kind, target) = request.target.told();
+        let (kind, target) = request.target.type_and_value();
         return work.stop(messages::cib_fencing_level_already_exists(
             &request.level,
             (kind, &target),
@@ -132,7 +132,7 @@ fn check_node(work: &mut Work<'_>, target: &Target, force: bool) {
     }
 }
 
-/// Those that are no fence devices.
+/// The error for those ids that are not fence devices, if there are any.
 fn check_devices(work: &Work<'_>, devices: &[String]) -> Option<Message> {
     let doc = &work.cib;
     let is_device = |id: &String| tree::find(doc, id).is_some_and(|found| tree::is_stonith(doc, found));
@@ -140,7 +140,7 @@ fn check_devices(work: &Work<'_>, devices: &[String]) -> Option<Message> {
     (!missing.is_empty()).then(|| messages::stonith_resources_do_not_exist(&missing))
 }
 
-/// Levels that fit all that is given.
+/// The levels that match all given criteria.
 fn find(work: &Work<'_>, level: Option<&str>, target: Option<&Target>, devices: &[String]) -> Vec<Element> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "fencing-topology") else { return Vec::new() };
@@ -163,7 +163,7 @@ pub struct RemoveRequest {
     pub level: Option<String>,
     pub target: Option<Target>,
     pub devices: Vec<String>,
-    /// `clear`: it is fine when there are none.
+    /// Succeed even if no level matches, as `clear` does.
     pub ignore_missing: bool,
 }
 
@@ -179,7 +179,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     work.check()?;
     let found = find(work, request.level.as_deref(), request.target.as_ref(), &request.devices);
     if found.is_empty() && !request.ignore_missing {
-        let target = request.target.as_ref().map(Target::told);
+        let target = request.target.as_ref().map(Target::type_and_value);
         return work.stop(messages::cib_fencing_level_does_not_exist(
             request.level.as_deref(),
             target.as_ref().map(|(kind, value)| (*kind, value.as_str())),
@@ -192,7 +192,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     Ok(())
 }
 
-/// All levels.
+/// Removes all levels.
 pub fn clear(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
     for level in find(work, None, None, &[]) {
         work.cib.remove(level);
@@ -200,7 +200,7 @@ pub fn clear(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Do the nodes and devices of all levels exist?
+/// Checks that the nodes and devices of all levels exist.
 pub fn verify(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
     let all = levels::read(&work.cib);
     let mut devices: Vec<String> = all

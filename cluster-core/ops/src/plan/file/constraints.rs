@@ -210,7 +210,8 @@ pub fn export(all: &Constraints) -> Vec<Constraint> {
     all
 }
 
-/// Each with its id. What the file cannot express is left out, and the export's own check finds it.
+/// Converts constraints to the file's form, with their ids. Parts that the file cannot express are dropped, which the
+/// export's verification detects.
 fn from(all: &Constraints) -> Vec<Constraint> {
     let unless = |value: Option<&String>, default: &str| value.filter(|value| *value != default).cloned();
     let sets = |sets: &[dto::Set]| {

@@ -64,7 +64,7 @@ fn verify(text: &str, current: &Configuration, cib: &Cib, env: &Env<'_>) -> Vec<
 struct Exporter<'a> {
     agents: Agents<'a>,
     with_secrets: bool,
-    /// The environment variables that are named so far.
+    /// The names of the environment variables that the export has used so far.
     variables: HashSet<String>,
 }
 

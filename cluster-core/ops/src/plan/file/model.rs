@@ -41,7 +41,7 @@ pub enum Defaults {
     Sets(Vec<DefaultSet>),
 }
 
-// Derived code would lose the field at fault.
+// A derived implementation would not name the invalid field in its errors.
 impl<'de> Deserialize<'de> for Defaults {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         struct Either;

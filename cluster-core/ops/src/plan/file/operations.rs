@@ -14,7 +14,7 @@ use rhapsody_cib::Cib;
 use std::collections::HashMap;
 use std::rc::Rc;
 
-/// What creating a resource adds without being asked.
+/// The settings that creating a resource adds implicitly.
 pub struct Implied {
     /// False if this machine does not have the agent.
     pub is_known: bool,

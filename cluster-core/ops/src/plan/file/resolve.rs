@@ -92,7 +92,7 @@ struct Resolver<'a> {
     read_secret: ReadSecret<'a>,
     agents: Agents<'a>,
     resolved: Resolved,
-    /// Environment variables in whose place the cluster's value stays.
+    /// The unset environment variables for which the cluster's current value is kept.
     unset: BTreeSet<String>,
 }
 
@@ -140,7 +140,7 @@ impl<'a> Resolver<'a> {
         })
     }
 
-    /// `None` leaves the section as it is.
+    /// Resolves one section of the file. A result of `None` leaves the cluster's section unchanged.
     fn section<T: Default, U>(
         &mut self,
         given: &Option<T>,
@@ -192,7 +192,8 @@ impl<'a> Resolver<'a> {
         Ok(value)
     }
 
-    /// The attributes in the `field` of the object `at`; the field is empty where they are the object.
+    /// Resolves the attributes in `field` of the object at the path `at`. `field` is empty if the object itself is
+    /// the table of attributes.
     fn settings(
         &mut self,
         at: &[String],
@@ -283,7 +284,7 @@ impl<'a> Resolver<'a> {
                 }
             }
         }
-        // Commands leave an empty set behind, which is no difference.
+        // Commands leave an empty set behind, which must not count as a difference.
         if !matches!(given, Some(Defaults::Sets(_)))
             && old.iter().all(|set| set.nvpairs.is_empty())
             && meta_attributes.is_empty()
@@ -426,7 +427,7 @@ impl<'a> Resolver<'a> {
         let kept = old.filter(|old| old.agent_name == agent_name);
         let defaults = match kept {
             _ if given.default_operations.is_some_and(|flag| !flag.0) => &[][..],
-            // Without the agent, its defaults cannot be told from other operations.
+            // Without the agent, default operations cannot be distinguished from the others, so all are kept.
             Some(old) if !implied.is_known => &old.operations,
             _ => &implied.operations,
         };

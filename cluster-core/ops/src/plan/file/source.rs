@@ -67,7 +67,8 @@ impl Source {
     }
 }
 
-/// Keeps the order of the file. `for_agent`: the cluster does not interpret these values.
+/// Converts a TOML table to JSON, in the order of the file. `for_agent` marks values that the cluster passes on
+/// without interpreting them.
 fn table(text: &str, table: DeTable<'_>, for_agent: bool) -> Value {
     let mut fields: Vec<_> = table.into_iter().collect();
     fields.sort_by_key(|(key, _)| key.span().start);
@@ -122,7 +123,8 @@ fn search(parent: &DeValue<'_>, name: &str) -> Option<Path> {
     found.next().filter(|_| found.next().is_none())
 }
 
-/// `line 7, resources.vip.agent`: as much of `path` as the text has, and then the first of `fields` within that.
+/// Formats a place such as `line 7, resources.vip.agent`. It follows `path` as far as the text has it, and then looks
+/// for the first of `fields` below that.
 fn place(text: &str, path: &[String], fields: &[&str]) -> Option<String> {
     let root = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
     let (mut here, mut offset, mut shown) = (&root, None, String::new());

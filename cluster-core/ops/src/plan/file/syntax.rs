@@ -1,4 +1,5 @@
-//! Errors in the form of a cluster file, in the terms of the file. None quotes a value, which may be a password.
+//! Describes syntax and type errors of a cluster file in TOML's terms. No message quotes a value, because it may be a
+//! password.
 
 use rhapsody_text::typography;
 use serde_json::Value;
@@ -37,7 +38,7 @@ pub fn describe(text: &str, error: &toml::de::Error) -> String {
     format!("line {line}, column {column}: {problem}{hint}")
 }
 
-/// The parser takes a word without quotes for a malformed number, date or boolean.
+/// Whether the parser's message is about a value. It reports an unquoted word as a malformed number, date or boolean.
 fn is_about_value(message: &str) -> bool {
     ["quoted", "float", "integer", "number", "boolean", "date", "time", "zero", "radix", "`_`"]
         .iter()
@@ -76,7 +77,7 @@ pub fn wrong_brackets(file: &Value) -> Option<(Vec<String>, String)> {
     })
 }
 
-/// serde names Rust's types.
+/// Rewrites a serde error, which names Rust types, in TOML's terms.
 pub fn in_toml_terms(error: &str) -> String {
     let Some((found, expected)) =
         error.strip_prefix("invalid type: ").and_then(|rest| rest.rsplit_once(", expected "))

@@ -21,7 +21,7 @@ const OF_OBJECTS: &[&str] = &[
     "acls.roles",
 ];
 
-/// Tables in which an empty entry means something.
+/// Tables whose empty entries are meaningful and must be written.
 const KEEP_EMPTY: &[&str] = &["acls.roles", "acls.users", "acls.groups"];
 
 pub fn toml(file: &ClusterFile) -> String {

@@ -51,7 +51,7 @@ pub fn between(first: &mut Difference, last: &mut Difference, current: &Resource
         }
     }
     let described = by_id(&wanted.primitives, |new| &new.id);
-    // The same for groups, clones and bundles.
+    // Groups, clones and bundles are changed or created in the same way.
     macro_rules! change_or_create {
         ($kind:ident, $change:expr) => {
             let existing = by_id(&current.$kind, |old| &old.id);
@@ -110,7 +110,7 @@ fn removed<'a>(current: &'a Resources, wanted: &Resources) -> HashSet<&'a String
         }
     }
     for old in &current.groups {
-        // A group goes with the last of its members.
+        // A group is removed with its last member.
         if !groups.contains_key(&old.id) || old.member_ids.iter().all(|member| removed.contains(member)) {
             removed.insert(&old.id);
         }
@@ -124,7 +124,7 @@ fn removed<'a>(current: &'a Resources, wanted: &Resources) -> HashSet<&'a String
     for old in &current.bundles {
         if !wanted.bundles.iter().any(|new| new.id == old.id && same(&fixed_part(new), &fixed_part(old))) {
             removed.insert(&old.id);
-            // Its resource cannot exist without it.
+            // The bundle's resource is removed with it.
             removed.extend(&old.member_id);
         }
     }
@@ -162,7 +162,7 @@ fn remove(steps: &mut Difference, current: &Resources, wanted: &Resources, remov
         }
     }
     whole.extend(current.bundles.iter().map(|old| &old.id).filter(|id| is_removed(id)));
-    // Members go with the clone, group or bundle around them.
+    // Removing a clone, group or bundle also removes its members.
     let outer: HashSet<&String> = whole.iter().copied().collect();
     let clones = current.clones.iter().filter(|clone| outer.contains(&clone.id));
     let mut inner: HashSet<&String> = clones.map(|clone| &clone.member_id).collect();
@@ -219,7 +219,7 @@ fn change_primitive(steps: &mut Difference, old: &Primitive, new: &Primitive) {
     }
 }
 
-/// Ids do not count.
+/// Whether two operations are equal, ignoring their ids.
 pub fn same_operation(left: &Op, right: &Op) -> bool {
     // Compared without JSON where possible, because a large configuration is mostly operations.
     let plain = |op: &Op| Op {
