@@ -1,6 +1,7 @@
-//! The two clocks: monotonic for timers and differences, wall time for people and date rules.
+//! The two clocks: monotonic time for timers and durations, and wall time for logs and date rules.
 //!
-//! The monotonic one goes on while the machine is suspended: who was away has to notice it.
+//! The monotonic clock keeps running while the machine is suspended, so that the node notices the gap when it
+//! resumes.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -19,7 +20,7 @@ pub fn wall_ms() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
 }
 
-/// `2026-11-20T21:16:00.123Z`.
+/// Formats a time like `2026-11-20T21:16:00.123Z`.
 pub fn utc(wall_ms: u64) -> String {
     let time = i64::try_from(wall_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     format!("{:.3}", time.unwrap_or_default())
@@ -28,7 +29,7 @@ pub fn utc(wall_ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn dates() {
+    fn utc_has_milliseconds() {
         assert_eq!(super::utc(0), "1970-01-01T00:00:00.000Z");
         assert_eq!(super::utc(951_782_400_000), "2000-02-29T00:00:00.000Z");
         assert_eq!(super::utc(1_795_209_360_123), "2026-11-20T21:16:00.123Z");

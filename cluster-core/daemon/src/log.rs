@@ -1,7 +1,7 @@
-//! The daemon's own log: one line an event, in /var/log/rhapsody/core.log and on stderr.
+//! The daemon's own log, in /var/log/rhapsody/core.log and on stderr.
 //!
-//! For people who look for trouble of the daemon itself; what the cluster does is in the journal.
-//! Never fails and never blocks for long: a full disk costs log lines, nothing else.
+//! It serves to diagnose the daemon itself. The cluster's events are in the journal. Logging never fails and never
+//! blocks for long: on a full disk, lines are dropped.
 
 use crate::clock;
 use crate::store::log_file::LogFile;
@@ -11,25 +11,25 @@ use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-/// At this size the file is moved aside (one older file is kept).
+/// At this size the file is rotated. One older file is kept.
 const BYTES_MAX: u64 = 8 << 20;
-/// Lines that wait for a slow disk. More are lost.
+/// The limit of lines that wait for a slow disk. Further ones are dropped.
 const LINES_MAX: usize = 256;
 const FLUSH_TIME: Duration = Duration::from_millis(500);
 const STACK_BYTES: usize = 128 << 10;
 
 struct Log {
-    who: String,
+    process: String,
     stderr: Stderr,
     file: Mutex<LogFile>,
 }
 
-/// Where stderr goes, by who has started us.
+/// The destination of stderr, which depends on how the process was started.
 #[derive(Clone, Copy, PartialEq)]
 enum Stderr {
-    /// Into the same file: one line is enough.
+    /// The log file itself, so lines must not be written twice.
     SameFile,
-    /// Into systemd's journal, which knows the time and the process.
+    /// The systemd journal, which adds the time and the process itself.
     Journal,
     Elsewhere,
 }
@@ -47,7 +47,7 @@ fn writer() -> MutexGuard<'static, Option<(SyncSender<Line>, Receiver<()>)>> {
     WRITER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// From now on no caller waits for the disk. Call [`flush`] before the process ends.
+/// Moves the writing to a thread, so that no caller waits for the disk. Call [`flush`] before the process ends.
 pub fn write_in_background() {
     let ((lines, waiting), (running, ended)) = (sync_channel(LINES_MAX), channel());
     let work = move || {
@@ -59,20 +59,20 @@ pub fn write_in_background() {
     }
 }
 
-/// Gives the waiting lines a moment. Later ones are written directly.
+/// Waits briefly for the queued lines to be written. Later lines are written directly.
 pub fn flush() {
     let Some((lines, ended)) = writer().take() else { return };
     drop(lines);
     let _ = ended.recv_timeout(FLUSH_TIME);
 }
 
-/// Opens the log; `who` stands in each line.
-pub fn open(folder: &Path, who: &str) {
-    let mut file = LogFile::new(folder.join("core.log"), BYTES_MAX, 1);
+/// Opens the log. `process` is the name that appears in each line.
+pub fn open(directory: &Path, process: &str) {
+    let mut file = LogFile::new(directory.join("core.log"), BYTES_MAX, 1);
     let identity = |stat: rustix::fs::Stat| (stat.st_dev, stat.st_ino);
-    let there = file.file().ok().and_then(|file| rustix::fs::fstat(file).ok()).map(identity);
+    let log_file = file.file().ok().and_then(|file| rustix::fs::fstat(file).ok()).map(identity);
     let stderr = match rustix::fs::fstat(std::io::stderr()).ok().map(identity) {
-        own if own.is_some() && own == there => Stderr::SameFile,
+        own if own.is_some() && own == log_file => Stderr::SameFile,
         Some((device, inode))
             if std::env::var("JOURNAL_STREAM").is_ok_and(|it| it == format!("{device}:{inode}")) =>
         {
@@ -80,7 +80,7 @@ pub fn open(folder: &Path, who: &str) {
         }
         _ => Stderr::Elsewhere,
     };
-    let _ = LOG.set(Log { who: who.to_owned(), stderr, file: Mutex::new(file) });
+    let _ = LOG.set(Log { process: process.to_owned(), stderr, file: Mutex::new(file) });
 }
 
 pub fn info(text: impl AsRef<str>) {
@@ -96,10 +96,11 @@ pub fn error(text: impl AsRef<str>) {
 }
 
 fn write(level: &str, text: &str) {
-    let who = LOG.get().map_or("core", |log| log.who.as_str());
+    let process = LOG.get().map_or("core", |log| log.process.as_str());
     let text = text.replace('\n', " | ");
     let text = rhapsody_text::printable::line(&text);
-    let line = format!("{} {who}[{}] {level}: {text}\n", clock::utc(clock::wall_ms()), std::process::id());
+    let line =
+        format!("{} {process}[{}] {level}: {text}\n", clock::utc(clock::wall_ms()), std::process::id());
     let to_stderr = match LOG.get().map_or(Stderr::Elsewhere, |log| log.stderr) {
         Stderr::SameFile => String::new(),
         Stderr::Journal => {

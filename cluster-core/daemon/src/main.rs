@@ -1,5 +1,8 @@
-//! `rhapsody-core`: the cluster on one node. One program, two processes: see [`executor`] and
-//! [`node_process`]. With a watchdog there is a third, the [`feeder`]. During an upgrade, a [`stand_in`] runs.
+//! `rhapsody-core`: runs the cluster on one node. It does the I/O around the state machines of `rhapsody-node`.
+//!
+//! One program runs as two processes, the [`executor`] and the [`node_process`]. With a watchdog there is a third,
+//! the [`feeder`]. During an upgrade, a [`stand_in`] runs. Start reading at [`node_process`], which has the event
+//! loop.
 
 mod agent;
 mod alerts;
@@ -46,9 +49,9 @@ SIGTERM is the same as `stop`, SIGHUP reads /etc/corosync/corosync.conf again. R
 moves all files below DIR.
 ";
 
-/// Of the LSB: the program is not running.
+/// The LSB status code for a program that is not running.
 const EXIT_NOT_RUNNING: i32 = 3;
-/// How long `stop` waits unless told: services may take long to stop.
+/// The default timeout of `stop`. Services may take long to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
 struct Arguments {
@@ -170,14 +173,14 @@ fn end(paths: &Paths, request: Request, timeout: Duration) -> anyhow::Result<i32
     };
     let mut client = Client::connect_to(&paths.core_socket(), "rhapsody-core")?;
     client.set_timeout(timeout)?;
-    // It may end before its answer is read; what counts is that it ends.
+    // The core may exit before its response is read, so only a refusal is an error.
     if let Err(error @ rhapsody_client::ClientError::Core(_)) = client.request(request) {
         return Err(error.into());
     }
-    let give_up = Instant::now() + timeout;
+    let deadline = Instant::now() + timeout;
     let Some(watch) = core.watch() else { return Ok(0) };
     let mut wait = [rustix::event::PollFd::new(&watch, rustix::event::PollFlags::IN)];
-    let left = executor::timespec(give_up.saturating_duration_since(Instant::now()));
+    let left = executor::timespec(deadline.saturating_duration_since(Instant::now()));
     if rustix::event::poll(&mut wait, Some(&left)).is_ok_and(|n| n > 0) {
         return Ok(0);
     }

@@ -47,7 +47,7 @@ pub fn fork_single_threaded(mut kept: [RawFd; 2]) -> io::Result<Forked> {
     Ok(Forked::Child)
 }
 
-/// SAFETY: the caller answers for nobody using a descriptor of the range any more.
+/// SAFETY: the caller must ensure that no descriptor in the range is used afterwards.
 unsafe fn close_between(first: RawFd, last: RawFd) -> io::Result<()> {
     if first > last {
         return Ok(());
@@ -74,7 +74,7 @@ pub fn exit_now(code: i32) -> ! {
     unsafe { libc::_exit(code) }
 }
 
-/// Blocks these signals in this thread (and all it starts) and gives a descriptor to read them from.
+/// Blocks these signals in this thread and in the threads that it starts. Returns a descriptor to read them from.
 pub fn signals(wanted: &[i32]) -> io::Result<OwnedFd> {
     // SAFETY: the set is initialised by sigemptyset before it is read; the descriptor is new.
     unsafe {
@@ -101,7 +101,7 @@ pub fn next_signal(fd: &OwnedFd) -> Option<i32> {
     }
 }
 
-/// Real-time priority for this thread, not inherited by what it forks.
+/// Gives this thread real-time priority. Its children do not inherit that.
 pub fn real_time(priority: i32) -> io::Result<()> {
     let param = libc::sched_param { sched_priority: priority };
     // SAFETY: a plain system call on this thread with a valid parameter.
@@ -109,7 +109,7 @@ pub fn real_time(priority: i32) -> io::Result<()> {
     if done == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
-/// The lowest nice value for this thread, not inherited by what it starts.
+/// Gives this thread the lowest nice value. Its children do not inherit that.
 pub fn highest_ordinary_priority() {
     let param = libc::sched_param { sched_priority: 0 };
     // SAFETY: a plain system call on this thread with a valid parameter.
@@ -118,7 +118,7 @@ pub fn highest_ordinary_priority() {
     }
 }
 
-/// A time as `date` writes it with this format, digits of the second (`%3N`) included.
+/// Formats a local time as `date` does, including fractions of a second (`%3N`).
 pub fn local_time(format: &str, wall_ms: u64) -> String {
     let digits = format!("{:03}000000", wall_ms % 1000);
     let mut plain = String::new();
@@ -130,7 +130,7 @@ pub fn local_time(format: &str, wall_ms: u64) -> String {
             plain.push_str(&digits[..after[..width].parse().unwrap_or(9_usize).clamp(1, 9)]);
             rest = &after[width + 1..];
         } else {
-            // The next character belongs to it, also a second `%`.
+            // The next character is part of the specifier, even if it is a second `%`.
             let length = after.chars().next().map_or(0, char::len_utf8);
             plain.push('%');
             plain.push_str(&after[..length]);
@@ -141,8 +141,8 @@ pub fn local_time(format: &str, wall_ms: u64) -> String {
     let Ok(plain) = std::ffi::CString::new(plain) else { return String::new() };
     let seconds = (wall_ms / 1000) as libc::time_t;
     let mut text = [0_u8; 1024];
-    // SAFETY: localtime_r fills `parts`, which is plain data; strftime writes no more than it is told
-    // there is room for, and says how much that was.
+    // SAFETY: localtime_r fills `parts`, which is plain data. strftime writes at most the given length, and returns
+    // the number of bytes written.
     let length = unsafe {
         let mut parts = std::mem::zeroed::<libc::tm>();
         libc::localtime_r(&seconds, &mut parts);
@@ -152,7 +152,7 @@ pub fn local_time(format: &str, wall_ms: u64) -> String {
 }
 
 #[test]
-fn times_are_written_as_asked() {
+fn local_time_follows_the_format_of_date() {
     let at = |format| local_time(format, 1_700_000_000_964);
     assert_eq!(at("%s %3N|%06N|%N|%1N|100%%|é"), "1700000000 964|964000|964000000|9|100%|é");
     assert_eq!((at("%Y").as_str(), at("%").len(), at("")), ("2023", 1, String::new()));
@@ -210,7 +210,7 @@ pub fn lock_within_limit() -> bool {
     is_complete
 }
 
-/// Few malloc arenas: many small threads, little memory.
+/// Limits malloc's arenas and thresholds, so that the many small threads use little memory.
 pub fn lean_malloc() {
     #[cfg(target_env = "gnu")]
     // SAFETY: only sets a limit of the allocator, before the first thread is started.
@@ -223,7 +223,7 @@ pub fn lean_malloc() {
 
 /// The load average of the last minute, in percent of one processor.
 pub fn load() -> u32 {
-    // The kernel gives it with sixteen bits after the point.
+    // The kernel reports a fixed-point number with 16 fractional bits.
     u32::try_from(rustix::system::sysinfo().loads[0].saturating_mul(100) >> 16).unwrap_or(u32::MAX)
 }
 
@@ -234,7 +234,8 @@ pub fn random_bytes() -> [u8; 16] {
     bytes
 }
 
-/// Differs between machines, and after each boot. A container has its host's boot id, so its init and namespace are added.
+/// An id that differs between machines, and after each boot. A container has its host's boot id, so the start time of
+/// its init and its pid namespace are mixed in.
 pub fn boot() -> Option<[u8; 16]> {
     let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     let id = u128::from_str_radix(&id.trim().replace('-', ""), 16).ok()?;

@@ -1,4 +1,4 @@
-//! Whether this program can take over on this node: from the stored data, and from the core that is running.
+//! Checks whether this program can take over the stored data and the running core of this node.
 
 use crate::store;
 use rhapsody_client::{Client, ClientError};

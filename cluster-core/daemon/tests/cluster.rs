@@ -1,4 +1,4 @@
-//! Whole cores as real processes, on loopback addresses of their own, each with its own root.
+//! Tests membership, clients and storage with real cores, each on its own loopback address and below its own root.
 
 use crate::support::{Cluster, until};
 use rhapsody_client::ClientError;
@@ -12,7 +12,7 @@ fn statistics(cluster: &Cluster, node: usize) -> Value {
     }
 }
 
-/// Names of those that are online, as a node sees it.
+/// The names of the members that are online in this node's view.
 fn online(cluster: &Cluster, node: usize) -> Vec<String> {
     let Ok(Response::Members { members, .. }) = cluster.try_ask(node, Request::Members) else {
         return vec![];
@@ -20,7 +20,7 @@ fn online(cluster: &Cluster, node: usize) -> Vec<String> {
     members.into_iter().filter(|member| member.online).map(|member| member.name).collect()
 }
 
-/// By what a node's CIB is known, once nothing moves.
+/// The version of a node's CIB, once it has stopped changing.
 fn settled_version(cluster: &Cluster, node: usize) -> Response {
     until(|| {
         let version = cluster.ask(node, Request::Version);
@@ -62,21 +62,20 @@ fn cores_find_each_other_and_notice_a_death() {
     until(|| (online(&cluster, 1).len() == 3 && online(&cluster, 3).len() == 3).then_some(()));
 }
 
-/// Either half of a core may be killed: the other brings it back, and nobody is missed for longer
-/// than it takes.
+/// The executor and the node process each restart the other when it is killed, and the node stays a member.
 #[test]
-fn each_half_brings_the_other_back() {
+fn the_executor_and_the_node_process_restart_each_other() {
     let mut cluster = Cluster::new(2, 2, 1000);
     cluster.start(1);
     cluster.start(2);
     until(|| (online(&cluster, 1).len() == 2).then_some(()));
-    for half in ["core.pid", "node.pid", "core.pid", "node.pid"] {
+    for pid_file in ["core.pid", "node.pid", "core.pid", "node.pid"] {
         let before = (cluster.process(1, "core.pid"), cluster.process(1, "node.pid"));
-        let killed = cluster.process(1, half);
+        let killed = cluster.process(1, pid_file);
         crate::support::kill_hard(killed);
         until(|| {
             let now = (cluster.process(1, "core.pid"), cluster.process(1, "node.pid"));
-            let other_stays = if half == "core.pid" { now.1 == before.1 } else { now.0 == before.0 };
+            let other_stays = if pid_file == "core.pid" { now.1 == before.1 } else { now.0 == before.0 };
             let both = now.0.is_some() && now.1.is_some();
             (both && now != before && other_stays && online(&cluster, 1).len() == 2).then_some(())
         });
@@ -84,9 +83,9 @@ fn each_half_brings_the_other_back() {
     until(|| (online(&cluster, 2).len() == 2).then_some(()));
 }
 
-/// Packets of strangers: another key, another cluster, garbage. They are counted and change nothing.
+/// Garbage and packets with another authkey are counted, and have no other effect.
 #[test]
-fn strangers_are_dropped_and_counted() {
+fn foreign_packets_are_dropped_and_counted() {
     let mut cluster = Cluster::new(3, 2, 1000);
     cluster.start(1);
     cluster.start(2);
@@ -97,7 +96,7 @@ fn strangers_are_dropped_and_counted() {
     socket.send_to(b"RHAP\x01\x01", &target).unwrap();
     let dropped = |name: &str| statistics(&cluster, 1)["links"]["dropped"][name].as_u64().unwrap();
     until(|| (dropped("bad_magic") == 1 && dropped("truncated") == 1).then_some(()));
-    // The second node comes again with another key: the first hears it and does not believe it.
+    // The second node returns with another key, so the first one rejects its packets.
     let mut cluster = cluster;
     cluster.crash(2);
     until(|| (online(&cluster, 1).len() == 1).then_some(()));
@@ -115,7 +114,7 @@ fn events_resume_by_number() {
     until(|| (online(&cluster, 1).len() == 1).then_some(()));
     let journal = cluster.root(1).join("var/log/rhapsody/journal.jsonl");
     until(|| std::fs::read_to_string(&journal).ok()?.contains("quorum").then_some(()));
-    // Once more as a new process: the numbers go on, and what was before can still be had.
+    // After a restart of the node process, the numbering continues and earlier events can still be read.
     crate::support::kill_hard(cluster.process(1, "node.pid"));
     until(|| (std::fs::read_to_string(&journal).ok()?.matches("\"started\"").count() == 2).then_some(()));
     let mut events = until(|| cluster.try_client(1)).events(1).unwrap();
@@ -127,8 +126,8 @@ fn events_resume_by_number() {
     assert_eq!(numbers, (2..2 + numbers.len() as u64).collect::<Vec<_>>());
 }
 
-/// Clients that ask for much and do not read what they get, or go away, delay nobody; and a process
-/// with many connections leaves places for others.
+/// Clients that request much and then do not read, or disconnect, do not delay the loop. A process with many
+/// connections leaves room for others.
 #[test]
 fn greedy_clients_delay_nobody() {
     let mut cluster = Cluster::new(9, 1, 1000);
@@ -144,7 +143,8 @@ fn greedy_clients_delay_nobody() {
     let mut greedy: Vec<_> = (0..20).map(|_| cluster.client(1).events(1).unwrap()).collect();
     let first = greedy[0].next(std::time::Duration::from_secs(10)).unwrap().unwrap();
     assert_eq!(first.number, 2);
-    // This process has its share of connections soon; another one, a tool of an agent, has a place.
+    // This process soon reaches its limit of connections. Another process, such as an agent's tool, can still
+    // connect.
     let more: Vec<_> = (0..60).map_while(|_| cluster.try_client(1)).collect();
     assert!(more.len() < 20, "{}", more.len());
     let core = cluster.root(1).join("run/rhapsody/core.sock");
@@ -157,7 +157,7 @@ fn greedy_clients_delay_nobody() {
     assert!(!journal.contains("\"late\""), "the loop was held up");
 }
 
-/// While ACLs are on, they decide what a user may change, whoever speaks for him.
+/// With ACLs enabled, the core checks a user's change, whichever client submits it.
 #[test]
 fn acls_are_enforced_by_the_core() {
     let mut cluster = Cluster::new(10, 1, 1000);
@@ -171,8 +171,8 @@ fn acls_are_enforced_by_the_core() {
     assert_eq!(cluster.cib(1).property("cluster-delay"), None);
 }
 
-/// An acknowledged change survives a power cut of everything; a damaged file is set aside, named,
-/// and repaired from the peers.
+/// An acknowledged change survives a power cut of all nodes. A damaged file is set aside, reported, and restored from
+/// the peers.
 #[test]
 fn an_acknowledged_change_survives_a_power_cut() {
     let mut cluster = Cluster::new(5, 3, 1000);
@@ -191,7 +191,7 @@ fn an_acknowledged_change_survives_a_power_cut() {
     for node in 1..=3 {
         cluster.crash(node);
     }
-    // The newest file of one of them was torn.
+    // The newest file is torn on one node.
     tear_newest(&cluster, 2);
     all(&mut cluster);
     for node in 1..=3 {
@@ -206,11 +206,14 @@ fn an_acknowledged_change_survives_a_power_cut() {
     assert!(journal.contains("config_damaged") && journal.contains("bad-"), "{journal}");
     assert!(!cluster.cib(2).to_xml().contains("#missed-configuration"));
 
-    // Of all of them.
+    // The newest file is torn on all nodes.
     cluster.set_property(3, "cluster-delay", "62s").unwrap();
-    let noted = |node| std::fs::read_to_string(cluster.root(node).join("var/lib/rhapsody/cib/newest"));
+    let recorded_version =
+        |node| std::fs::read_to_string(cluster.root(node).join("var/lib/rhapsody/cib/newest"));
     let epoch = format!(" {}\n", cluster.cib(3).version().epoch);
-    until(|| (1..=3).all(|node| noted(node).is_ok_and(|note| note.ends_with(&epoch))).then_some(()));
+    until(|| {
+        (1..=3).all(|node| recorded_version(node).is_ok_and(|text| text.ends_with(&epoch))).then_some(())
+    });
     (1..=3).for_each(|node| cluster.crash(node));
     (1..=3).for_each(|node| tear_newest(&cluster, node));
     all(&mut cluster);
@@ -239,7 +242,7 @@ fn a_full_disk_refuses_a_change_and_loses_nothing() {
     let mut cluster = Cluster::new(6, 1, 1000);
     let disk = cluster.root(1).join("var/lib/rhapsody");
     std::fs::create_dir_all(&disk).unwrap();
-    // Mounted in a namespace of its own, which ends with the core.
+    // The mount is in a private namespace, which ends with the core.
     let script = format!("mount -t tmpfs -o size=400k none '{}' && exec \"$@\"", disk.display());
     cluster.start_under(1, &["unshare", "-m", "--propagation", "private", "sh", "-c", &script, "sh"]);
     until(|| (online(&cluster, 1).len() == 1).then_some(()));
@@ -250,7 +253,7 @@ fn a_full_disk_refuses_a_change_and_loses_nothing() {
     };
     let ballast = inside("ballast");
     let _ = std::fs::write(&ballast, vec![0; 400 << 10]);
-    // More than old versions make room for.
+    // This needs more space than deleting old versions can free.
     let much = "6".repeat(100 << 10);
     let refused = cluster.set_property(1, "cluster-delay", &much).unwrap_err();
     assert!(
@@ -266,8 +269,8 @@ fn a_full_disk_refuses_a_change_and_loses_nothing() {
     until(|| cluster.set_property(1, "cluster-delay", "63s").ok());
 }
 
-/// Everything that n1 ever said to n2 is recorded on the way and, after n2 was restarted, said
-/// again: n2 drops it all and stays with the present n1.
+/// All packets from n1 to n2 are recorded, and replayed after n2 has restarted. n2 drops them, and keeps its session
+/// with n1.
 #[test]
 fn packets_of_an_earlier_run_change_nothing() {
     let mut cluster = Cluster::new(7, 2, 1000);
@@ -276,16 +279,16 @@ fn packets_of_an_earlier_run_change_nothing() {
     let text = std::fs::read_to_string(&conf).unwrap();
     std::fs::write(&conf, text.replace(&format!("{}\n", cluster.address(2)), &format!("{detour}\n")))
         .unwrap();
-    let ear = std::net::UdpSocket::bind((detour, cluster.port())).unwrap();
-    let mouth = ear.try_clone().unwrap();
+    let relay = std::net::UdpSocket::bind((detour, cluster.port())).unwrap();
+    let replayer = relay.try_clone().unwrap();
     let target = format!("{}:{}", cluster.address(2), cluster.port());
     let (recorded, forward) = (std::sync::Arc::new(std::sync::Mutex::new(Vec::new())), target.clone());
     let record = recorded.clone();
     std::thread::spawn(move || {
         let mut packet = [0; 2048];
-        while let Ok((length, _)) = ear.recv_from(&mut packet) {
+        while let Ok((length, _)) = relay.recv_from(&mut packet) {
             record.lock().unwrap().push(packet[..length].to_vec());
-            let _ = ear.send_to(&packet[..length], &forward);
+            let _ = relay.send_to(&packet[..length], &forward);
         }
     });
     cluster.start(1);
@@ -298,10 +301,10 @@ fn packets_of_an_earlier_run_change_nothing() {
     until(|| cluster.try_client(2));
     let replay = || {
         for packet in &replayed {
-            mouth.send_to(packet, &target).unwrap();
+            replayer.send_to(packet, &target).unwrap();
         }
     };
-    // Before hands are shaken, while they are, and after.
+    // The packets are replayed around the new handshake, and again after it.
     replay();
     until(|| (online(&cluster, 1).len() == 2 && online(&cluster, 2).len() == 2).then_some(()));
     let incarnation = |node| statistics(&cluster, node)["links"]["peers"]["n1"]["incarnation"].as_u64();
@@ -318,10 +321,10 @@ fn packets_of_an_earlier_run_change_nothing() {
     assert_eq!(statistics(&cluster, 2)["node"]["views_installed"], views);
 }
 
-/// Three links: the first two work, the address of the third is on no interface. It is waited for,
-/// and nobody minds. Then the first carries in one direction only, and they go on over the second.
+/// The last of three links has an address that is on no interface, which does no harm. Then the first works in one
+/// direction only, and the nodes continue over the second.
 #[test]
-fn links_that_are_down_are_done_without() {
+fn the_cluster_works_while_some_links_are_down() {
     let mut cluster = Cluster::new(8, 2, 1000);
     let (first, second) = (cluster.address(1), cluster.address(2));
     let rewrite = |cluster: &Cluster, node: usize, edit: &dyn Fn(String) -> String| {
@@ -344,7 +347,7 @@ fn links_that_are_down_are_done_without() {
     until(|| (online(&cluster, 1).len() == 2 && online(&cluster, 2).len() == 2).then_some(()));
     until(|| (up(1, "n2") == serde_json::json!([true, true, false])).then_some(()));
     assert_eq!(statistics(&cluster, 1)["links"]["bound"], serde_json::json!([true, true, false]));
-    // n2 hears n1 over the first link, but looks for n1 where nobody is.
+    // n2 receives from n1 over the first link, but sends to a wrong address.
     cluster.crash(2);
     rewrite(&cluster, 2, &|text| {
         text.replace(&format!("ring0_addr: {first}\n"), "ring0_addr: 127.77.8.99\n")

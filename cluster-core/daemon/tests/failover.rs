@@ -1,5 +1,5 @@
-//! Resources on whole cores: where they run, how often they are started, and that nobody's death
-//! but that of their node moves them.
+//! Tests resources on real cores: where they run, how often they start, and that a crash of a daemon does not move
+//! them.
 //!
 //! The agent `ocf:test:record` writes a line for each start and stop, with the node and the time of
 //! the monotonic clock.
@@ -33,9 +33,9 @@ exit 0
 
 fn install(cluster: &Cluster, nodes: usize) -> PathBuf {
     for node in 1..=nodes {
-        let folder = cluster.root(node).join("usr/lib/ocf/resource.d/test");
-        std::fs::create_dir_all(&folder).unwrap();
-        let agent = folder.join("record");
+        let directory = cluster.root(node).join("usr/lib/ocf/resource.d/test");
+        std::fs::create_dir_all(&directory).unwrap();
+        let agent = directory.join("record");
         std::fs::write(&agent, AGENT).unwrap();
         std::fs::set_permissions(&agent, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
     }
@@ -51,7 +51,7 @@ fn lines(log: &Path) -> Vec<(String, String, f64)> {
     text.lines().filter_map(line).collect()
 }
 
-/// The node where it was started last, once that is so.
+/// The node of the log's last line, if that line is a completed start.
 fn started_on(log: &Path) -> Option<usize> {
     let lines = lines(log);
     let (what, node, _) = lines.last()?;
@@ -126,7 +126,7 @@ fn a_service_survives_the_death_of_its_node() {
     start_all(&mut cluster, 3);
     create(&cluster, &log, "", "10s");
     let first = until(|| started_on(&log));
-    // Not the coordinator first, then the coordinator.
+    // The node that runs the resource crashes, in two successive rounds.
     for round in 0..2 {
         let node = until(|| started_on(&log));
         let before = uptime();
@@ -139,13 +139,13 @@ fn a_service_survives_the_death_of_its_node() {
         until(|| (online(&cluster, next) == 3).then_some(()));
     }
     let _ = first;
-    // Come back empty-handed: nobody runs it twice.
+    // The nodes that have returned must not start the resource again.
     std::thread::sleep(Duration::from_millis(500));
     assert_eq!(lines(&log).iter().filter(|line| line.0 == "started").count(), 3, "{:?}", lines(&log));
 }
 
-/// A start of three seconds is in flight while node processes and executors are killed, on the
-/// coordinator and elsewhere: it is started once and never stopped.
+/// Node processes and executors are killed during a start of three seconds, on the DC and on other nodes. The
+/// resource is started once and never stopped.
 #[test]
 fn killed_daemons_disturb_no_start_in_flight() {
     let mut cluster = Cluster::new(12, 3, 1000);
@@ -156,16 +156,16 @@ fn killed_daemons_disturb_no_start_in_flight() {
     let node: usize = lines(&log)[0].1[1..].parse().unwrap();
     let dc = until(|| dc(&cluster, node));
     let other = (1..=3).find(|n| *n != node && *n != dc).unwrap();
-    for (victim, half) in
+    for (victim, pid_file) in
         [(node, "node.pid"), (node, "core.pid"), (dc, "core.pid"), (dc, "node.pid"), (other, "node.pid")]
     {
-        let pid = until(|| cluster.process(victim, half));
+        let pid = until(|| cluster.process(victim, pid_file));
         crate::support::kill_hard(Some(pid));
-        until(|| cluster.process(victim, half).filter(|new| *new != pid));
+        until(|| cluster.process(victim, pid_file).filter(|new| *new != pid));
         until(|| (online(&cluster, victim) == 3).then_some(()));
     }
     until(|| started_on(&log));
-    // Several monitors later it is still there, once.
+    // Several monitors later, it has still been started only once.
     std::thread::sleep(Duration::from_secs(3));
     let what: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();
     assert_eq!(what, ["starting", "started"], "{:?}", lines(&log));
@@ -193,21 +193,21 @@ fn detached_resources_go_on_and_are_adopted() {
     until(|| cluster.try_ask(1, Request::Wait { timeout_ms: 10_000 }).ok());
     let what: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();
     assert_eq!(what, ["starting", "started"]);
-    // And an orderly leave stops it.
+    // A clean shutdown stops the resource.
     cluster.ask(1, Request::Stop);
     until(|| cluster.process(1, "core.pid").is_none().then_some(()));
     assert_eq!(lines(&log).last().unwrap().0, "stopped");
 }
 
 #[test]
-fn who_leaves_in_order_hands_over_first() {
+fn a_node_that_shuts_down_moves_its_resources_first() {
     let mut cluster = Cluster::new(14, 3, 1000);
     let log = install(&cluster, 3);
     start_all(&mut cluster, 3);
     create(&cluster, &log, "", "10s");
     let node = until(|| started_on(&log));
     let pid = cluster.process(node, "core.pid").unwrap();
-    // As systemd would.
+    // Sends SIGTERM, as systemd would.
     std::process::Command::new("kill").arg(pid.to_string()).status().unwrap();
     let next = until(|| started_on(&log).filter(|next| *next != node));
     until(|| cluster.process(node, "node.pid").is_none().then_some(()));

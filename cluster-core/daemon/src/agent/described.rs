@@ -1,47 +1,48 @@
-//! What a resource agent says about itself that the history of its operations needs.
+//! Reads the parts of a resource agent's metadata that the operation history needs: reloadable and secret parameters.
 
-use super::Places;
+use super::AgentLocations;
 use rhapsody_agents_run::exec::{Command, End, Finished};
 use rhapsody_cib::Document;
 use rhapsody_node::{Agent, agent_name};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 
-/// How long an agent may take to describe itself.
+/// The timeout of the `meta-data` action.
 const TIMEOUT_MS: u64 = 5_000;
-/// Parameters that are secret although no agent says so.
+/// Parameters that are secret even if the metadata does not mark them as private.
 const SECRET: [&str; 2] = ["passwd", "password"];
 
-/// The call that makes an agent describe itself; none for what has no parameters.
-pub fn ask(places: &Places, resource: &ActionResource) -> Option<Command> {
+/// The `meta-data` call of an OCF agent. `None` if it is not installed, or for other classes, which have no
+/// parameters.
+pub fn metadata_command(locations: &AgentLocations, resource: &ActionResource) -> Option<Command> {
     if resource.class != "ocf" {
         return None;
     }
     let provider = resource.provider.as_deref().unwrap_or("heartbeat");
-    let (program, before) = places.ocf_agent(provider, &resource.agent)?;
+    let (program, leading_args) = locations.ocf_agent(provider, &resource.agent)?;
     let mut command = Command::new(program);
-    places.surroundings.give(&mut command);
-    command.args = before;
+    locations.surroundings.give(&mut command);
+    command.args = leading_args;
     command.args.push("meta-data".to_owned());
-    command.env.insert("OCF_ROOT".to_owned(), places.ocf_root.to_string_lossy().into_owned());
+    command.env.insert("OCF_ROOT".to_owned(), locations.ocf_root.to_string_lossy().into_owned());
     command.timeout_ms = TIMEOUT_MS;
     command.stdout_bytes_max = 1 << 20;
     Some(command)
 }
 
-/// What came of it.
+/// The facts that were read from an agent's metadata.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Described {
     pub agent: Agent,
-    /// The action by which it reloads: old agents know it by another name.
+    /// The name of its reload action: `reload-agent`, or `reload` before OCF 1.1.
     pub reload: String,
 }
 
-/// Reads its answer. Who cannot be understood cannot reload.
+/// Parses the output of `meta-data`. An agent with unreadable metadata counts as unable to reload.
 pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
     let name = agent_name(resource);
     let text = if finished.end == End::Exited(0) { finished.stdout.as_str() } else { "" };
-    // The declaration of a document type says nothing that is needed, and no parser here takes it.
+    // Skips the DOCTYPE declaration, which is not needed and which our parser rejects.
     let root = text.find("<resource-agent").map_or("", |at| &text[at..]);
     let Ok(doc) = Document::parse(root) else {
         return Described { agent: Agent { name, ..Agent::default() }, reload: "reload-agent".to_owned() };
@@ -52,7 +53,7 @@ pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
     };
     let (actions, parameters) = (named("action"), named("parameter"));
     let offers = |action: &str| actions.iter().any(|(_, name)| *name == action);
-    // Before OCF 1.1 `reload` did it, and `unique` said for what not.
+    // Before OCF 1.1, the action was `reload`, and `unique` marked the parameters that a reload cannot change.
     let is_fixed: Option<fn(&Document, rhapsody_cib::Element) -> bool> = if offers("reload-agent") {
         Some(|doc, e| !matches!(doc.attr(e, "reloadable"), Some("1" | "true")))
     } else if offers("reload") {
@@ -60,11 +61,11 @@ pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
     } else {
         None
     };
-    let those = |which: &dyn Fn(rhapsody_cib::Element, &str) -> bool| -> Vec<String> {
+    let names_where = |which: &dyn Fn(rhapsody_cib::Element, &str) -> bool| -> Vec<String> {
         parameters.iter().filter(|(e, name)| which(*e, name)).map(|(_, name)| (*name).to_owned()).collect()
     };
-    let fixed = is_fixed.map(|is_fixed| those(&|e, _| is_fixed(&doc, e)));
-    let secret = those(&|e, name| SECRET.contains(&name) || doc.attr(e, "private") == Some("1"));
+    let fixed = is_fixed.map(|is_fixed| names_where(&|e, _| is_fixed(&doc, e)));
+    let secret = names_where(&|e, name| SECRET.contains(&name) || doc.attr(e, "private") == Some("1"));
     let reload = if offers("reload") && !offers("reload-agent") { "reload" } else { "reload-agent" };
     Described { agent: Agent { name, fixed, secret }, reload: reload.to_owned() }
 }
@@ -95,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn agents_say_what_a_reload_can_change() {
+    fn metadata_determines_the_reloadable_and_secret_parameters() {
         let passwd = || "passwd".to_owned();
         assert_eq!(check("start reload-agent", End::Exited(0)), (Some("state".into()), passwd()));
         assert_eq!(check("start reload", End::Exited(0)), (Some("state".into()), passwd()));

@@ -1,28 +1,27 @@
-//! Fence agents: parameters as `name=value` lines on stdin, the exit code is the answer.
+//! Calls of fence agents. Parameters go to stdin as `name=value` lines, and the exit code is the result.
 
-use super::{Places, Plan, last_line};
+use super::{AgentLocations, Plan, last_line};
 use rhapsody_agents_run::exec::{Command, End, Finished};
 use rhapsody_agents_run::installed::LIST_BYTES_MAX;
 use rhapsody_agents_run::local_secrets;
 use rhapsody_node::{FenceRequest, FenceResult, Operation};
 use std::collections::BTreeMap;
 
-/// So many of the last lines of stderr are the reason of a failure: the very last is often a hint at `--help`.
+/// The number of final stderr lines that form the reason of a failure. The last one is often only a hint at `--help`.
 const REASON_LINES: usize = 3;
 
-/// A stonith resource as a resource: `start` and `monitor` ask the device whether it answers,
-/// `stop` has nothing to do. (Whether a probe finds it started is not asked of the agent: see the
-/// node process.)
-pub fn resource(places: &Places, operation: &Operation) -> Plan {
+/// Plans an operation on a stonith resource. `start` and `monitor` check that the device responds, and `stop` does
+/// nothing. Probes never get here, because the driver answers them.
+pub fn resource(locations: &AgentLocations, operation: &Operation) -> Plan {
     let agent = &operation.resource.agent;
     match operation.task.as_str() {
         "stop" => Plan::Answer { status: rhapsody_node::OpStatus::Done, rc: 0, reason: String::new() },
         "start" | "monitor" => {
             let mut params: BTreeMap<String, String> = operation.params.clone();
-            let word = params.remove("pcmk_monitor_action").unwrap_or_else(|| "monitor".to_owned());
-            params.retain(|name, _| !is_ours(name));
-            params.insert("action".to_owned(), word);
-            match command(places, agent, &params, operation.timeout_ms) {
+            let action = params.remove("pcmk_monitor_action").unwrap_or_else(|| "monitor".to_owned());
+            params.retain(|name, _| !is_cluster_parameter(name));
+            params.insert("action".to_owned(), action);
+            match command(locations, agent, &params, operation.timeout_ms) {
                 Ok(command) => Plan::Run(Box::new(command)),
                 Err(reason) => Plan::missing(reason),
             }
@@ -31,50 +30,51 @@ pub fn resource(places: &Places, operation: &Operation) -> Plan {
     }
 }
 
-/// Parameters that are for the cluster and not for the agent.
-fn is_ours(name: &str) -> bool {
+/// Whether a parameter is meant for the cluster instead of the agent.
+fn is_cluster_parameter(name: &str) -> bool {
     name.starts_with("CRM_meta_") || name.starts_with("pcmk_") || name == "crm_feature_set"
 }
 
-/// The call for a request.
-pub fn request(places: &Places, request: &FenceRequest) -> Result<Command, String> {
+/// Builds the agent's command for a fence request.
+pub fn request(locations: &AgentLocations, request: &FenceRequest) -> Result<Command, String> {
     if request.action == "metadata" {
-        return metadata(places, &request.agent, request.timeout_ms);
+        return metadata(locations, &request.agent, request.timeout_ms);
     }
     let mut params = request.params.clone();
-    params.retain(|name, _| !is_ours(name));
-    local_secrets::resolve(&places.surroundings.secrets, &request.device, &mut params)?;
+    params.retain(|name, _| !is_cluster_parameter(name));
+    local_secrets::resolve(&locations.surroundings.secrets, &request.device, &mut params)?;
     // Older agents read `option`.
     if let (true, Some(action)) = (params.contains_key("option"), params.get("action").cloned()) {
         params.insert("option".to_owned(), action);
     }
-    let mut command = command(places, &request.agent, &params, request.timeout_ms)?;
+    let mut command = command(locations, &request.agent, &params, request.timeout_ms)?;
     if request.action == "list" {
         command.stdout_bytes_max = LIST_BYTES_MAX;
     }
     Ok(command)
 }
 
-/// The call that makes the agent describe itself.
-pub fn metadata(places: &Places, agent: &str, timeout_ms: u64) -> Result<Command, String> {
-    let (program, before) = program(places, agent)?;
+/// Builds the command that prints the agent's metadata.
+pub fn metadata(locations: &AgentLocations, agent: &str, timeout_ms: u64) -> Result<Command, String> {
+    let (program, leading_args) = program(locations, agent)?;
     let mut command = Command::new(program);
-    places.surroundings.give(&mut command);
-    command.args = before;
+    locations.surroundings.give(&mut command);
+    command.args = leading_args;
     command.timeout_ms = timeout_ms;
     rhapsody_agents_run::installed::ask_fence_agent(&mut command);
     Ok(command)
 }
 
-/// Whether this is how a fence agent answers [`metadata`]. A mistake within them is no reason not to fence.
+/// Whether the output of [`metadata`] looks like that of a fence agent. It is not parsed, because a mistake in the
+/// metadata must not prevent fencing.
 pub fn is_metadata(finished: &Finished) -> bool {
     finished.stdout.contains("<resource-agent")
 }
 
-/// What the exit means.
+/// Translates the agent's exit into a result.
 pub fn read(finished: &Finished) -> FenceResult {
     match &finished.end {
-        // Half a list would deny machines that the device has, and could end in half a name.
+        // A truncated list would omit machines that the device controls, and could end in a partial name.
         End::Exited(0) if finished.stdout.len() >= LIST_BYTES_MAX => FenceResult::Failed {
             rc: 1,
             reason: format!("its list is longer than {} MiB", LIST_BYTES_MAX >> 20),
@@ -99,23 +99,23 @@ fn reason(finished: &Finished) -> String {
     lines[lines.len().saturating_sub(REASON_LINES)..].join("; ")
 }
 
-fn program(places: &Places, agent: &str) -> Result<(std::path::PathBuf, Vec<String>), String> {
-    places.fence_agent(agent).ok_or_else(|| format!("fence agent {agent} is not installed on this node"))
+fn program(locations: &AgentLocations, agent: &str) -> Result<(std::path::PathBuf, Vec<String>), String> {
+    locations.fence_agent(agent).ok_or_else(|| format!("fence agent {agent} is not installed on this node"))
 }
 
 fn command(
-    places: &Places,
+    locations: &AgentLocations,
     agent: &str,
     params: &BTreeMap<String, String>,
     timeout_ms: u64,
 ) -> Result<Command, String> {
-    let (program, before) = program(places, agent)?;
+    let (program, leading_args) = program(locations, agent)?;
     let mut command = Command::new(program);
-    places.surroundings.give_to_fence_agent(&mut command);
-    command.args = before;
+    locations.surroundings.give_to_fence_agent(&mut command);
+    command.args = leading_args;
     command.timeout_ms = timeout_ms;
     command.grace_ms = 1_000;
-    // A line break in a value would be another parameter.
+    // A line break in a value would inject another parameter.
     let lines = params.iter().filter(|(name, value)| !name.contains(['\n', '=']) && !value.contains('\n'));
     command.stdin = Some(lines.map(|(name, value)| format!("{name}={value}\n")).collect());
     Ok(command)
@@ -130,10 +130,10 @@ mod tests {
     #[test]
     fn parameters_go_to_stdin_and_nowhere_else() {
         let root = std::env::temp_dir().join(format!("rhapsody-fence-{}", std::process::id()));
-        let places = Places {
-            fence_folders: vec![],
+        let locations = AgentLocations {
+            fence_directories: vec![],
             own_agents: Some("/x/rhapsody-agent".into()),
-            ..Places::find(&Paths::below(&root))
+            ..AgentLocations::find(&Paths::below(&root))
         };
         let params = [
             ("passwd", "secret"),
@@ -142,7 +142,7 @@ mod tests {
             ("x", "a\naction=on"),
             ("action", "off"),
         ];
-        let mut asked = FenceRequest {
+        let mut reboot = FenceRequest {
             id: 1,
             device: "f".into(),
             agent: "fence_rhapsody_lab".into(),
@@ -152,20 +152,20 @@ mod tests {
             timeout_ms: 1000,
             exec_before_ms: 0,
         };
-        let command = request(&places, &asked).unwrap();
+        let command = request(&locations, &reboot).unwrap();
         assert_eq!(command.args, ["fence_rhapsody_lab"]);
         assert_eq!(command.stdin.as_deref(), Some("action=off\npasswd=secret\nport=n2\n"));
         assert!(!format!("{:?}", command.env).contains("secret"));
         assert_eq!(command.env["PCMK_service"], "pacemaker-fenced");
-        let list = FenceRequest { action: "list".into(), ..asked.clone() };
-        assert_eq!(request(&places, &list).unwrap().stdout_bytes_max, LIST_BYTES_MAX);
-        asked.agent = "fence_nothing".into();
-        assert!(request(&places, &asked).unwrap_err().contains("fence_nothing"));
+        let list = FenceRequest { action: "list".into(), ..reboot.clone() };
+        assert_eq!(request(&locations, &list).unwrap().stdout_bytes_max, LIST_BYTES_MAX);
+        reboot.agent = "fence_nothing".into();
+        assert!(request(&locations, &reboot).unwrap_err().contains("fence_nothing"));
         std::fs::remove_dir_all(root).unwrap();
     }
 
     #[test]
-    fn exits() {
+    fn exits_are_translated_into_fence_results() {
         let failed = read(&finished(End::Exited(1), "", "Failed: Timed out\n"));
         assert_eq!(failed, FenceResult::Failed { rc: 1, reason: "Failed: Timed out".into() });
         let failed = read(&finished(End::Exited(1), "", "Failed: no address\n\nPlease use '-h' for usage\n"));

@@ -1,11 +1,11 @@
 //! Init scripts and systemd units as resources.
 
-use super::{Places, Plan, Reading};
+use super::{AgentLocations, Plan, Reading};
 use rhapsody_agents_run::exec::Command;
 use rhapsody_agents_run::installed::{init_script, service_script};
 use rhapsody_node::Operation;
 
-pub fn lsb(places: &Places, operation: &Operation) -> (Plan, Reading) {
+pub fn lsb(locations: &AgentLocations, operation: &Operation) -> (Plan, Reading) {
     let name = &operation.resource.agent;
     let (action, reading) = match operation.task.as_str() {
         "monitor" => ("status", Reading::LsbStatus),
@@ -13,37 +13,43 @@ pub fn lsb(places: &Places, operation: &Operation) -> (Plan, Reading) {
         "stop" => ("stop", Reading::Lsb),
         other => return (no_action("an init script", other), Reading::Lsb),
     };
-    let Some(script) = init_script(&places.init_d, name).filter(|script| script.exists()) else {
-        let path = places.init_d.join(name);
+    let Some(script) = init_script(&locations.init_d, name).filter(|script| script.exists()) else {
+        let path = locations.init_d.join(name);
         let reason = format!("init script {} is not installed on this node", path.display());
         return (Plan::missing(reason), reading);
     };
-    (Plan::Run(Box::new(command(places, operation, script.to_string_lossy().as_ref(), &[action]))), reading)
+    (
+        Plan::Run(Box::new(command(locations, operation, script.to_string_lossy().as_ref(), &[action]))),
+        reading,
+    )
 }
 
-/// Our own program does it: see [`crate::systemd::unit`].
-pub fn systemd(places: &Places, operation: &Operation) -> (Plan, Reading) {
+/// Runs `rhapsody-core unit` as the agent; see [`crate::systemd::unit`].
+pub fn systemd(locations: &AgentLocations, operation: &Operation) -> (Plan, Reading) {
     let name = &operation.resource.agent;
     let action = operation.task.as_str();
     if !matches!(action, "monitor" | "start" | "stop" | "reload") {
         return (no_action("a systemd unit", action), Reading::Ocf);
     }
-    if !places.systemd_runs {
+    if !locations.systemd_runs {
         let reason = format!("systemd does not run on this node, so there is no systemd:{name}");
         return (Plan::missing(reason), Reading::Ocf);
     }
     let action = if action == "monitor" && operation.interval_ms == 0 { "probe" } else { action };
     let limit = operation.timeout_ms.to_string();
-    let program = places.own.to_string_lossy();
-    (Plan::Run(Box::new(command(places, operation, &program, &["unit", action, name, &limit]))), Reading::Ocf)
+    let program = locations.own.to_string_lossy();
+    (
+        Plan::Run(Box::new(command(locations, operation, &program, &["unit", action, name, &limit]))),
+        Reading::Ocf,
+    )
 }
 
 /// The init script if there is one, else the unit; see [`service_script`].
-pub fn service(places: &Places, operation: &Operation) -> (Plan, Reading) {
-    if places.systemd_runs && service_script(&places.init_d, &operation.resource.agent).is_none() {
-        systemd(places, operation)
+pub fn service(locations: &AgentLocations, operation: &Operation) -> (Plan, Reading) {
+    if locations.systemd_runs && service_script(&locations.init_d, &operation.resource.agent).is_none() {
+        systemd(locations, operation)
     } else {
-        lsb(places, operation)
+        lsb(locations, operation)
     }
 }
 
@@ -51,10 +57,10 @@ fn no_action(what: &str, action: &str) -> Plan {
     Plan::unimplemented(format!("{what} has no action '{action}'"))
 }
 
-fn command(places: &Places, operation: &Operation, program: &str, args: &[&str]) -> Command {
+fn command(locations: &AgentLocations, operation: &Operation, program: &str, args: &[&str]) -> Command {
     let mut command = Command::new(program);
-    places.surroundings.give(&mut command);
-    // Init scripts that find systemd hand over to it otherwise, and then we would wait for nothing.
+    locations.surroundings.give(&mut command);
+    // Without this, an init script that finds systemd redirects the action to it instead of performing it.
     command.env.insert("SYSTEMCTL_SKIP_REDIRECT".to_owned(), "1".to_owned());
     command.args = args.iter().map(|&arg| arg.to_owned()).collect();
     command.timeout_ms = operation.timeout_ms;
@@ -70,19 +76,19 @@ mod tests {
     #[test]
     fn a_service_is_its_init_script_or_else_its_unit() {
         let root = std::env::temp_dir().join(format!("rhapsody-init-{}", std::process::id()));
-        let found = Places::find(&Paths::below(&root));
-        let without = Places { systemd_runs: false, init_d: root.clone(), ..found.clone() };
+        let found = AgentLocations::find(&Paths::below(&root));
+        let without = AgentLocations { systemd_runs: false, init_d: root.clone(), ..found.clone() };
         let (plan, _) = systemd(&without, &operation("systemd", None, "httpd", "start"));
         assert!(matches!(plan, Plan::Answer { rc: 5, reason, .. } if reason.contains("systemd:httpd")));
-        let with = Places { systemd_runs: true, init_d: root.clone(), ..found };
+        let with = AgentLocations { systemd_runs: true, init_d: root.clone(), ..found };
         let (plan, reading) = service(&with, &operation("service", None, "httpd", "monitor"));
         let Plan::Run(command) = plan else { panic!("{plan:?}") };
         assert_eq!((command.args.join(" "), reading), ("unit monitor httpd 20000".to_owned(), Reading::Ocf));
 
         let script = root.join("httpd");
         rhapsody_host::files::write_volatile(&script, b"", 0o755).unwrap();
-        for (places, name) in [(&without, "httpd"), (&with, "httpd"), (&with, script.to_str().unwrap())] {
-            let (plan, reading) = service(places, &operation("service", None, name, "monitor"));
+        for (locations, name) in [(&without, "httpd"), (&with, "httpd"), (&with, script.to_str().unwrap())] {
+            let (plan, reading) = service(locations, &operation("service", None, name, "monitor"));
             let Plan::Run(command) = plan else { panic!("{plan:?}") };
             assert_eq!(
                 (&command.program, command.args.join(" "), reading),

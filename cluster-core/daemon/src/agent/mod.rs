@@ -1,25 +1,26 @@
-//! How an operation on a resource becomes a program to run, and an exit what it means.
+//! Translates an operation on a resource into a command, and the command's exit into a result.
 //!
-//! - [`places`]: where programs and folders are; [`ocf`]: the environment of OCF agents;
-//!   [`described`]: what they say about themselves; [`init`]: lsb, systemd and service; [`fence`]: fence agents
+//! - [`locations`] finds the agents on this machine.
+//! - [`ocf`], [`init`] (lsb, systemd and service) and [`fence`] build the commands of each class.
+//! - [`described`] reads an agent's metadata, and [`secrets`] resolves `lrm://` parameters.
 //!
-//! Nothing is run here: the executor does that.
+//! This module runs nothing. The executor does that.
 
 pub mod described;
 pub mod fence;
 mod init;
+mod locations;
 mod ocf;
-mod places;
 pub mod secrets;
 
-pub use places::Places;
+pub use locations::AgentLocations;
 
 use rhapsody_agents_run::exec::{Command, End, Finished};
 use rhapsody_agents_run::lsb;
 use rhapsody_node::{Executed, OpStatus, Operation};
 use serde::{Deserialize, Serialize};
 
-/// Exit codes of OCF that this crate gives itself.
+/// The OCF exit codes that the daemon itself produces.
 pub mod rc {
     pub const OK: i32 = 0;
     pub const GENERIC: i32 = 1;
@@ -29,11 +30,11 @@ pub mod rc {
     pub const NOT_RUNNING: i32 = 7;
 }
 
-/// What to do for an operation.
+/// How an operation is carried out.
 #[derive(Debug, PartialEq)]
 pub enum Plan {
     Run(Box<Command>),
-    /// Nothing to run; this is what comes of it.
+    /// The result is known without running a program.
     Answer {
         status: OpStatus,
         rc: i32,
@@ -51,38 +52,38 @@ impl Plan {
     }
 }
 
-/// How an exit is to be understood.
+/// The convention by which an exit code is interpreted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reading {
     Ocf,
     /// An init script's `status`.
     LsbStatus,
-    /// Another action of an init script.
+    /// Any other action of an init script.
     Lsb,
     /// The `monitor` of a fence agent, for a stonith resource.
     FenceMonitor,
 }
 
-/// The program for an operation and how to read its exit.
-pub fn plan(places: &Places, operation: &Operation) -> (Plan, Reading) {
-    match secrets::for_operation(places, operation) {
-        Ok(operation) => plan_by_class(places, &operation),
+/// Returns the command for an operation, and the convention of its exit code.
+pub fn plan(locations: &AgentLocations, operation: &Operation) -> (Plan, Reading) {
+    match secrets::for_operation(locations, operation) {
+        Ok(operation) => plan_by_class(locations, &operation),
         Err(reason) => (Plan::missing(reason), Reading::Ocf),
     }
 }
 
-fn plan_by_class(places: &Places, operation: &Operation) -> (Plan, Reading) {
+fn plan_by_class(locations: &AgentLocations, operation: &Operation) -> (Plan, Reading) {
     let resource = &operation.resource;
     match resource.class.as_str() {
         "ocf" if resource.provider.as_deref() == Some("pacemaker") && resource.agent == "remote" => {
             (connection(&operation.task), Reading::Ocf)
         }
-        "ocf" => (ocf::plan(places, operation), Reading::Ocf),
-        "lsb" => init::lsb(places, operation),
-        "systemd" => init::systemd(places, operation),
-        "service" => init::service(places, operation),
-        "stonith" => (fence::resource(places, operation), Reading::FenceMonitor),
+        "ocf" => (ocf::plan(locations, operation), Reading::Ocf),
+        "lsb" => init::lsb(locations, operation),
+        "systemd" => init::systemd(locations, operation),
+        "service" => init::service(locations, operation),
+        "stonith" => (fence::resource(locations, operation), Reading::FenceMonitor),
         class => {
             let reason = format!("resource agents of class '{class}' are not supported");
             (Plan::missing(reason), Reading::Ocf)
@@ -90,8 +91,8 @@ fn plan_by_class(places: &Places, operation: &Operation) -> (Plan, Reading) {
     }
 }
 
-/// The connection to a remote or guest node. Its agent is for descriptions only: every action of it fails, and
-/// a stop that fails is tried for ever. Nothing speaks to such nodes yet, so nothing ever runs.
+/// Answers for the connection resource of a remote or guest node, which is not supported and so never runs. The
+/// installed agent only provides metadata: all its actions fail, and a failed stop would be retried for ever.
 fn connection(task: &str) -> Plan {
     let rc = match task {
         "monitor" => rc::NOT_RUNNING,
@@ -101,14 +102,14 @@ fn connection(task: &str) -> Plan {
     Plan::Answer { status: OpStatus::Done, rc, reason: String::new() }
 }
 
-/// What an exit says about the resource.
+/// Translates an agent's exit into the result of the operation.
 pub fn read(id: u64, reading: Reading, finished: &Finished, queue_ms: u64) -> Executed {
-    let said = finished.exit_reason().map(str::to_owned);
+    let printed_reason = finished.exit_reason().map(str::to_owned);
     let (status, rc, reason) = match &finished.end {
         End::Exited(code) => {
             let rc = translate(reading, *code);
-            let reason = match (said, reading) {
-                (Some(said), _) => said,
+            let reason = match (printed_reason, reading) {
+                (Some(printed_reason), _) => printed_reason,
                 (None, Reading::Ocf) => String::new(),
                 (None, _) if rc != rc::OK && rc != rc::NOT_RUNNING => last_line(finished),
                 (None, _) => String::new(),
@@ -119,11 +120,12 @@ pub fn read(id: u64, reading: Reading, finished: &Finished, queue_ms: u64) -> Ex
         End::TimedOut => (
             OpStatus::Timeout,
             rc::GENERIC,
-            said.unwrap_or_else(|| "agent did not finish in time".to_owned()),
+            printed_reason.unwrap_or_else(|| "agent did not finish in time".to_owned()),
         ),
         End::Missing(text) => (OpStatus::NotInstalled, rc::INSTALLED, text.clone()),
         End::Denied(text) => (OpStatus::Done, rc::PERM, text.clone()),
-        // As by a full /run: a node on which nothing can be run must not keep its resources.
+        // A full /run causes this, for example. It counts as a failure, because a node that cannot run agents must
+        // not keep its resources.
         End::NotStarted(text) => (OpStatus::Done, rc::GENERIC, text.clone()),
     };
     let exit_reason = one_line(&reason);
@@ -144,7 +146,7 @@ fn translate(reading: Reading, code: i32) -> i32 {
     }
 }
 
-/// What a program that knows no exit reasons has said last.
+/// The last line of stderr, or else of stdout. It serves as the exit reason of programs that print none.
 pub fn last_line(finished: &Finished) -> String {
     let last =
         |text: &str| text.lines().rev().map(str::trim).find(|line| !line.is_empty()).map(str::to_owned);
@@ -176,11 +178,11 @@ pub mod tests {
 
     #[test]
     fn a_connection_to_a_remote_node_is_never_up_and_always_stopped() {
-        let places = Places::find(&rhapsody_host::Paths::below("/nonexistent"));
+        let locations = AgentLocations::find(&rhapsody_host::Paths::below("/nonexistent"));
         for (task, want) in [("monitor", rc::NOT_RUNNING), ("stop", rc::OK), ("start", rc::INSTALLED)] {
             let operation = ocf::tests::operation("ocf", Some("pacemaker"), "remote", task);
             assert!(
-                matches!(plan(&places, &operation), (Plan::Answer { rc, .. }, _) if rc == want),
+                matches!(plan(&locations, &operation), (Plan::Answer { rc, .. }, _) if rc == want),
                 "{task}"
             );
         }
@@ -194,7 +196,7 @@ pub mod tests {
     }
 
     #[test]
-    fn exits() {
+    fn exits_are_translated_into_ocf_results() {
         use OpStatus::{Done, NotInstalled, Timeout};
         let table = [
             (Reading::Ocf, End::Exited(8), "", "", (Done, 8, "")),

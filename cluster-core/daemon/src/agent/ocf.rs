@@ -1,29 +1,29 @@
-//! The environment of an OCF agent, as Pacemaker gives it.
+//! Builds the command of an OCF agent, with the environment that Pacemaker gives it.
 
-use super::{Places, Plan};
+use super::{AgentLocations, Plan};
 use rhapsody_agents_run::exec::Command;
 use rhapsody_node::Operation;
 
-/// Between SIGTERM and SIGKILL for an agent that has run out of time.
+/// The time between SIGTERM and SIGKILL for an agent that has timed out.
 const GRACE_MS: u64 = 5_000;
 
-pub fn plan(places: &Places, operation: &Operation) -> Plan {
+pub fn plan(locations: &AgentLocations, operation: &Operation) -> Plan {
     let resource = &operation.resource;
     let provider = resource.provider.as_deref().unwrap_or("heartbeat");
-    let Some((program, before)) = places.ocf_agent(provider, &resource.agent) else {
+    let Some((program, leading_args)) = locations.ocf_agent(provider, &resource.agent) else {
         return Plan::missing(format!(
             "resource agent ocf:{provider}:{} is not installed on this node",
             resource.agent
         ));
     };
     let mut command = Command::new(program);
-    command.args = before;
+    command.args = leading_args;
     command.args.push(operation.task.clone());
     command.timeout_ms = operation.timeout_ms;
     command.grace_ms = GRACE_MS;
-    places.surroundings.give(&mut command);
+    locations.surroundings.give(&mut command);
     for (name, value) in [
-        ("OCF_ROOT", places.ocf_root.to_string_lossy().as_ref()),
+        ("OCF_ROOT", locations.ocf_root.to_string_lossy().as_ref()),
         ("OCF_RA_VERSION_MAJOR", "1"),
         ("OCF_RA_VERSION_MINOR", "1"),
         ("OCF_EXIT_REASON_PREFIX", "ocf-exit-reason:"),
@@ -34,8 +34,7 @@ pub fn plan(places: &Places, operation: &Operation) -> Plan {
         command.env.insert(name.to_owned(), value.to_owned());
     }
     for (name, value) in &operation.params {
-        // Pacemaker spells the metadata of the graph with underscores; a name that is none for the
-        // environment of a program cannot be passed.
+        // An environment variable cannot have such a name or value.
         if name.is_empty() || name.contains(['=', '\0']) || value.contains('\0') {
             continue;
         }
@@ -45,7 +44,7 @@ pub fn plan(places: &Places, operation: &Operation) -> Plan {
         }
     }
     let reskey = |name: &str| format!("OCF_RESKEY_CRM_meta_{name}");
-    // `ocf_promotion_score` of resource-agents asks for it.
+    // `ocf_promotion_score` of resource-agents needs this variable.
     let feature_set = || rhapsody_cib::CRM_FEATURE_SET.to_owned();
     command.env.entry("OCF_RESKEY_crm_feature_set".to_owned()).or_insert_with(feature_set);
     command.env.entry(reskey("on_node")).or_insert_with(|| operation.node.clone());
@@ -92,14 +91,14 @@ pub mod tests {
     }
 
     #[test]
-    fn the_environment() {
+    fn an_agent_gets_pacemakers_environment() {
         let root = std::env::temp_dir().join(format!("rhapsody-ocf-{}", std::process::id()));
-        let places = Places {
+        let locations = AgentLocations {
             ocf_root: "/nowhere".into(),
             own_agents: Some("/x/rhapsody-agent".into()),
-            ..Places::find(&Paths::below(&root))
+            ..AgentLocations::find(&Paths::below(&root))
         };
-        let Plan::Run(command) = plan(&places, &operation("ocf", Some("heartbeat"), "IPaddr2", "monitor"))
+        let Plan::Run(command) = plan(&locations, &operation("ocf", Some("heartbeat"), "IPaddr2", "monitor"))
         else {
             panic!("not found")
         };
@@ -120,9 +119,9 @@ pub mod tests {
         for (name, value) in wanted {
             assert_eq!(command.env.get(name).map(String::as_str), Some(value), "{name}");
         }
-        assert!(command.env["PATH"].starts_with(places.surroundings.tools.to_str().unwrap()));
+        assert!(command.env["PATH"].starts_with(locations.surroundings.tools.to_str().unwrap()));
         assert!(!command.env.keys().any(|name| name.contains('=')));
-        let missing = plan(&places, &operation("ocf", Some("heartbeat"), "apache", "start"));
+        let missing = plan(&locations, &operation("ocf", Some("heartbeat"), "apache", "start"));
         assert!(
             matches!(missing, Plan::Answer { rc: 5, reason, .. } if reason.contains("ocf:heartbeat:apache"))
         );

@@ -1,6 +1,6 @@
-//! Parameters that are `lrm://` in the CIB: their values go to the agent, and no further.
+//! Resolves parameters that are `lrm://` in the CIB. Their values reach the agent, and are removed from its output.
 
-use super::Places;
+use super::AgentLocations;
 use crate::log;
 use rhapsody_agents_run::exec::Finished;
 use rhapsody_agents_run::local_secrets::{self, PLACEHOLDER};
@@ -12,9 +12,9 @@ pub fn any(params: &BTreeMap<String, String>) -> bool {
     params.values().any(|value| value == PLACEHOLDER)
 }
 
-/// The operation with the real values, or why it cannot run.
+/// Returns the operation with its secrets filled in, or the reason why it cannot run.
 pub(super) fn for_operation<'a>(
-    places: &Places,
+    locations: &AgentLocations,
     operation: &'a Operation,
 ) -> Result<Cow<'a, Operation>, String> {
     if !any(&operation.params) {
@@ -22,7 +22,7 @@ pub(super) fn for_operation<'a>(
     }
     let mut operation = operation.clone();
     let (id, task) = (&operation.resource.id, operation.task.as_str());
-    if let Err(reason) = local_secrets::resolve(&places.surroundings.secrets, id, &mut operation.params) {
+    if let Err(reason) = local_secrets::resolve(&locations.surroundings.secrets, id, &mut operation.params) {
         // A refused stop would get the node fenced, and a refused probe would hide a running service.
         if task != "stop" && (task, operation.interval_ms) != ("monitor", 0) {
             return Err(reason);
@@ -33,10 +33,10 @@ pub(super) fn for_operation<'a>(
 }
 
 /// Hides the secrets of a resource in its agent's output. The node hides only the values that are in the CIB.
-pub fn scrub(places: &Places, resource: &str, finished: &mut Finished) {
-    let secrets = local_secrets::values(&places.surroundings.secrets, resource).collect();
+pub fn scrub(locations: &AgentLocations, resource: &str, finished: &mut Finished) {
+    let secrets = local_secrets::values(&locations.surroundings.secrets, resource).collect();
     finished.stderr = rhapsody_cib::secrets::scrub(std::mem::take(&mut finished.stderr), &secrets);
-    // The stdout of a success is the answer of a fence agent, and is not shown.
+    // The stdout of a successful run is never shown, and must stay intact because it is a fence agent's result.
     if finished.end != rhapsody_agents_run::exec::End::Exited(0) {
         finished.stdout = rhapsody_cib::secrets::scrub(std::mem::take(&mut finished.stdout), &secrets);
     }

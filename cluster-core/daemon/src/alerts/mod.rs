@@ -1,9 +1,8 @@
-//! Alerts: programs that are run for events, in the form of /usr/share/pacemaker/alerts.
+//! Runs alert agents for events, with the interface of those in /usr/share/pacemaker/alerts.
 //!
-//! As with Pacemaker each node reports its own operations, every member reports nodes and fencing, and
-//! the DC reports attributes. The programs run as hacluster, by way of the executor. For each
-//! recipient they are started in the order of events, one after the other; one that hangs holds up
-//! the next for ten seconds.
+//! As in Pacemaker, each node reports its own operations, every member reports nodes and fencing, and the DC reports
+//! attributes. The executor runs the agents as hacluster. For each recipient they run one at a time, in the order of
+//! the events. An agent that hangs delays the next one by ten seconds.
 
 use crate::agent::last_line;
 use crate::executor::protocol::Run;
@@ -17,22 +16,22 @@ use rhapsody_protocol::{Event, EventData};
 use rhapsody_story::notice::ALERT_FAILED;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Runs of alerts have this bit, those of fence agents the one above it, and operations none.
-const NUMBERS: u64 = 1 << 62;
-/// So long the next waits for one that has not ended.
-const PATIENCE_MS: u64 = 10_000;
-/// Of one recipient at the same time.
+/// This bit is set in the run numbers of alerts. Fence agents use the bit above it, and operations neither.
+const RUN_NUMBER_BIT: u64 = 1 << 62;
+/// The time for which a running agent delays the next one of the same recipient.
+const HOLD_UP_MS: u64 = 10_000;
+/// The limit of concurrent agents for one recipient.
 const RUNNING_MAX: usize = 8;
-/// For one recipient; later ones are lost.
+/// The limit of queued alerts for one recipient. Further ones are dropped.
 const WAITING_MAX: usize = 1_000;
 pub struct Alerts {
     surroundings: Surroundings,
-    /// Members of the last view.
+    /// The members of the last view.
     members: Option<BTreeSet<String>>,
-    /// How each fencing was asked for here: by node.
+    /// The action of each fencing that was started on this node, by target.
     fencings: BTreeMap<String, String>,
     sequence: u64,
-    last: u64,
+    last_run: u64,
     queues: BTreeMap<String, Queue>,
     running: BTreeMap<u64, String>,
     /// The node attributes that show how the latest runs ended, until they are published.
@@ -46,8 +45,8 @@ struct Queue {
     started_mono_ms: u64,
 }
 
-/// Something that agents are told of.
-struct News {
+/// One alert, before it is matched with its recipients.
+struct Alert {
     kind: Kind,
     /// The attribute that changed.
     name: Option<String>,
@@ -61,20 +60,20 @@ impl Alerts {
             members: None,
             fencings: BTreeMap::new(),
             sequence: 0,
-            // Not used by an earlier node process, whose runs may still be on their way.
-            last: NUMBERS | (incarnation << 20 & (NUMBERS - 1)),
+            // These numbers differ from those of earlier node processes, whose runs may still be in progress.
+            last_run: RUN_NUMBER_BIT | (incarnation << 20 & (RUN_NUMBER_BIT - 1)),
             queues: BTreeMap::new(),
             running: BTreeMap::new(),
             notices: BTreeMap::new(),
         }
     }
 
-    /// Takes an event of the journal; `ids` are the numbers of nodes by name.
-    pub fn heard(&mut self, event: &Event, cib: &Cib, ids: impl Fn(&str) -> Option<u32>) {
-        for news in self.news(event, ids) {
+    /// Queues the alerts for an event of the journal. `ids` maps the name of a node to its id.
+    pub fn on_event(&mut self, event: &Event, cib: &Cib, ids: impl Fn(&str) -> Option<u32>) {
+        for alert in self.alerts_of(event, ids) {
             let wall_s = i64::try_from(event.wall_ms / 1000).unwrap_or(0);
-            for target in targets(cib, news.kind, news.name.as_deref(), wall_s) {
-                let command = self.command(&target, &news, event.wall_ms);
+            for target in targets(cib, alert.kind, alert.name.as_deref(), wall_s) {
+                let command = self.command(&target, &alert, event.wall_ms);
                 let queue = self.queues.entry(target.id).or_default();
                 if queue.waiting.len() < WAITING_MAX {
                     queue.waiting.push_back(command);
@@ -83,16 +82,16 @@ impl Alerts {
         }
     }
 
-    fn news(&mut self, event: &Event, ids: impl Fn(&str) -> Option<u32>) -> Vec<News> {
+    fn alerts_of(&mut self, event: &Event, ids: impl Fn(&str) -> Option<u32>) -> Vec<Alert> {
         let node_id = |node: &str| ids(node).map(|id| id.to_string()).unwrap_or_default();
-        let one = |kind, facts| vec![News { kind, name: None, facts }];
+        let one = |kind, facts| vec![Alert { kind, name: None, facts }];
         match event.data() {
             _ if event.is_elsewhere() => Vec::new(),
             EventData::ViewInstalled { members, anew, .. } => {
                 let (members, restarted) = (BTreeSet::from_iter(members), anew.unwrap_or_default());
-                // Members that were there before this node cause no alert.
+                // The first view causes no alerts, because its members were there before this node.
                 let Some(before) = self.members.replace(members.clone()) else { return Vec::new() };
-                let news = |node: &String, state: &str| News {
+                let alert = |node: &String, state: &str| Alert {
                     kind: Kind::Node,
                     name: None,
                     facts: vec![
@@ -104,7 +103,7 @@ impl Alerts {
                 let lost = before.iter().filter(|node| restarted.contains(*node) || !members.contains(*node));
                 let joined =
                     members.iter().filter(|node| restarted.contains(*node) || !before.contains(*node));
-                lost.map(|node| news(node, "lost")).chain(joined.map(|node| news(node, "member"))).collect()
+                lost.map(|node| alert(node, "lost")).chain(joined.map(|node| alert(node, "member"))).collect()
             }
             EventData::OperationDone {
                 node,
@@ -128,7 +127,7 @@ impl Alerts {
                         ("rsc", resource),
                         ("task", operation),
                         ("interval", or_empty(interval_ms)),
-                        ("desc", described(status.unwrap_or(0), rc).to_owned()),
+                        ("desc", result_text(status.unwrap_or(0), rc).to_owned()),
                         ("status", or_empty(status)),
                         ("target_rc", or_empty(target_rc)),
                         ("rc", rc.to_string()),
@@ -146,7 +145,7 @@ impl Alerts {
             EventData::FenceDeviceFailed { node, reason, .. } => {
                 one(Kind::Fencing, fencing(&node, "", "1", &reason))
             }
-            // Any other success reaches all members as `Fenced`.
+            // All members receive any other success as `Fenced`.
             EventData::FenceSucceeded { node, action, .. } if action == "on" => {
                 one(Kind::Fencing, fencing(&node, &action, "0", ""))
             }
@@ -162,13 +161,13 @@ impl Alerts {
                     ("attribute_name", name.clone()),
                     ("attribute_value", or_empty(value)),
                 ];
-                vec![News { kind: Kind::Attribute, name: Some(name), facts }]
+                vec![Alert { kind: Kind::Attribute, name: Some(name), facts }]
             }
             _ => Vec::new(),
         }
     }
 
-    fn command(&mut self, target: &Target, news: &News, wall_ms: u64) -> Command {
+    fn command(&mut self, target: &Target, alert: &Alert, wall_ms: u64) -> Command {
         self.sequence += 1;
         for (name, _) in target.options.iter().filter(|(_, value)| *value == PLACEHOLDER) {
             log::warning(format!(
@@ -177,8 +176,8 @@ impl Alerts {
             ));
         }
         let seconds = wall_ms / 1000;
-        let facts = news.facts.iter().map(|(name, value)| (*name, value.clone())).chain([
-            ("kind", news.kind.word().to_owned()),
+        let facts = alert.facts.iter().map(|(name, value)| (*name, value.clone())).chain([
+            ("kind", alert.kind.word().to_owned()),
             ("node_sequence", self.sequence.to_string()),
             ("timestamp", sys::local_time(&target.timestamp, wall_ms)),
             ("timestamp_epoch", seconds.to_string()),
@@ -187,20 +186,20 @@ impl Alerts {
         target.command(&self.surroundings, facts)
     }
 
-    /// What is to be started now.
+    /// Returns the runs that can start.
     pub fn next(&mut self, now_mono_ms: u64) -> Vec<Run> {
         let mut runs = Vec::new();
         for (id, queue) in &mut self.queues {
             while queue.is_ready(now_mono_ms)
                 && let Some(command) = queue.waiting.pop_front()
             {
-                self.last += 1;
+                self.last_run += 1;
                 queue.running += 1;
                 queue.started_mono_ms = now_mono_ms;
-                self.running.insert(self.last, id.clone());
+                self.running.insert(self.last_run, id.clone());
                 let label = format!("alert {id}");
                 runs.push(Run {
-                    id: self.last,
+                    id: self.last_run,
                     tag: String::new(),
                     label,
                     command,
@@ -212,19 +211,19 @@ impl Alerts {
         runs
     }
 
-    /// How many run or wait.
-    pub fn open(&self) -> usize {
+    /// The number of alerts that are running or queued.
+    pub fn pending(&self) -> usize {
         self.queues.values().map(|queue| queue.running + queue.waiting.len()).sum()
     }
 
-    /// When to look for the next.
+    /// The time at which [`next`](Self::next) must be called, if no run ends earlier.
     pub fn deadline(&self) -> Option<u64> {
         let waiting =
             self.queues.values().filter(|queue| !queue.waiting.is_empty() && queue.running < RUNNING_MAX);
-        waiting.map(|queue| queue.started_mono_ms + PATIENCE_MS).min()
+        waiting.map(|queue| queue.started_mono_ms + HOLD_UP_MS).min()
     }
 
-    /// Whether this run was one of ours.
+    /// Records the end of a run. Returns false if the run was not an alert.
     pub fn finished(&mut self, id: u64, finished: &Finished) -> bool {
         let Some(target) = self.running.remove(&id) else { return false };
         if let Some(queue) = self.queues.get_mut(&target) {
@@ -241,7 +240,7 @@ impl Alerts {
 
 impl Queue {
     fn is_ready(&self, now_mono_ms: u64) -> bool {
-        let is_late = now_mono_ms >= self.started_mono_ms + PATIENCE_MS;
+        let is_late = now_mono_ms >= self.started_mono_ms + HOLD_UP_MS;
         self.running == 0 || (is_late && self.running < RUNNING_MAX)
     }
 }
@@ -260,8 +259,8 @@ fn fencing(node: &str, action: &str, rc: &str, reason: &str) -> Vec<(&'static st
     ]
 }
 
-/// Pacemaker's words for how an operation ended.
-fn described(status: i32, rc: i32) -> &'static str {
+/// Pacemaker's description of an operation's result.
+fn result_text(status: i32, rc: i32) -> &'static str {
     match (status, rc) {
         (0, 0) => "ok",
         (0, 1) => "error",

@@ -1,3 +1,5 @@
+//! Tests which alerts an event causes, their environment, and their order.
+
 use super::*;
 use rhapsody_host::Paths;
 use serde_json::{Value, json};
@@ -15,7 +17,7 @@ fn alerts() -> Alerts {
     Alerts::new(surroundings, 1)
 }
 
-fn tell(alerts: &mut Alerts, code: &str, fields: Value) {
+fn publish(alerts: &mut Alerts, code: &str, fields: Value) {
     let event = Event {
         number: 1,
         wall_ms: 1_700_000_000_964,
@@ -24,14 +26,14 @@ fn tell(alerts: &mut Alerts, code: &str, fields: Value) {
         text: String::new(),
         fields,
     };
-    alerts.heard(&event, &Cib::parse(CIB).unwrap(), |node| node.strip_prefix('n')?.parse().ok());
+    alerts.on_event(&event, &Cib::parse(CIB).unwrap(), |node| node.strip_prefix('n')?.parse().ok());
 }
 
 fn ended(rc: i32) -> Finished {
     Finished { end: End::Exited(rc), stdout: String::new(), stderr: String::new(), cut: false, elapsed_ms: 1 }
 }
 
-fn of<'a>(run: &'a Run, name: &str) -> &'a str {
+fn variable<'a>(run: &'a Run, name: &str) -> &'a str {
     run.command.env.get(&format!("CRM_alert_{name}")).map_or("", String::as_str)
 }
 
@@ -40,13 +42,13 @@ fn operation(rc: i64, target_rc: i64, interval_ms: u64) -> Value {
         "rc": rc, "target_rc": target_rc, "status": 0, "exec_ms": 63})
 }
 
-/// What the agents of a real Pacemaker 2.1.5 got.
+/// The expected values were recorded from Pacemaker 2.1.5.
 #[test]
 fn agents_get_what_pacemaker_gives_them() {
     let mut alerts = alerts();
-    tell(&mut alerts, "operation", operation(7, 7, 0));
-    assert!(alerts.next(0).is_empty(), "a probe that finds what was expected is no news");
-    tell(&mut alerts, "operation", operation(0, 0, 10_000));
+    publish(&mut alerts, "operation", operation(7, 7, 0));
+    assert!(alerts.next(0).is_empty(), "a probe that finds what was expected causes no alert");
+    publish(&mut alerts, "operation", operation(0, 0, 10_000));
     let runs = alerts.next(0);
     assert_eq!(runs.len(), 2);
     let expected = [
@@ -67,10 +69,10 @@ fn agents_get_what_pacemaker_gives_them() {
         ("version", "3.0.2"),
     ];
     for (name, value) in expected {
-        assert_eq!(of(&runs[0], name), value, "{name}");
+        assert_eq!(variable(&runs[0], name), value, "{name}");
     }
-    assert!(of(&runs[0], "timestamp").ends_with(":20.964000"), "{}", of(&runs[0], "timestamp"));
-    assert_eq!((of(&runs[1], "recipient"), of(&runs[1], "node_sequence")), ("two", "2"));
+    assert!(variable(&runs[0], "timestamp").ends_with(":20.964000"), "{}", variable(&runs[0], "timestamp"));
+    assert_eq!((variable(&runs[1], "recipient"), variable(&runs[1], "node_sequence")), ("two", "2"));
     let command = &runs[0].command;
     assert_eq!((command.env["debug"].as_str(), command.env["CRM_notify_rsc"].as_str()), ("x", "d"));
     assert_eq!(command.args.last().unwrap(), "/x/agent");
@@ -78,10 +80,10 @@ fn agents_get_what_pacemaker_gives_them() {
 }
 
 #[test]
-fn nodes_fencings_and_attributes_are_told_of() {
+fn membership_fencing_and_attributes_cause_alerts() {
     let mut alerts = alerts();
-    let mut news = |code: &str, fields: Value| -> Vec<[String; 4]> {
-        tell(&mut alerts, code, fields);
+    let mut alerts_of = |code: &str, fields: Value| -> Vec<[String; 4]> {
+        publish(&mut alerts, code, fields);
         let mut runs = Vec::new();
         while let next = alerts.next(0)
             && !next.is_empty()
@@ -91,56 +93,60 @@ fn nodes_fencings_and_attributes_are_told_of() {
             }
             runs.extend(next);
         }
-        let ones = runs.iter().filter(|run| of(run, "recipient") == "one");
-        ones.map(|run| ["kind", "node", "nodeid", "desc"].map(|name| of(run, name).to_owned())).collect()
+        let to_first = runs.iter().filter(|run| variable(run, "recipient") == "one");
+        to_first
+            .map(|run| ["kind", "node", "nodeid", "desc"].map(|name| variable(run, name).to_owned()))
+            .collect()
     };
-    assert!(news("view_installed", json!({"members": ["n1", "n2"]})).is_empty());
-    assert!(news("view_installed", json!({"members": ["n1", "n2"]})).is_empty());
+    assert!(alerts_of("view_installed", json!({"members": ["n1", "n2"]})).is_empty());
+    assert!(alerts_of("view_installed", json!({"members": ["n1", "n2"]})).is_empty());
     assert_eq!(
-        news("view_installed", json!({"members": ["n1", "n3"]})),
+        alerts_of("view_installed", json!({"members": ["n1", "n3"]})),
         [["node", "n2", "2", "lost"], ["node", "n3", "3", "member"]]
     );
     assert_eq!(
-        news("view_installed", json!({"members": ["n1", "n3"], "anew": ["n3"]})),
+        alerts_of("view_installed", json!({"members": ["n1", "n3"], "anew": ["n3"]})),
         [["node", "n3", "3", "lost"], ["node", "n3", "3", "member"]]
     );
-    assert!(news("fence", json!({"node": "n2", "action": "off", "phase": "start"})).is_empty());
+    assert!(alerts_of("fence", json!({"node": "n2", "action": "off", "phase": "start"})).is_empty());
     assert!(
-        news("fence", json!({"node": "n2", "action": "off", "phase": "done", "result": "ok"})).is_empty()
+        alerts_of("fence", json!({"node": "n2", "action": "off", "phase": "done", "result": "ok"}))
+            .is_empty()
     );
-    let fenced = news("fenced", json!({"node": "n2"}));
+    let fenced = alerts_of("fenced", json!({"node": "n2"}));
     assert!(
         fenced.len() == 1
             && fenced[0][3].starts_with("Operation off of n2 by")
             && fenced[0][3].ends_with(": OK"),
         "{fenced:?}"
     );
-    assert_eq!(news("attribute", json!({"node": "n2", "name": "ping", "value": "100"})).len(), 1);
+    assert_eq!(alerts_of("attribute", json!({"node": "n2", "name": "ping", "value": "100"})).len(), 1);
     assert!(
-        news("attribute", json!({"node": "n2", "name": "ping", "value": "1", "elsewhere": true})).is_empty()
+        alerts_of("attribute", json!({"node": "n2", "name": "ping", "value": "1", "elsewhere": true}))
+            .is_empty()
     );
-    assert!(news("dc", json!({"node": "n1"})).is_empty());
+    assert!(alerts_of("dc", json!({"node": "n1"})).is_empty());
 }
 
 #[test]
 fn each_recipient_hears_in_order_and_a_hung_agent_holds_up_nobody() {
     let mut alerts = alerts();
     for rc in 1..=3 {
-        tell(&mut alerts, "operation", operation(rc, 0, 10_000));
+        publish(&mut alerts, "operation", operation(rc, 0, 10_000));
     }
     let started = |runs: &[Run]| -> Vec<String> {
-        runs.iter().map(|run| format!("{} {}", of(run, "recipient"), of(run, "rc"))).collect()
+        runs.iter().map(|run| format!("{} {}", variable(run, "recipient"), variable(run, "rc"))).collect()
     };
     let first = alerts.next(0);
     assert_eq!(started(&first), ["one 1", "two 1"]);
     assert!(alerts.next(10).is_empty());
-    // The agent for one hangs, that for two does not.
+    // The agent for the first recipient hangs, and the one for the second ends.
     assert!(alerts.finished(first[1].id, &ended(1)));
     let second = alerts.next(20);
     assert_eq!(started(&second), ["two 2"]);
-    assert!(alerts.next(5000).is_empty(), "to send a mail takes seconds");
-    assert_eq!(alerts.deadline(), Some(PATIENCE_MS));
-    assert_eq!(started(&alerts.next(PATIENCE_MS)), ["one 2"]);
+    assert!(alerts.next(5000).is_empty(), "a slow agent, such as one that sends mail, is awaited");
+    assert_eq!(alerts.deadline(), Some(HOLD_UP_MS));
+    assert_eq!(started(&alerts.next(HOLD_UP_MS)), ["one 2"]);
     assert!(alerts.finished(second[0].id, &ended(0)) && !alerts.finished(7, &ended(0)));
-    assert_eq!(started(&alerts.next(PATIENCE_MS)), ["two 3"]);
+    assert_eq!(started(&alerts.next(HOLD_UP_MS)), ["two 3"]);
 }

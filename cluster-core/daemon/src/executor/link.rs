@@ -1,4 +1,4 @@
-//! The executor's end of its connection to the node process: frames in, frames out, never blocking.
+//! The executor's end of its connection to the node process. It reads and writes frames without blocking.
 
 use super::protocol::{FRAME_BYTES_MAX, ToExecutor, ToNode};
 use anyhow::bail;
@@ -42,7 +42,7 @@ impl Link {
         Ok(())
     }
 
-    /// Reads what is there. An error is the end of this connection, after the messages before it.
+    /// Returns the messages that have arrived. An error means that the connection has ended after those messages.
     pub fn receive(&mut self) -> (Vec<ToExecutor>, anyhow::Result<()>) {
         let mut chunk = [0; 16 << 10];
         let end = loop {

@@ -1,4 +1,4 @@
-//! One core on a machine: the lock file, its owner's pid and start time for those who look for it.
+//! The lock that allows only one core on a machine, and the file that names its owner by pid and start time.
 
 use anyhow::{Context, bail};
 use rhapsody_host::Process;
@@ -15,16 +15,17 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// Takes the lock, waiting at most `patience` for an owner that is just dying.
-    pub fn take(path: &Path, patience: Duration) -> anyhow::Result<Lock> {
-        // Whoever may read a file may lock it, and everybody may read who runs.
+    /// Takes the lock. Waits at most `timeout` for an owner that is exiting.
+    pub fn take(path: &Path, timeout: Duration) -> anyhow::Result<Lock> {
+        // The lock is a separate, private file: any user who can read a file can lock it, and the pid file is
+        // world-readable.
         let lock = open(&path.with_extension("lock"), 0o600)?;
-        let give_up = Instant::now() + patience;
-        // Earlier versions have another lock.
+        let deadline = Instant::now() + timeout;
+        // The owner is checked too, because earlier versions use another lock.
         while rustix::fs::flock(&lock, FlockOperation::NonBlockingLockExclusive).is_err()
             || owner(path).is_some()
         {
-            if Instant::now() >= give_up {
+            if Instant::now() >= deadline {
                 let owner =
                     owner(path).map_or("another process".to_owned(), |p| format!("process {}", p.pid));
                 bail!(
@@ -35,7 +36,7 @@ impl Lock {
             }
             std::thread::sleep(Duration::from_millis(2));
         }
-        // It is empty at no moment: that would say that the last owner has left in order.
+        // The file must never be empty here, because that would mean that the last owner has shut down cleanly.
         let (mut file, me) = (open(path, 0o644)?, format!("{}\n", Process::current()));
         file.write_all(me.as_bytes())
             .and_then(|()| file.set_len(me.len() as u64))
@@ -43,7 +44,7 @@ impl Lock {
         Ok(Lock { path: path.to_owned(), _file: lock })
     }
 
-    /// Empties the file: nobody runs any more.
+    /// Empties the pid file, which marks a clean shutdown.
     pub fn release(self) {
         let _ = fs::write(&self.path, "");
     }
@@ -54,7 +55,7 @@ fn open(path: &Path, mode: u32) -> anyhow::Result<File> {
     file.with_context(|| format!("cannot open {}", path.display()))
 }
 
-/// Who wrote the lock last, if it lives.
+/// The process that took the lock last, if it is still alive.
 pub fn owner(path: &Path) -> Option<Process> {
     fs::read_to_string(path).ok()?.parse().ok().filter(|process: &Process| process.is_alive())
 }
@@ -71,9 +72,12 @@ mod tests {
         let refused = Lock::take(&path, Duration::from_millis(5)).err().unwrap().to_string();
         assert!(refused.contains(&std::process::id().to_string()), "{refused}");
         lock.release();
-        let anybody = File::open(&path).unwrap();
-        rustix::fs::flock(&anybody, FlockOperation::LockShared).unwrap();
-        assert!(Lock::take(&path, Duration::from_secs(5)).is_ok(), "who may only read keeps the core out");
+        let reader = File::open(&path).unwrap();
+        rustix::fs::flock(&reader, FlockOperation::LockShared).unwrap();
+        assert!(
+            Lock::take(&path, Duration::from_secs(5)).is_ok(),
+            "a reader of the pid file must not lock the core out"
+        );
         fs::remove_file(path.with_extension("lock")).unwrap();
         fs::remove_file(path).unwrap();
     }

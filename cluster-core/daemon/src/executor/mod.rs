@@ -1,14 +1,14 @@
-//! The executor: a small and steady process that supervises agents and the node process.
+//! The executor: a small, long-lived process that supervises agents and the node process.
 //!
-//! One thread, one poll loop, because every operation is forked from here (see [`supervised`]). It
-//! decides nothing about resources. It remembers, for the next node process: blobs it does not
-//! understand, and results nobody has acknowledged. If it dies itself, the node process starts its
-//! successor, which adopts the node process and all operations.
+//! It has one thread and one poll loop, because every operation is forked from it (see [`supervised`]). It makes no
+//! decisions about resources. For the next node process it keeps opaque values, and the results that were not
+//! acknowledged. If the executor dies, the node process starts a successor, which adopts the node process and all
+//! operations.
 
 mod follow;
-mod keeper;
 mod link;
 pub mod lock;
+mod node_supervision;
 pub mod protocol;
 mod remembered;
 mod supervised;
@@ -17,7 +17,7 @@ use crate::{log, sys};
 use anyhow::Context;
 use link::Link;
 use lock::Lock;
-use protocol::{Known, OperationResult, Run, ToExecutor, ToNode};
+use protocol::{KnownOperation, OperationResult, Run, ToExecutor, ToNode};
 use rhapsody_host::Paths;
 use rhapsody_host::Process;
 use rhapsody_host::files;
@@ -31,11 +31,11 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use supervised::Supervised;
 
-/// More operations than this at once are refused.
+/// Further concurrent operations are refused.
 const OPERATIONS_MAX: usize = 1024;
-/// A node process that is there but does not connect for so long is replaced.
-const CONNECT_PATIENCE: Duration = Duration::from_secs(3);
-/// Between SIGTERM and SIGKILL for operations that are cancelled.
+/// A running node process that has no connection for this long is replaced.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time between SIGTERM and SIGKILL for a cancelled operation.
 const GRACE: Duration = Duration::from_secs(5);
 
 /// How the executor is started.
@@ -43,9 +43,10 @@ pub struct Options {
     pub paths: Paths,
     /// Arguments for the node process.
     pub node_args: Vec<String>,
-    /// Started by a node process whose executor died: its lock may take a moment to go.
+    /// Set if a node process has started this executor to replace a dead one, whose lock may take a moment to be
+    /// released.
     pub successor: bool,
-    /// Started by a service manager: stand by a core that runs already.
+    /// Set by a service manager. If a core is already running, this process [follows](follow) it.
     pub follow: bool,
 }
 
@@ -58,12 +59,12 @@ struct NodeProcess {
 struct Executor {
     options: Options,
     program: PathBuf,
-    folder: PathBuf,
+    directory: PathBuf,
     listener: UnixListener,
     signals: OwnedFd,
     node: Option<NodeProcess>,
     link: Option<Link>,
-    /// When a node process without a connection is replaced.
+    /// The time at which a node process that has not connected is replaced.
     connect_by: Option<Instant>,
     restart_at: Option<Instant>,
     restart_delay: Duration,
@@ -77,30 +78,31 @@ struct Executor {
 
 struct Leaving {
     detach: bool,
-    give_up: Instant,
+    deadline: Instant,
 }
 
-/// Runs until the node process leaves; the exit code of the program.
+/// Runs until the node process shuts down or detaches. Returns the exit code of the program.
 pub fn run(options: Options) -> anyhow::Result<i32> {
-    // Agents and the node process are watched by it. Without it each would count as lost, although it runs.
+    // Agents and the node process are watched through pidfds. Without them, every running process would count as
+    // lost.
     rustix::process::pidfd_open(rustix::process::getpid(), rustix::process::PidfdFlags::empty())
         .context("the system call pidfd_open does not work here; Rhapsody needs Linux 5.3 or later")?;
     let run = options.paths.run();
-    let folder = run.join("executor");
-    // Others come through here to the socket of pcsd.
+    let directory = run.join("executor");
+    // This directory is not private, because other users must reach pcsd's socket in it.
     std::fs::create_dir_all(&run).with_context(|| format!("cannot make {}", run.display()))?;
-    files::private_folder(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    files::private_folder(&directory).with_context(|| format!("cannot make {}", directory.display()))?;
     let _ = files::private_folder(&options.paths.log());
     if options.follow && follow::until_over(&options.paths)? {
         return Ok(0);
     }
-    let patience = if options.successor { Duration::from_millis(500) } else { Duration::ZERO };
-    let lock = Lock::take(&options.paths.core_lock(), patience)?;
+    let lock_timeout = if options.successor { Duration::from_millis(500) } else { Duration::ZERO };
+    let lock = Lock::take(&options.paths.core_lock(), lock_timeout)?;
     log::open(&options.paths.log(), "executor");
-    // Before signals are blocked, so that a stop ends it.
+    // This comes before signals are blocked, so that a stop interrupts the delay.
     crate::feeder::start_delay::wait(&options.paths);
     let signals = sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGCHLD, libc::SIGPIPE])?;
-    // The last to go when memory is short; children put it back.
+    // Makes the OOM killer choose this process last. Child processes reset the value.
     let _ = fs::write("/proc/self/oom_score_adj", "-900");
     let path = options.paths.executor_socket();
     let _ = fs::remove_file(&path);
@@ -109,8 +111,8 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
     listener.set_nonblocking(true)?;
     let mut executor = Executor {
         program: std::env::current_exe().context("cannot find my own program")?,
-        remembered: remembered::Remembered::load(folder.join("remember")),
-        folder,
+        remembered: remembered::Remembered::load(directory.join("remember")),
+        directory,
         listener,
         signals,
         node: None,
@@ -118,7 +120,7 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
         connect_by: None,
         restart_at: Some(Instant::now()),
         restart_delay: Duration::ZERO,
-        // The port of a node process that has just been killed is free in a moment.
+        // A successor retries a failed start: the port of a node process that was just killed will soon be free.
         greeted_once: options.successor,
         operations: BTreeMap::new(),
         terminate: false,
@@ -134,9 +136,9 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
 }
 
 impl Executor {
-    /// Takes over what an earlier executor of this boot left.
+    /// Takes over the operations and the node process of an earlier executor of this boot.
     fn adopt(&mut self) {
-        for operation in Supervised::adopt_all(&self.folder) {
+        for operation in Supervised::adopt_all(&self.directory) {
             log::info(format!(
                 "adopted {}{}",
                 operation.label,
@@ -150,7 +152,7 @@ impl Executor {
         if let Some((process, watch)) = node.and_then(|p| Some((p, p.watch()?))) {
             log::info(format!("adopted the node process {}", process.pid));
             self.node = Some(NodeProcess { process, watch, since: Instant::now() });
-            self.connect_by = Some(Instant::now() + CONNECT_PATIENCE);
+            self.connect_by = Some(Instant::now() + CONNECT_TIMEOUT);
             self.restart_at = None;
             self.greeted_once = true;
         }
@@ -159,19 +161,19 @@ impl Executor {
     fn serve(&mut self) -> anyhow::Result<i32> {
         loop {
             self.reap();
-            if let Some(code) = self.turn()? {
+            if let Some(code) = self.step()? {
                 return Ok(code);
             }
             self.wait()?;
         }
     }
 
-    /// Everything that is due; the exit code when all is over.
-    fn turn(&mut self) -> anyhow::Result<Option<i32>> {
+    /// Does all work that is due. Returns the exit code if the executor is to end.
+    fn step(&mut self) -> anyhow::Result<Option<i32>> {
         let now = Instant::now();
         while let Some(signal) = sys::next_signal(&self.signals) {
             if signal == libc::SIGHUP {
-                // The configuration is the node process's affair.
+                // The node process reads the configuration.
                 if let Some(node) = &self.node {
                     node.process.signal_group(Signal::HUP);
                 }
@@ -179,13 +181,13 @@ impl Executor {
             if matches!(signal, libc::SIGTERM | libc::SIGINT) && !self.terminate {
                 log::info("asked to end: leaving in order");
                 self.terminate = true;
-                self.tell(&ToNode::Terminate);
+                self.send(&ToNode::Terminate);
             }
         }
         while let Ok((stream, _)) = self.listener.accept() {
             self.accept(stream);
         }
-        self.hear();
+        self.receive_messages();
         for id in self.ended_operations() {
             self.finish(id);
         }
@@ -213,42 +215,42 @@ impl Executor {
         if !peer.is_ok_and(|peer| peer.uid == own) {
             return;
         }
-        // What the last one said before it went away still counts.
-        self.hear();
+        // The last messages of the previous connection still count.
+        self.receive_messages();
         match Link::new(stream) {
             Ok(link) => self.link = Some(link),
             Err(error) => log::error(format!("cannot talk to the node process: {error}")),
         }
     }
 
-    fn tell(&mut self, message: &ToNode) {
+    fn send(&mut self, message: &ToNode) {
         let Some(link) = &mut self.link else { return };
         if let Err(error) = link.send(message) {
             log::warning(format!("connection to the node process: {error:#}"));
-            self.unlink();
+            self.disconnect();
         }
     }
 
-    fn unlink(&mut self) {
+    fn disconnect(&mut self) {
         self.link = None;
         if self.node.is_some() {
-            self.connect_by = Some(Instant::now() + CONNECT_PATIENCE);
+            self.connect_by = Some(Instant::now() + CONNECT_TIMEOUT);
         }
     }
 
-    fn hear(&mut self) {
+    fn receive_messages(&mut self) {
         let Some(link) = &mut self.link else { return };
         let flushed = link.flush();
         let (messages, end) = link.receive();
         for message in messages {
-            self.obey(message);
+            self.handle_message(message);
         }
         if flushed.and(end).is_err() && self.link.is_some() {
-            self.unlink();
+            self.disconnect();
         }
     }
 
-    fn obey(&mut self, message: ToExecutor) {
+    fn handle_message(&mut self, message: ToExecutor) {
         match message {
             ToExecutor::Hello { pid } => {
                 self.connect_by = None;
@@ -258,14 +260,14 @@ impl Executor {
                 }
                 let operations = self.operations.values().map(known).collect();
                 let remembered = self.remembered.values.clone();
-                self.tell(&ToNode::Hello { remembered, operations });
+                self.send(&ToNode::Hello { remembered, operations });
                 if self.terminate {
-                    self.tell(&ToNode::Terminate);
+                    self.send(&ToNode::Terminate);
                 }
             }
             ToExecutor::Run(run) => self.start(*run),
             ToExecutor::Acknowledge { id } => {
-                // Acknowledged while it runs makes no sense and would lose it: ignored.
+                // The acknowledgement of a running operation is ignored, because it would lose the result.
                 if self.operations.get(&id).is_some_and(|operation| operation.result.is_some())
                     && let Some(operation) = self.operations.remove(&id)
                 {
@@ -280,7 +282,7 @@ impl Executor {
             ToExecutor::Remember { key, value } => self.remembered.set(key, value),
             ToExecutor::Leave { detach } => {
                 self.remembered.write_missing();
-                self.leaving = Some(Leaving { detach, give_up: Instant::now() + GRACE });
+                self.leaving = Some(Leaving { detach, deadline: Instant::now() + GRACE });
             }
         }
     }
@@ -288,22 +290,24 @@ impl Executor {
     fn start(&mut self, run: Run) {
         let id = run.id;
         if self.operations.contains_key(&id) {
-            // Said twice by a node process that was not sure: it runs, or has run.
+            // The node process repeats a request if it cannot tell whether it arrived. The operation must not run
+            // twice.
             if self.operations[&id].result.is_some() {
                 self.finish(id);
             }
             return;
         }
         let operation = if self.operations.len() >= OPERATIONS_MAX {
-            let mut refused = Supervised::start(&self.folder, Run { start_before_mono_ms: Some(0), ..run });
+            let mut refused =
+                Supervised::start(&self.directory, Run { start_before_mono_ms: Some(0), ..run });
             refused.result = Some(OperationResult::refused("too many operations at once"));
             refused
         } else {
-            Supervised::start(&self.folder, run)
+            Supervised::start(&self.directory, run)
         };
-        let over = operation.result.is_some();
+        let is_finished = operation.result.is_some();
         self.operations.insert(id, operation);
-        if over {
+        if is_finished {
             self.finish(id);
         }
     }
@@ -319,12 +323,12 @@ impl Executor {
             operation.collect();
         }
         if let Some(result) = operation.result.clone() {
-            self.tell(&ToNode::Finished { id, result: Box::new(result) });
+            self.send(&ToNode::Finished { id, result: Box::new(result) });
         }
     }
 
-    /// After an orderly leave only what is about resources that go on is left for a next life; after
-    /// `detach` everything is.
+    /// After a shutdown, kills the operations and keeps only the values about resources that may still be running.
+    /// After a detach, everything is kept for the next core.
     fn clean(&mut self, detach: bool) {
         if detach {
             return;
@@ -348,7 +352,7 @@ impl Executor {
         waits.extend(
             self.operations.values().filter_map(|o| Some(PollFd::new(o.watch.as_ref()?, PollFlags::IN))),
         );
-        let deadline = [self.connect_by, self.restart_at, self.leaving.as_ref().map(|l| l.give_up)]
+        let deadline = [self.connect_by, self.restart_at, self.leaving.as_ref().map(|l| l.deadline)]
             .into_iter()
             .chain(self.operations.values().map(|operation| operation.kill_at))
             .flatten()
@@ -361,8 +365,8 @@ impl Executor {
     }
 }
 
-fn known(operation: &Supervised) -> Known {
-    Known { id: operation.id, tag: operation.tag.clone(), result: operation.result.clone() }
+fn known(operation: &Supervised) -> KnownOperation {
+    KnownOperation { id: operation.id, tag: operation.tag.clone(), result: operation.result.clone() }
 }
 
 fn readable(fd: BorrowedFd<'_>) -> bool {

@@ -1,42 +1,41 @@
-//! What executor and node process say to each other over /run/rhapsody/executor.sock.
+//! The messages between the executor and the node process, over /run/rhapsody/executor.sock.
 //!
-//! Frames of JSON (the frame of the core socket). The node process connects and greets; the
-//! executor answers with what it has kept: the blobs to remember and every operation that the node
-//! process has not acknowledged, so that neither side's crash loses or repeats one. Unknown fields
-//! are ignored; both sides are the same program, but one may be newer for the time of an upgrade.
+//! They are JSON, framed as on the core socket. The node process connects and sends `Hello`. The executor replies
+//! with the stored values and every unacknowledged operation, so that a crash of either side neither loses nor
+//! repeats an operation. Unknown fields are ignored, because one side may be newer during an upgrade.
 
 use rhapsody_agents_run::exec;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// No frame between the two is longer.
+/// The limit for a frame in either direction.
 pub const FRAME_BYTES_MAX: usize = 64 << 20;
 
-/// Node process -> executor.
+/// A message from the node process to the executor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case")]
 pub enum ToExecutor {
-    /// First of all.
+    /// The first message of a connection.
     Hello {
         pid: u32,
     },
     Run(Box<Run>),
-    /// Its result has arrived and need not be kept.
+    /// The result of this operation has arrived, so the executor can drop it.
     Acknowledge {
         id: u64,
     },
-    /// End this operation now (SIGTERM, then SIGKILL, to its group).
+    /// Ends this operation with SIGTERM, and then SIGKILL, to its process group.
     Cancel {
         id: u64,
     },
-    /// Keep this for the next node process; `None` forgets it. Base64.
+    /// Stores a value, usually in Base64, for the next node process. `None` deletes it.
     Remember {
         key: String,
         value: Option<String>,
     },
-    /// The node process is about to exit and wants no successor.
+    /// The node process is about to exit, and must not be restarted.
     Leave {
-        /// Resources stay, and so do blobs and results, for the core that comes next.
+        /// Resources keep running, and stored values and results are kept for the next core.
         detach: bool,
     },
 }
@@ -44,59 +43,59 @@ pub enum ToExecutor {
 /// One operation to run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Run {
-    /// Unique over the lives of all node processes of this boot.
+    /// Unique among all node processes of this boot.
     pub id: u64,
-    /// What the node process needs to know it again; nothing to the executor.
+    /// Lets a later node process recognise the run. The executor does not interpret it.
     pub tag: String,
-    /// For logs.
+    /// Names the run in the log.
     pub label: String,
     pub command: exec::Command,
-    /// Not to be started after this time of the monotonic clock: who was asleep for longer than
-    /// `token` acts on a view that may be gone.
+    /// The latest start, on the monotonic clock. A node that has stalled for longer than `token` may be acting on an
+    /// outdated view.
     pub start_before_mono_ms: Option<u64>,
 }
 
-/// Executor -> node process.
+/// A message from the executor to the node process.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "is", rename_all = "snake_case")]
 pub enum ToNode {
     Hello {
         remembered: BTreeMap<String, String>,
-        operations: Vec<Known>,
+        operations: Vec<KnownOperation>,
     },
     Finished {
         id: u64,
         result: Box<OperationResult>,
     },
-    /// SIGTERM: leave in order.
+    /// The executor has received SIGTERM, so the node must shut down cleanly.
     Terminate,
 }
 
-/// An operation the executor knows of.
+/// An operation that is running, or has finished and was not acknowledged.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Known {
+pub struct KnownOperation {
     pub id: u64,
     pub tag: String,
-    /// `None`: still running.
+    /// `None` while it is running.
     pub result: Option<OperationResult>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct OperationResult {
     pub finished: exec::Finished,
-    /// Monotonic; 0 where it never ran.
+    /// 0 if it never ran.
     pub started_mono_ms: u64,
     pub started_wall_ms: u64,
-    /// It ran and nobody saw how it ended.
+    /// It was started, but its result is unknown.
     pub lost: bool,
-    /// It was not even tried, which is nobody's failure.
+    /// The executor declined to start it, which is not a failure of the resource.
     #[serde(default)]
     pub refused: bool,
 }
 
 impl OperationResult {
-    /// Of something that could not be run.
-    pub fn never(why: &str) -> OperationResult {
+    /// The result of a command that could not be started.
+    pub fn not_started(why: &str) -> OperationResult {
         OperationResult {
             finished: exec::Finished {
                 end: exec::End::NotStarted(why.to_owned()),
@@ -113,6 +112,6 @@ impl OperationResult {
     }
 
     pub fn refused(why: &str) -> OperationResult {
-        OperationResult { refused: true, ..OperationResult::never(why) }
+        OperationResult { refused: true, ..OperationResult::not_started(why) }
     }
 }

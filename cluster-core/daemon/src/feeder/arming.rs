@@ -17,7 +17,7 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
-/// How long the last disks are awaited once a majority is there.
+/// How long the remaining disks are awaited once a majority has responded.
 const ALL_DISKS_TIME: Duration = Duration::from_millis(1500);
 /// Storage may appear some time after the boot. `cluster start` must still be waiting, to show the error.
 const MAJORITY_TIME: Duration = Duration::from_secs(8);
@@ -27,7 +27,7 @@ const TICK: Duration = Duration::from_millis(timing::TICK_MS);
 
 pub struct Armed {
     pub device: Device,
-    /// As the device reports it.
+    /// The timeout that the device reports.
     pub timeout_s: u32,
     pub late_disks: BTreeSet<usize>,
 }
@@ -52,7 +52,7 @@ impl Refused {
     }
 }
 
-/// After an error the device is disarmed, or else in `refused`, from where the next call takes it.
+/// After an error the device is disarmed. If it cannot be, it is stored in `refused`, and the next call reuses it.
 pub fn arm(
     paths: &Paths,
     settings: &Settings,

@@ -19,13 +19,13 @@ use std::time::Duration;
 const QUIET_MS: u64 = 500;
 /// A timeout action other than a reset must be this far ahead of the watchdog.
 const LEAD_MS: u64 = 500;
-/// For a last line to reach the log, and again for a flush.
+/// The time allowed for a last line to reach the log, and again for a flush.
 const WRITE_TIME: Duration = Duration::from_millis(50);
 
 pub(super) struct Watchdog {
     pub settings: Settings,
     pub armed: Announcement,
-    /// `None` after the death of both a feeder and its standby, until it may be fed again.
+    /// `None` after both a feeder and its standby have died, until the watchdog may be fed again.
     pub device: Option<Device>,
     pub readers: Readers,
     pub memory: Memory,
@@ -46,8 +46,9 @@ impl Watchdog {
         let mut pauses = Pauses { fed_at: clock::mono_ms(), logged: None };
         let all_read_by = clock::mono_ms() + timing::disk_lease_ms(self.armed.timeout_s);
         loop {
-            self.take_readings(&mut feeder);
-            // In this order, a process that has ended is seen with its last grant.
+            self.handle_readings(&mut feeder);
+            // The process is checked before the grant is read, so that the last grant of an ended process is not
+            // missed.
             let ended = state.serves.filter(|process| !process.is_alive());
             grant = shell.grants.read().or(grant);
             state.serves = grant.map(|grant| grant.by);
@@ -91,7 +92,7 @@ impl Watchdog {
         }
     }
 
-    fn take_readings(&self, feeder: &mut Feeder) {
+    fn handle_readings(&self, feeder: &mut Feeder) {
         for reading in self.readers.readings.try_iter() {
             if reading.cleared {
                 feeder.handle_cleared(reading.disk, clock::mono_ms());
@@ -138,7 +139,7 @@ fn lock_memory(shell: &Shell) {
         let text = "RLIMIT_MEMLOCK leaves some memory unlocked, so heavy paging can reset this machine";
         shell.log.warn(text.to_owned());
     }
-    // On another thread, because it reads the program from the disk.
+    // This runs on another thread, because it reads the program from the disk.
     let _ = super::spawn("lock", sys::lock_code);
 }
 

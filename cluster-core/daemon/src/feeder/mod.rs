@@ -30,7 +30,7 @@ use std::time::Duration;
 
 const PRIORITY: i32 = 50;
 const STACK_BYTES: usize = 128 << 10;
-/// For the last threads of a dead feeder to release its lock.
+/// The time for the last threads of a dead feeder to release its lock.
 const LOCK_TIME: Duration = Duration::from_secs(2);
 
 /// Logs from another thread, because the log's disk may hang.
@@ -47,7 +47,7 @@ fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
     std::thread::Builder::new().name(name.to_owned()).stack_size(STACK_BYTES).spawn(work).map(drop)
 }
 
-/// For this thread. Returns false if it does not get real-time priority.
+/// Raises the priority of this thread. Returns false if it does not get real-time priority.
 fn raise_priority() -> bool {
     sys::real_time(PRIORITY).inspect_err(|_| sys::highest_ordinary_priority()).is_ok()
 }
@@ -113,7 +113,7 @@ impl Shell {
         })
     }
 
-    /// What an earlier feeder has left armed.
+    /// Takes over the watchdog if an earlier feeder has left it armed.
     fn inherit(&self, device: Option<Device>) -> io::Result<Option<Watchdog>> {
         let Some(State { armed: Some((settings, armed)), memory, fenced, .. }) = self.states.read() else {
             return Ok(None);
@@ -124,7 +124,7 @@ impl Shell {
 
     /// While a refused device has to be fed, this process stays and tries again for each new node process.
     fn arm_or_report(&self, node: &str) -> io::Result<Option<Watchdog>> {
-        // Claims the space, before there is anything that must be recorded.
+        // Allocates the file's space before there is any state that must be recorded.
         self.states.write(&State::default())?;
         let mut refused = None;
         loop {

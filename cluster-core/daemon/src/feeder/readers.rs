@@ -25,7 +25,7 @@ pub struct Reading {
 
 pub struct Readers {
     pub readings: Receiver<Reading>,
-    /// A pill that is found before was meant for an earlier boot.
+    /// A pill that is found before the watchdog is armed was meant for an earlier boot.
     pub is_armed: Arc<AtomicBool>,
 }
 
@@ -42,7 +42,7 @@ struct Reader {
     log: Log,
 }
 
-/// `inherited` comes from a crashed feeder.
+/// Starts the threads. `inherited` is the state of a crashed feeder.
 pub fn start(
     settings: &Settings,
     name: &str,

@@ -1,7 +1,8 @@
-//! What the node process and the feeder share: two small files in /run, each with one writer.
+//! The two small files in /run that the node process and the feeder share. Each has one writer.
 //!
-//! Unlike a socket, a file holds the latest value for a reader that was stalled or restarted. It is overwritten in place,
-//! so that a full /run cannot stop it. A feeder outlives upgrades, so the fields change only as messages do.
+//! Unlike a socket, a file holds the latest value for a reader that was stalled or restarted. It is overwritten in
+//! place, so that a full /run cannot stop it. A feeder outlives upgrades, so the fields must stay compatible between
+//! versions.
 
 use rhapsody_cib::digest::md5_hex;
 use rhapsody_host::{Paths, Process, files};
@@ -30,11 +31,11 @@ pub struct Grant {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct State {
-    /// Stays set if the feeder crashes, so that its successor continues with what was announced.
+    /// Stays set if the feeder crashes, so that its successor continues with the announced settings.
     pub armed: Option<(Settings, Announcement)>,
-    /// The node process whose grant it has read.
+    /// The node process whose grant the feeder has read.
     pub serves: Option<Process>,
-    /// Why it could not arm the watchdog.
+    /// The reason why the feeder could not arm the watchdog.
     pub error: Option<String>,
     pub lost_disks: Vec<String>,
     pub fenced: bool,

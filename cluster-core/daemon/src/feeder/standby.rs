@@ -30,7 +30,7 @@ impl Holders {
 
 /// Keeps a standby running for as long as this process lives.
 pub(super) fn start(device: &Device, holders: &Holders, node_id: u32, log: Log) -> io::Result<()> {
-    // The installed program may be another version by now.
+    // Runs this same executable, because the installed program may have been upgraded.
     let mut command = Command::new("/proc/self/exe");
     command.arg0("rhapsody-core").process_group(0);
     command.args(["watchdog-standby", &node_id.to_string(), &Process::current().to_string()]);
@@ -48,7 +48,7 @@ pub(super) fn start(device: &Device, holders: &Holders, node_id: u32, log: Log) 
     })
 }
 
-/// In the standby: returns what it has inherited, once the feeder has ended.
+/// Runs in the standby. Waits for the feeder to end, and returns the inherited device and lock.
 pub fn await_end(feeder: Process) -> io::Result<(Device, Holders)> {
     // With a name of its own, it survives a `killall rhapsody-core`.
     let _ = rustix::thread::set_name(c"sbd-standby");

@@ -8,7 +8,7 @@ use rhapsody_watchdog::sysconfig::Settings;
 use sd_notify::NotifyState;
 use std::time::Duration;
 
-/// What systemd leaves for the start itself.
+/// Each extension of systemd's timeout leaves this much time for the start itself.
 const START_US: u32 = 90_000_000;
 
 pub fn wait(paths: &Paths) {

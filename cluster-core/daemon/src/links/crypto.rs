@@ -1,19 +1,18 @@
-//! The keys of the links. Everything cryptographic of the daemon is here: HKDF-SHA256 and
-//! AES-256-GCM of ring.
+//! The keys of the links: derivation with HKDF-SHA256, and sealing with AES-256-GCM, both from `ring`.
 
 use super::packet::{HEADER_BYTES, TAG_BYTES};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use ring::hkdf;
 use sha2::{Digest, Sha256};
 
-/// What is shared by all nodes: the authkey, and whether bodies are encrypted.
+/// The settings that all nodes share: the authkey, and whether bodies are encrypted.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret {
     authkey: Vec<u8>,
     pub encrypted: bool,
 }
 
-/// One direction between two lives.
+/// The key for one direction between two incarnations.
 pub struct Key {
     aead: LessSafeKey,
     encrypted: bool,
@@ -28,7 +27,7 @@ impl Secret {
         &self.authkey
     }
 
-    /// The key for one purpose (`info`) of one life or one pair of lives (`salt`).
+    /// Derives the key for one purpose (`info`), and for one incarnation or a pair of them (`salt`).
     pub fn key(&self, salt: &[&[u8]], info: &[&[u8]]) -> Key {
         let salt = salt.concat();
         let mut purpose = info.concat();
@@ -52,25 +51,26 @@ fn nonce(counter: u64) -> Nonce {
 }
 
 impl Key {
-    /// Header, body (encrypted where wanted), authentication. `counter` must be new for this key.
+    /// Builds a packet from the header, the body (encrypted if configured) and a tag. `counter` must be new for this
+    /// key.
     pub fn seal(&self, header: &[u8; HEADER_BYTES], counter: u64, body: &[u8]) -> Vec<u8> {
         let mut packet = Vec::with_capacity(HEADER_BYTES + body.len() + TAG_BYTES);
         packet.extend_from_slice(header);
         packet.extend_from_slice(body);
         let (clear, secret) =
             if self.encrypted { (HEADER_BYTES, packet.len()) } else { (packet.len(), packet.len()) };
-        let (known, rest) = packet.split_at_mut(clear);
+        let (authenticated, rest) = packet.split_at_mut(clear);
         let rest = &mut rest[..secret - clear];
         // Fails only for bodies of many gigabytes.
         let tag = self
             .aead
-            .seal_in_place_separate_tag(nonce(counter), Aad::from(&*known), rest)
+            .seal_in_place_separate_tag(nonce(counter), Aad::from(&*authenticated), rest)
             .expect("a packet is short");
         packet.extend_from_slice(tag.as_ref());
         packet
     }
 
-    /// The body of a packet that is at least a header and a tag long, if it is genuine.
+    /// Returns the body of a packet, if the packet is authentic.
     pub fn open(&self, packet: &[u8], counter: u64) -> Option<Vec<u8>> {
         let (header, rest) = packet.split_at_checked(HEADER_BYTES)?;
         if self.encrypted {
@@ -80,14 +80,14 @@ impl Key {
             return Some(rest);
         }
         let body = rest.len().checked_sub(TAG_BYTES)?;
-        let (known, tag) = packet.split_at(HEADER_BYTES + body);
+        let (authenticated, tag) = packet.split_at(HEADER_BYTES + body);
         let mut tag = tag.to_vec();
-        self.aead.open_in_place(nonce(counter), Aad::from(known), &mut tag).ok()?;
+        self.aead.open_in_place(nonce(counter), Aad::from(authenticated), &mut tag).ok()?;
         Some(rest[..body].to_vec())
     }
 }
 
-/// The cluster's name as it stands in a header.
+/// The hash of the cluster's name, as it appears in a header.
 pub fn cluster_hash(name: &str) -> u64 {
     let digest = Sha256::digest(name.as_bytes());
     digest.iter().take(8).fold(0, |hash, byte| hash << 8 | u64::from(*byte))
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn genuine_or_nothing() {
+    fn only_an_unchanged_packet_opens_and_only_with_its_key() {
         for encrypted in [true, false] {
             let key = Secret::new(b"key", encrypted).key(&[b"salt"], &[b"info"]);
             let same = Secret::new(b"key", encrypted).key(&[b"salt"], &[b"info"]);

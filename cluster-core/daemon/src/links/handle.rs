@@ -1,4 +1,5 @@
-//! The links as the node's loop has them: what it gives to their thread, and what it may know of it.
+//! The event loop's handle to the links' thread: the commands that it sends, and the events and state that it
+//! receives.
 
 use super::crypto::Secret;
 use super::outlet::{Outlet, Route};
@@ -35,8 +36,8 @@ impl Setup {
     }
 }
 
-/// To the node's loop.
-pub enum Heard {
+/// An event from the links' thread to the event loop.
+pub enum LinkEvent {
     Connectivity(Connectivity),
     Datagram {
         from: NodeId,
@@ -50,7 +51,7 @@ pub enum Heard {
     NewKey(Vec<u8>),
 }
 
-pub(super) enum Order {
+pub(super) enum LinkCommand {
     Advertise(Beacon),
     Addresses(Addresses),
     CorosyncConf { corosync: Box<CorosyncConf>, consensus_ms: u64, addresses: Addresses, routing: Routing },
@@ -59,10 +60,10 @@ pub(super) enum Order {
     Stop,
 }
 
-/// The thread of the links only tries these locks, so that a preempted holder cannot delay a heartbeat.
+/// The links' thread uses only `try_lock` on these, so that a preempted holder cannot delay a heartbeat.
 pub(super) struct Shared {
-    pub orders: Mutex<Vec<Order>>,
-    /// Written after an order was added.
+    pub commands: Mutex<Vec<LinkCommand>>,
+    /// An eventfd that is written after a command was added.
     pub wake: OwnedFd,
     pub routes: Mutex<BTreeMap<NodeId, Arc<Route>>>,
     pub state: Mutex<State>,
@@ -72,19 +73,19 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The node's side.
+/// The event loop's handle to the links.
 pub struct Links {
     shared: Arc<Shared>,
     outlet: Outlet,
     thread: Option<JoinHandle<Vec<Arc<UdpSocket>>>>,
 }
 
-/// What others may know of the links.
+/// The state that the links' thread publishes.
 #[derive(Debug, Default, Clone)]
 pub struct State {
-    /// By peer, one for each link: is something heard on it?
+    /// For each peer, whether each of its links is up.
     pub up: BTreeMap<NodeId, Vec<bool>>,
-    /// By peer and link.
+    /// The latency by peer and link.
     pub latency: BTreeMap<(NodeId, usize), Latency>,
     pub longest_silence_ms: BTreeMap<(NodeId, usize), u64>,
     /// These links are down because they lose long datagrams.
@@ -99,7 +100,7 @@ pub struct State {
     pub real_time: bool,
     /// Peers that have not changed to the authkey of this node.
     pub on_former_key: Vec<NodeId>,
-    /// A socket has smaller buffers than were asked for.
+    /// A socket has smaller buffers than were requested.
     pub small_buffers: bool,
 }
 
@@ -134,14 +135,14 @@ impl State {
 }
 
 impl Links {
-    /// Starts the thread; what it hears goes to `to_node`, which says false when it cannot take more.
+    /// Starts the thread. It passes its events to `to_node`, which gives an event back if its queue is full.
     pub fn start(
         setup: Setup,
-        to_node: impl Fn(Heard) -> Result<(), Heard> + Send + 'static,
+        to_node: impl Fn(LinkEvent) -> Result<(), LinkEvent> + Send + 'static,
     ) -> io::Result<Links> {
         let wake = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         let shared = Arc::new(Shared {
-            orders: Mutex::default(),
+            commands: Mutex::default(),
             wake,
             routes: Mutex::default(),
             state: Mutex::default(),
@@ -162,14 +163,14 @@ impl Links {
     }
 
     pub fn advertise(&self, beacon: Beacon) {
-        self.order(Order::Advertise(beacon));
+        self.send_command(LinkCommand::Advertise(beacon));
     }
 
     pub fn set_addresses(&self, addresses: Addresses) {
-        self.order(Order::Addresses(addresses));
+        self.send_command(LinkCommand::Addresses(addresses));
     }
 
-    /// Other nodes, other addresses, another token.
+    /// Applies a new corosync.conf, which may change the nodes, their addresses and the token.
     pub fn set_corosync_conf(
         &self,
         corosync: CorosyncConf,
@@ -177,17 +178,22 @@ impl Links {
         addresses: Addresses,
         routing: Routing,
     ) {
-        self.order(Order::CorosyncConf { corosync: Box::new(corosync), consensus_ms, addresses, routing });
+        self.send_command(LinkCommand::CorosyncConf {
+            corosync: Box::new(corosync),
+            consensus_ms,
+            addresses,
+            routing,
+        });
     }
 
     /// See [`Sessions::set_secret`].
     pub fn set_secret(&self, secret: Secret) {
-        self.order(Order::SetSecret(secret));
+        self.send_command(LinkCommand::SetSecret(secret));
     }
 
     /// See [`Sessions::offer_secret`].
     pub fn offer_secret(&self, secret: Secret) {
-        self.order(Order::OfferSecret(secret));
+        self.send_command(LinkCommand::OfferSecret(secret));
     }
 
     pub fn state(&self) -> State {
@@ -197,14 +203,14 @@ impl Links {
         state
     }
 
-    fn order(&self, order: Order) {
-        lock(&self.shared.orders).push(order);
+    fn send_command(&self, command: LinkCommand) {
+        lock(&self.shared.commands).push(command);
         let _ = rustix::io::write(&self.shared.wake, &1_u64.to_ne_bytes());
     }
 
-    /// Returns the sockets, for a process that takes them over.
+    /// Stops the thread. Returns the sockets, for a process that takes them over.
     pub fn stop(&mut self) -> Vec<Arc<UdpSocket>> {
-        self.order(Order::Stop);
+        self.send_command(LinkCommand::Stop);
         self.thread.take().and_then(|thread| thread.join().ok()).unwrap_or_default()
     }
 }

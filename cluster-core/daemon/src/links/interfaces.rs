@@ -1,4 +1,4 @@
-//! The addresses of this machine, and the notice that something about them has changed.
+//! Reads the addresses of this machine over netlink, and watches for changes.
 
 use netlink_packet_core::{NLM_F_DUMP, NLM_F_REQUEST, NetlinkHeader, NetlinkMessage, NetlinkPayload};
 use netlink_packet_route::RouteNetlinkMessage;
@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::IpAddr;
 
-/// Groups of rtnetlink(7): links, IPv4 addresses, IPv6 addresses.
+/// The multicast groups of rtnetlink(7) for links, IPv4 addresses and IPv6 addresses.
 const RTMGRP_LINK: u32 = 1;
 const RTMGRP_IPV4_IFADDR: u32 = 0x10;
 const RTMGRP_IPV6_IFADDR: u32 = 0x100;
-/// A dump has not more parts than this.
+/// The limit for the parts of a netlink dump.
 const PARTS_MAX: usize = 10_000;
 
 /// An address of this machine, and the network it is in.
@@ -20,9 +20,9 @@ const PARTS_MAX: usize = 10_000;
 pub struct Local {
     pub address: IpAddr,
     pub prefix: u8,
-    /// Added to an interface that had one in this network already, as virtual addresses are.
+    /// The interface already had an address in this network, as is usual for a virtual address.
     pub secondary: bool,
-    /// The kernel's number of its interface.
+    /// The kernel's index of the interface.
     pub interface: u32,
 }
 
@@ -38,15 +38,15 @@ pub fn local_addresses() -> io::Result<BTreeSet<IpAddr>> {
     Ok(locals()?.into_iter().map(|local| local.address).collect())
 }
 
-/// The same with their networks, in the kernel's order.
+/// All addresses with their networks, in the kernel's order.
 pub fn locals() -> io::Result<Vec<Local>> {
     let mut socket = Socket::new(NETLINK_ROUTE)?;
     socket.bind_auto()?;
     socket.connect(&SocketAddr::new(0, 0))?;
     let mut header = NetlinkHeader::default();
     header.flags = NLM_F_DUMP | NLM_F_REQUEST;
-    let question = RouteNetlinkMessage::GetAddress(AddressMessage::default());
-    let mut packet = NetlinkMessage::new(header, NetlinkPayload::from(question));
+    let request = RouteNetlinkMessage::GetAddress(AddressMessage::default());
+    let mut packet = NetlinkMessage::new(header, NetlinkPayload::from(request));
     packet.finalize();
     let mut bytes = vec![0; packet.header.length as usize];
     packet.serialize(&mut bytes);
@@ -73,7 +73,7 @@ pub fn locals() -> io::Result<Vec<Local>> {
     Err(io::Error::other("the list of addresses does not end"))
 }
 
-/// On a point-to-point link `Local` is ours and `Address` the other end's.
+/// On a point-to-point link, `Local` is this machine's address and `Address` is the peer's.
 fn local(message: &AddressMessage) -> Option<Local> {
     let own = message.attributes.iter().find_map(|a| match a {
         AddressAttribute::Local(address) => Some(*address),
@@ -97,7 +97,7 @@ pub fn watch() -> io::Result<Socket> {
     Ok(socket)
 }
 
-/// Reads what has been told, and forgets it: what counts is that something changed.
+/// Discards the pending notifications. Callers only need to know that something has changed.
 pub fn drain(socket: &Socket) {
     let mut bytes = Vec::with_capacity(8192);
     for _ in 0..1000 {
@@ -111,7 +111,7 @@ pub fn drain(socket: &Socket) {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn loopback_is_among_them() {
+    fn local_addresses_include_loopback() {
         let addresses = super::local_addresses().unwrap();
         assert!(addresses.contains(&"127.0.0.1".parse().unwrap()), "{addresses:?}");
         assert!(super::watch().is_ok());

@@ -4,20 +4,20 @@
 //!
 //! - [`thread`] owns the sockets, [`handle`] is the loop's end of it, and [`outlet`] sends data off that thread.
 //! - [`packet`], [`crypto`] and [`session`] are the header, the keys and the handshake.
-//! - [`search`] and [`place`] find the nodes that no file lists.
+//! - [`search`] and [`network`] discover the nodes if corosync.conf does not list them.
 
 mod buffers;
 mod crypto;
 mod handle;
 pub mod interfaces;
+pub mod network;
 mod outlet;
 pub mod packet;
-pub mod place;
 pub mod search;
 mod session;
 mod thread;
 
 pub use crypto::Secret;
-pub use handle::{Addresses, Heard, Links, Setup};
+pub use handle::{Addresses, LinkEvent, Links, Setup};
 pub use session::Sessions;
 pub use thread::check_free;

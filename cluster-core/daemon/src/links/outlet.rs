@@ -21,14 +21,14 @@ pub(super) struct Route {
 
 #[derive(Default)]
 pub(super) struct Outlet {
-    /// Datagrams by peer, for `link_mode: rr`.
+    /// The number of datagrams sent to each peer, for `link_mode: rr`.
     sent_to: BTreeMap<NodeId, usize>,
     pub sent: u64,
     pub errors: u64,
 }
 
 impl Outlet {
-    /// What a socket does not take is lost like any datagram.
+    /// A datagram that the socket does not accept counts as lost in the network.
     pub fn send(&mut self, to: NodeId, route: &Route, bytes: &[u8]) {
         let count = self.sent_to.entry(to).or_default();
         *count = count.wrapping_add(1);

@@ -11,10 +11,10 @@
 //! | 8 | hash of the cluster's name |
 //! | 4 + 4 | nodeid of the sender, of the receiver |
 //! | 8 | incarnation of the sender |
-//! | 16 | salt of the sender's life |
-//! | 8 | counter: never used twice in a life of the sender |
+//! | 16 | salt of the sender's incarnation |
+//! | 8 | counter: never used twice in an incarnation of the sender |
 //!
-//! All numbers big-endian. The body follows, then 16 bytes of authentication.
+//! All numbers are big-endian. The body follows, and then an authentication tag of 16 bytes.
 
 pub const HEADER_BYTES: usize = 56;
 pub const TAG_BYTES: usize = 16;
@@ -24,13 +24,13 @@ const MAGIC: [u8; 4] = *b"RHAP";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
-    /// Shaking hands: the only packets of a life that has not been accepted yet.
+    /// The handshake. No other packets are accepted from an incarnation that has no session yet.
     Hello = 0,
-    /// A heartbeat.
-    Beat = 1,
+    Heartbeat = 1,
     /// A datagram of the node's state machine.
     Data = 2,
-    /// To everybody who listens, from a node that no file lists: whom it knows. In a session: a ping or its pong.
+    /// Without a session: a discovery announcement, with the nodes that the sender knows. In a session: a ping or its
+    /// reply.
     Call = 3,
 }
 
@@ -49,24 +49,24 @@ pub struct Header {
 /// Why a packet was dropped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Dropped {
-    /// Not one of ours at all.
+    /// It is not a packet of this protocol.
     BadMagic,
     Truncated,
-    /// A version that this program does not speak.
+    /// This program does not support its version.
     OtherVersion,
     OtherCluster,
-    /// A nodeid that is not in the nodelist, or our own.
+    /// The sender's nodeid is not in the nodelist, or is this node's own.
     UnknownSender,
-    /// For another node.
+    /// It is addressed to another node.
     OtherReceiver,
-    /// Not made with our authkey, or damaged on the way; or one side encrypts and the other does not.
+    /// It was sealed with another authkey or damaged in transit, or only one side encrypts.
     WrongKey,
     /// A probe of a peer that has changed to an authkey which this node does not have yet.
     NewerKey,
-    /// Seen before, or too old to tell.
+    /// Its counter was seen before, or is older than the replay window.
     Replay,
-    /// Of a life (the sender's or ours) that no hands were shaken for.
-    OtherLife,
+    /// It belongs to an incarnation, of the sender or of this node, that has not completed a handshake.
+    OtherIncarnation,
     /// A hello from a second running machine with the identity of a peer.
     Duplicate,
 }
@@ -82,11 +82,11 @@ impl Dropped {
         Dropped::WrongKey,
         Dropped::NewerKey,
         Dropped::Replay,
-        Dropped::OtherLife,
+        Dropped::OtherIncarnation,
         Dropped::Duplicate,
     ];
 
-    /// Its name in statistics.
+    /// The name of this reason in the statistics.
     pub fn name(self) -> &'static str {
         match self {
             Dropped::BadMagic => "bad_magic",
@@ -98,7 +98,7 @@ impl Dropped {
             Dropped::WrongKey => "wrong_key",
             Dropped::NewerKey => "newer_key",
             Dropped::Replay => "replay",
-            Dropped::OtherLife => "old_view",
+            Dropped::OtherIncarnation => "old_view",
             Dropped::Duplicate => "duplicate_node",
         }
     }
@@ -120,7 +120,7 @@ impl Header {
         bytes
     }
 
-    /// Reads a header, which says nothing yet about who has really sent it.
+    /// Parses a header. It is not authenticated yet.
     pub fn read(packet: &[u8]) -> Result<Header, Dropped> {
         if packet.get(..4).is_none_or(|magic| magic != MAGIC) {
             return Err(Dropped::BadMagic);
@@ -133,7 +133,7 @@ impl Header {
         }
         let kind = match packet[5] {
             0 => Kind::Hello,
-            1 => Kind::Beat,
+            1 => Kind::Heartbeat,
             2 => Kind::Data,
             3 => Kind::Call,
             _ => return Err(Dropped::OtherVersion),
@@ -165,9 +165,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn there_and_back() {
+    fn a_header_is_read_back_and_bad_ones_are_rejected() {
         let header = Header {
-            kind: Kind::Beat,
+            kind: Kind::Heartbeat,
             encrypted: true,
             cluster: 0x0102_0304_0506_0708,
             sender: 1,

@@ -1,11 +1,12 @@
-//! Nodes that no file lists find each other.
+//! Discovers the other nodes if corosync.conf does not list them.
 //!
-//! Each calls into the network of `bindnetaddr` whom it knows, and takes what it hears from those that
-//! have its authkey; so all come to one list ([`Found`]). What the list is good for is decided elsewhere.
+//! Each node announces the nodes that it knows in the network of `bindnetaddr`, and merges the announcements that are
+//! sealed with its authkey. So all nodes converge on one list ([`Found`]). The node process decides how to use the
+//! list.
 
 use super::crypto::{Secret, cluster_hash};
+use super::network::DiscoveryNetwork;
 use super::packet::{Header, Kind};
-use super::place::Place;
 use crate::{clock, log};
 use anyhow::Context;
 use rhapsody_conf::{Callers, Conf, Found, Search};
@@ -17,27 +18,28 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Who is new calls this often, for so long; then it is only for those who come later.
-const FIRST_CALLS_MS: (u64, u64) = (200, 5000);
-const CALL_MS: u64 = 2000;
-/// Who lacks something is answered at once, but not more often than this.
+/// The interval of announcements after the start, and how long it applies. Later ones only serve nodes that start
+/// later.
+const FIRST_ANNOUNCEMENTS_MS: (u64, u64) = (200, 5000);
+const ANNOUNCE_MS: u64 = 2000;
+/// A node that announces another list is answered at once, but with at least this interval between announcements.
 const ANSWER_MS: u64 = 50;
-/// A node that was silent for so long has no claim to its name and address.
+/// After this much silence, a node's name and address may be taken by another node.
 const SILENT_MS: u64 = 15_000;
-/// Who has found nobody for so long may be in a network that carries no multicast.
+/// If no other node is found within this time, a warning is logged: the network may not carry multicast.
 const ALONE_MS: u64 = 20_000;
 const BYTES_MAX: usize = 16 << 10;
-/// Different warnings: anybody can cause them, by any number of addresses.
-const SAID_MAX: usize = 20;
-const CALL: &[u8] = b"rhapsody call";
+/// The limit of distinct warnings, because any host can cause them from any number of addresses.
+const WARNINGS_MAX: usize = 20;
+const KEY_PURPOSE: &[u8] = b"rhapsody call";
 
-/// What the thread and the node's loop tell each other.
+/// The state that the thread shares with the event loop.
 struct Shared {
-    /// What the node goes by; `None` when nobody has to be found any more.
+    /// The list that the node uses. `None` ends the search.
     in_force: Option<Found>,
-    /// What was found.
+    /// The list that the thread has discovered.
     found: Found,
-    /// A new authkey that the thread has not taken yet.
+    /// A new authkey that the thread has not picked up yet.
     secret: Option<Secret>,
 }
 
@@ -46,48 +48,51 @@ pub struct Searching {
 }
 
 impl Searching {
-    /// `tell` is called with each list that differs from the one in force, until it is in force.
+    /// Starts the thread. `report` is called repeatedly while the discovered list differs from the one in force.
     pub fn start(
         id: NodeId,
         cluster_name: &str,
         secret: Secret,
-        places: Vec<Place>,
+        networks: Vec<DiscoveryNetwork>,
         found: Found,
-        tell: impl Fn(Found) + Send + 'static,
+        report: impl Fn(Found) + Send + 'static,
     ) -> anyhow::Result<Searching> {
         let mut salt = [0; 16];
         getrandom::fill(&mut salt).context("the kernel gives no random bytes")?;
         let shared = Shared { in_force: Some(found.clone()), found: found.clone(), secret: None };
         let shared = Arc::new((Mutex::new(shared), Condvar::new()));
         let now = clock::mono_ms();
-        let caller = Caller {
+        let announcer = Announcer {
             id,
             cluster: cluster_hash(cluster_name),
             secret,
             salt,
             counter: 0,
-            lines: places.into_iter().map(|place| Line { place, mouth: None, ear: None }).collect(),
+            endpoints: networks
+                .into_iter()
+                .map(|network| Endpoint { network, unicast: None, multicast: None })
+                .collect(),
             found,
-            heard: BTreeMap::new(),
-            hears: false,
+            last_seen: BTreeMap::new(),
+            has_received: false,
             begun: now,
-            called: 0,
-            call_at: now,
-            tell_at: now,
-            said: BTreeSet::new(),
+            announced_at: 0,
+            announce_at: now,
+            report_at: now,
+            warned: BTreeSet::new(),
             shared: shared.clone(),
-            tell: Box::new(tell),
+            report: Box::new(report),
         };
         std::thread::Builder::new()
             .name("search".to_owned())
             .stack_size(256 << 10)
-            .spawn(move || caller.run())
+            .spawn(move || announcer.run())
             .context("cannot look for other nodes")?;
         Ok(Searching { shared })
     }
 
-    /// Waits for somebody else, but not for longer than this.
-    pub fn look_around(&self, limit: Duration) -> Found {
+    /// Waits at most `limit` for another node to be discovered, and returns the list.
+    pub fn wait_for_other_node(&self, limit: Duration) -> Found {
         let (shared, changed) = &*self.shared;
         let alone = |shared: &mut Shared| shared.found.nodes.len() < 2;
         let waited = changed.wait_timeout_while(lock(shared), limit, alone);
@@ -98,7 +103,7 @@ impl Searching {
         lock(&self.shared.0).secret = Some(secret);
     }
 
-    /// The node goes by this list; by `None` if somebody has written one.
+    /// Sets the list that the node uses. `None` ends the search, as when corosync.conf has got a nodelist.
     pub fn in_force(&self, found: Option<Found>) {
         lock(&self.shared.0).in_force = found;
     }
@@ -114,102 +119,103 @@ fn lock(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The sockets of one place, as soon as its address is there.
-struct Line {
-    place: Place,
-    /// On our own address, one port below: where calls come from, and where those that are for us alone go.
-    mouth: Option<UdpSocket>,
-    /// Where calls to everybody arrive.
-    ear: Option<UdpSocket>,
+/// The sockets for one network. They are opened as soon as its address exists.
+struct Endpoint {
+    network: DiscoveryNetwork,
+    /// Bound to this machine's address, one port below the configured one. It sends all announcements, and receives
+    /// unicast ones.
+    unicast: Option<UdpSocket>,
+    /// Receives multicast or broadcast announcements.
+    multicast: Option<UdpSocket>,
 }
 
-impl Line {
+impl Endpoint {
     fn open(&mut self) -> io::Result<()> {
-        let Search { port, ttl, callers, .. } = &self.place.search;
-        if self.mouth.is_none() {
-            // The source address also says which interface a call leaves by.
-            let mouth = UdpSocket::bind((self.place.own, port - 1))?;
-            mouth.set_nonblocking(true)?;
-            mouth.set_broadcast(true)?;
-            mouth.set_multicast_ttl_v4(u32::from(*ttl))?;
-            self.mouth = Some(mouth);
+        let Search { port, ttl, callers, .. } = &self.network.search;
+        if self.unicast.is_none() {
+            // The source address also selects the outgoing interface.
+            let unicast = UdpSocket::bind((self.network.own, port - 1))?;
+            unicast.set_nonblocking(true)?;
+            unicast.set_broadcast(true)?;
+            unicast.set_multicast_ttl_v4(u32::from(*ttl))?;
+            self.unicast = Some(unicast);
         }
-        let everybody = match callers {
+        let destination = match callers {
             Callers::Group(group) => *group,
             Callers::Broadcast => Ipv4Addr::BROADCAST,
             Callers::Members(_) => return Ok(()),
         };
-        if self.ear.is_none() {
-            let ear = UdpSocket::bind((everybody, *port))?;
-            ear.set_nonblocking(true)?;
-            if everybody.is_multicast() {
-                ear.join_multicast_v4(&everybody, &self.place.own)?;
+        if self.multicast.is_none() {
+            let multicast = UdpSocket::bind((destination, *port))?;
+            multicast.set_nonblocking(true)?;
+            if destination.is_multicast() {
+                multicast.join_multicast_v4(&destination, &self.network.own)?;
             }
-            self.ear = Some(ear);
+            self.multicast = Some(multicast);
         }
         Ok(())
     }
 
-    fn call(&self, packet: &[u8]) {
-        let Some(mouth) = &self.mouth else { return };
-        let port = self.place.search.port;
-        let to: Vec<SocketAddr> = match &self.place.search.callers {
+    fn announce(&self, packet: &[u8]) {
+        let Some(unicast) = &self.unicast else { return };
+        let port = self.network.search.port;
+        let to: Vec<SocketAddr> = match &self.network.search.callers {
             Callers::Group(group) => vec![(*group, port).into()],
             Callers::Broadcast => vec![(Ipv4Addr::BROADCAST, port).into()],
             Callers::Members(members) => members.iter().map(|member| (*member, port - 1).into()).collect(),
         };
         for address in to {
-            // A call that is lost is repeated.
-            let _ = mouth.send_to(packet, address);
+            // Errors are ignored, because announcements are repeated.
+            let _ = unicast.send_to(packet, address);
         }
     }
 }
 
-struct Caller {
+struct Announcer {
     id: NodeId,
     cluster: u64,
     secret: Secret,
     salt: [u8; 16],
     counter: u64,
-    lines: Vec<Line>,
+    endpoints: Vec<Endpoint>,
     found: Found,
-    /// When each node called last.
-    heard: BTreeMap<NodeId, u64>,
-    /// Calls arrive here, whoever makes them.
-    hears: bool,
+    /// The time of each node's last announcement.
+    last_seen: BTreeMap<NodeId, u64>,
+    /// An announcement has arrived from another node, authentic or not.
+    has_received: bool,
     begun: u64,
-    called: u64,
-    call_at: u64,
-    tell_at: u64,
-    /// What people were told already.
-    said: BTreeSet<String>,
+    announced_at: u64,
+    announce_at: u64,
+    report_at: u64,
+    /// The warnings that were already logged.
+    warned: BTreeSet<String>,
     shared: Arc<(Mutex<Shared>, Condvar)>,
-    tell: Box<dyn Fn(Found) + Send>,
+    report: Box<dyn Fn(Found) + Send>,
 }
 
-impl Caller {
+impl Announcer {
     fn run(mut self) {
-        while self.agree() {
-            for line in &mut self.lines {
-                // An address that is not there yet may come.
-                if let Err(error) = line.open()
+        while self.sync_with_loop() {
+            for endpoint in &mut self.endpoints {
+                // Other errors are not logged, because a missing address may appear later.
+                if let Err(error) = endpoint.open()
                     && error.kind() == io::ErrorKind::AddrInUse
                 {
-                    let text = format!("cannot look for other nodes at {}: {error}", line.place.own);
-                    say(&mut self.said, text);
+                    let text = format!("cannot look for other nodes at {}: {error}", endpoint.network.own);
+                    warn_once(&mut self.warned, text);
                 }
             }
             let now = clock::mono_ms();
-            if now >= self.call_at {
-                self.call(now);
+            if now >= self.announce_at {
+                self.announce(now);
             }
             self.wait();
-            self.listen();
+            self.receive();
         }
     }
 
-    /// Compares with what the node goes by; false when there is nothing to look for any more.
-    fn agree(&mut self) -> bool {
+    /// Exchanges the lists with the event loop. Returns false when the search has ended.
+    fn sync_with_loop(&mut self) -> bool {
         let (shared, changed) = &*self.shared;
         let mut shared = lock(shared);
         if let Some(secret) = shared.secret.take() {
@@ -218,19 +224,19 @@ impl Caller {
         let Some(in_force) = &shared.in_force else { return false };
         self.found.hear(in_force, 0, |_| false);
         let now = clock::mono_ms();
-        let news = self.found != shared.found;
-        if self.found != *in_force && (news || now >= self.tell_at) {
-            self.tell_at = now + CALL_MS;
-            (self.tell)(self.found.clone());
+        let has_changed = self.found != shared.found;
+        if self.found != *in_force && (has_changed || now >= self.report_at) {
+            self.report_at = now + ANNOUNCE_MS;
+            (self.report)(self.found.clone());
         }
-        if news {
+        if has_changed {
             shared.found = self.found.clone();
             changed.notify_all();
         }
         true
     }
 
-    fn call(&mut self, now: u64) {
+    fn announce(&mut self, now: u64) {
         self.counter += 1;
         let header = Header {
             kind: Kind::Call,
@@ -242,90 +248,94 @@ impl Caller {
             salt: self.salt,
             counter: self.counter,
         };
-        let key = self.secret.key(&[&self.salt], &[CALL]);
+        let key = self.secret.key(&[&self.salt], &[KEY_PURPOSE]);
         let packet = key.seal(&header.write(), header.counter, self.found.to_text().as_bytes());
-        self.lines.iter().for_each(|line| line.call(&packet));
-        if now >= self.begun + ALONE_MS && !self.hears && self.found.nodes.len() < 2 {
-            let places: Vec<String> = self.lines.iter().map(|line| line.place.to_string()).collect();
+        self.endpoints.iter().for_each(|endpoint| endpoint.announce(&packet));
+        if now >= self.begun + ALONE_MS && !self.has_received && self.found.nodes.len() < 2 {
+            let networks: Vec<String> =
+                self.endpoints.iter().map(|endpoint| endpoint.network.to_string()).collect();
             let text = format!(
                 "corosync.conf lists no nodes, and no other was found yet {}. Is the cluster started there, and does \
                  the network carry this? A `nodelist` in corosync.conf needs no search",
-                places.join(", nor ")
+                networks.join(", nor ")
             );
-            say(&mut self.said, text);
+            warn_once(&mut self.warned, text);
         }
-        let (often, first) = FIRST_CALLS_MS;
-        self.called = now;
-        self.call_at = now + if now < self.begun + first { often } else { CALL_MS };
+        let (often, first) = FIRST_ANNOUNCEMENTS_MS;
+        self.announced_at = now;
+        self.announce_at = now + if now < self.begun + first { often } else { ANNOUNCE_MS };
     }
 
     fn wait(&self) {
-        let sockets = self.lines.iter().flat_map(|line| [&line.mouth, &line.ear]).flatten();
+        let sockets =
+            self.endpoints.iter().flat_map(|endpoint| [&endpoint.unicast, &endpoint.multicast]).flatten();
         let mut waits: Vec<PollFd> = sockets.map(|socket| PollFd::new(socket, PollFlags::IN)).collect();
-        let ms = self.call_at.saturating_sub(clock::mono_ms()) as i64;
+        let ms = self.announce_at.saturating_sub(clock::mono_ms()) as i64;
         let _ = poll(&mut waits, Some(&Timespec { tv_sec: ms / 1000, tv_nsec: ms % 1000 * 1_000_000 }));
     }
 
-    fn listen(&mut self) {
+    fn receive(&mut self) {
         let mut buffer = vec![0; BYTES_MAX];
         let mut packets = Vec::new();
-        for socket in self.lines.iter().flat_map(|line| [&line.mouth, &line.ear]).flatten() {
-            // A few: the others are still there in the next round.
+        for socket in
+            self.endpoints.iter().flat_map(|endpoint| [&endpoint.unicast, &endpoint.multicast]).flatten()
+        {
+            // Reads a bounded batch. The rest stays queued for the next round.
             for _ in 0..64 {
                 let Ok((length, from)) = socket.recv_from(&mut buffer) else { break };
                 packets.push((from.ip(), buffer[..length].to_vec()));
             }
         }
-        packets.iter().for_each(|(from, packet)| self.take(*from, packet));
+        packets.iter().for_each(|(from, packet)| self.handle_packet(*from, packet));
     }
 
-    fn take(&mut self, from: IpAddr, packet: &[u8]) {
+    fn handle_packet(&mut self, from: IpAddr, packet: &[u8]) {
         let Ok(header) = Header::read(packet) else { return };
         if header.kind != Kind::Call || header.cluster != self.cluster || header.salt == self.salt {
             return;
         }
-        self.hears = true;
-        let key = self.secret.key(&[&header.salt], &[CALL]);
+        self.has_received = true;
+        let key = self.secret.key(&[&header.salt], &[KEY_PURPOSE]);
         let body = key.open(packet, header.counter).filter(|_| header.encrypted == self.secret.encrypted);
         let Some(body) = body else {
             let text = format!(
                 "the machine at {from} looks for nodes here with another key: copy corosync.conf and authkey \
                  from one to the other, and start the cluster there again"
             );
-            return say(&mut self.said, text);
+            return warn_once(&mut self.warned, text);
         };
-        let heard = std::str::from_utf8(&body).ok().and_then(|text| Found::of(&Conf::parse(text).ok()?));
-        let Some(heard) = heard else { return };
+        let announced = std::str::from_utf8(&body).ok().and_then(|text| Found::of(&Conf::parse(text).ok()?));
+        let Some(announced) = announced else { return };
         if header.sender == self.id {
             let text = format!(
                 "the machine at {from} has our number {} too: `nodeid` in corosync.conf must not be the same on \
                  both, or not be there",
                 self.id
             );
-            return say(&mut self.said, text);
+            return warn_once(&mut self.warned, text);
         }
         let now = clock::mono_ms();
-        self.heard.insert(header.sender, now);
+        self.last_seen.insert(header.sender, now);
         let silent = |id: NodeId| {
-            let last = self.heard.get(&id).copied().unwrap_or(self.begun);
+            let last = self.last_seen.get(&id).copied().unwrap_or(self.begun);
             id != self.id && now > last + SILENT_MS
         };
-        self.found.hear(&heard, header.sender, silent);
+        self.found.hear(&announced, header.sender, silent);
         if !self.found.nodes.iter().any(|node| node.id == header.sender) {
             let text = format!(
                 "the machine at {from} is not accepted as a node: its name or address belongs to another; give it \
                  one of its own, and start the cluster there again"
             );
-            say(&mut self.said, text);
-        } else if heard != self.found {
-            self.call_at = self.call_at.min(now.max(self.called + ANSWER_MS));
+            warn_once(&mut self.warned, text);
+        } else if announced != self.found {
+            self.announce_at = self.announce_at.min(now.max(self.announced_at + ANSWER_MS));
         }
     }
 }
 
-/// Once is enough.
-fn say(said: &mut BTreeSet<String>, text: String) {
-    if said.len() < SAID_MAX && said.insert(text.clone()) {
+/// Logs each warning only once.
+fn warn_once(warned: &mut BTreeSet<String>, text: String) {
+    if warned.len() < WARNINGS_MAX && warned.insert(text.clone()) {
         log::warning(text);
     }
 }
@@ -335,25 +345,29 @@ mod tests {
     use super::*;
     use rhapsody_conf::Node;
 
-    fn begin(own: [u8; 4], name: &str, authkey: &[u8], file: &str) -> Searching {
+    fn start(own: [u8; 4], name: &str, authkey: &[u8], file: &str) -> Searching {
         let conf = Conf::parse(file).unwrap();
         let own = Ipv4Addr::from(own);
-        let places = conf.searches().into_iter().map(|search| Place { own, prefix: None, search }).collect();
+        let networks = conf
+            .searches()
+            .into_iter()
+            .map(|search| DiscoveryNetwork { own, prefix: None, search })
+            .collect();
         let mut found = Found::default();
         let (id, addresses) = (conf.derived_id(own), vec![(0, own.to_string())]);
         found.stand(Node { id, name: name.to_owned(), addresses, votes: 1 });
-        Searching::start(id, "", Secret::new(authkey, false), places, found, |_| ()).unwrap()
+        Searching::start(id, "", Secret::new(authkey, false), networks, found, |_| ()).unwrap()
     }
 
     #[test]
-    fn who_has_the_key_is_found() {
+    fn only_nodes_with_the_same_authkey_are_discovered() {
         let file = "totem { interface { mcastport: 17405 member { memberaddr: 127.6.0.1 } \
                     member { memberaddr: 127.6.0.2 } member { memberaddr: 127.6.0.3 } bindnetaddr: 127.0.0.0 } }";
-        let one = begin([127, 6, 0, 1], "one", b"the key", file);
-        let other = begin([127, 6, 0, 2], "other", b"another key", file);
-        let two = begin([127, 6, 0, 3], "two", b"the key", file);
+        let one = start([127, 6, 0, 1], "one", b"the key", file);
+        let other = start([127, 6, 0, 2], "other", b"another key", file);
+        let two = start([127, 6, 0, 3], "two", b"the key", file);
         let names = |searching: &Searching| -> Vec<String> {
-            let found = searching.look_around(Duration::from_secs(20));
+            let found = searching.wait_for_other_node(Duration::from_secs(20));
             found.nodes.into_iter().map(|node| node.name).collect()
         };
         assert_eq!(names(&one), ["one", "two"]);

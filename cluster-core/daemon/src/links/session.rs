@@ -1,18 +1,18 @@
-//! Who may speak to us, and with which key: pure, its time and random numbers are given.
+//! The handshake, and the session keys for each peer. This module does no I/O: time and random numbers are inputs.
 //!
-//! Each start of a node process is a *life* with a random salt. Two lives shake hands before they
-//! exchange anything else:
+//! Each incarnation of a node process has a random salt. Two incarnations complete a handshake before they exchange
+//! anything else:
 //!
 //! 1. A hello carries a challenge, the echo of the challenge in the hello it answers, and the salt
-//!    of the receiver's life that the sender has accepted, if any. Its key is made from the authkey
+//!    of the receiver's incarnation that the sender has accepted, if any. Its key is made from the authkey
 //!    and the sender's salt.
-//! 2. Who gets its own present challenge echoed accepts the sender's life and takes a new
-//!    challenge. A recorded hello echoes a challenge that is used up: it changes nothing.
-//! 3. All other packets use a key made from *both* salts, so what was recorded in an earlier life
-//!    of either side is not even genuine for the present one.
+//! 2. A node whose current challenge is echoed accepts the sender's incarnation and draws a new
+//!    challenge. A replayed hello echoes a spent challenge, so it has no effect.
+//! 3. All other packets use a key made from *both* salts, so packets from an earlier
+//!    incarnation of either side fail authentication.
 //!
-//! Counters never repeat in a life; a receiver keeps a window of those it has seen, which begins at
-//! the counter of the hello that was accepted.
+//! Counters never repeat within an incarnation. A receiver keeps a replay window, which begins at the counter of the
+//! accepted hello.
 //!
 //! A hello also names the sender's boot, from which [`Incumbent`] tells a reboot from a copy of a running machine.
 //!
@@ -20,7 +20,7 @@
 //! has the new authkey too, so no packet is lost while the nodes change one after the other:
 //!
 //! 1. A node with the new authkey sends probes: empty heartbeats, sealed with keys derived from it.
-//! 2. A node that can open a probe or a hello with the authkey that its owner has *offered* (the one on its disk)
+//! 2. A node that can open a probe or a hello with its *offered* authkey (the one on its disk)
 //!    adopts that authkey. It answers a probe, and both sides then send with the new keys.
 //! 3. The former keys are dropped with the first other packet that arrives under the new ones.
 
@@ -31,14 +31,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A life that does not know us is greeted at most this often.
+/// The shortest interval between hellos to a peer that has not accepted this incarnation.
 const HELLO_INTERVAL_MS: u64 = 50;
-/// An answer to a hello may come sooner, but not more often than this.
+/// The shortest interval between answers to hellos.
 const ANSWER_INTERVAL_MS: u64 = 5;
 
 /// How often a peer that still uses a former authkey is probed.
 const PROBE_INTERVAL_MS: u64 = 200;
-/// Spare keys of one session; more than one only where the authkey changes again before the peer has followed.
+/// The limit of spare keys in one session. More than one is needed only if the authkey changes again before the peer
+/// has followed.
 const SPARE_KEYS_MAX: usize = 3;
 
 type Salt = [u8; 16];
@@ -53,11 +54,12 @@ pub struct Sessions {
     boot: Option<Boot>,
     token_ms: u64,
     secret: Secret,
-    /// Adopted as soon as a peer is seen to use it.
+    /// An authkey that is adopted as soon as a peer is seen to use it.
     offered: Option<Secret>,
     probe_at_ms: u64,
     random: Random,
-    /// The last packet's; shared by all peers, kinds and threads, so that no key sees one twice.
+    /// The counter of the last packet. All peers, kinds and threads share it, so that no nonce is used twice with a
+    /// key.
     counter: Arc<AtomicU64>,
     peers: BTreeMap<u32, Peer>,
     dropped: BTreeMap<Dropped, u64>,
@@ -65,22 +67,23 @@ pub struct Sessions {
 
 struct Peer {
     challenge: Challenge,
-    life: Option<Life>,
+    session: Option<Session>,
     hello_sent_ms: Option<u64>,
     answer_sent_ms: Option<u64>,
     hello_key: Key,
 }
 
-/// A life of a peer that we have shaken hands with.
-struct Life {
+/// The session with the accepted incarnation of a peer.
+struct Session {
     salt: Salt,
     incarnation: u64,
     incumbent: Incumbent,
     keys: SessionKeys,
-    /// Accepted but not used for data: those of a newer authkey before the change, the former ones after it.
+    /// Keys that are accepted but not used for data: those of a newer authkey before the change, and the former ones
+    /// after it.
     spare: Vec<SessionKeys>,
     window: Window,
-    /// It has accepted ours as well.
+    /// The peer has accepted this incarnation too.
     mutual: bool,
 }
 
@@ -97,7 +100,7 @@ impl SessionKeys {
     }
 }
 
-impl Life {
+impl Session {
     fn add_keys(&mut self, secret: &Secret, own: &Salt) {
         if self.keys.secret == *secret {
             return;
@@ -108,7 +111,7 @@ impl Life {
     }
 }
 
-/// What a packet turned out to be.
+/// An authenticated packet.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Opened {
     pub from: u32,
@@ -116,10 +119,10 @@ pub struct Opened {
     pub kind: Kind,
     /// Empty for a hello.
     pub body: Vec<u8>,
-    /// To be sent back.
+    /// A packet to send back to the peer.
     pub answer: Option<Vec<u8>>,
-    /// A life of this peer was accepted just now.
-    pub new_life: bool,
+    /// This packet has established a session with a new incarnation of the peer.
+    pub new_session: bool,
 }
 
 impl Sessions {
@@ -169,7 +172,7 @@ impl Sessions {
             let random = &mut self.random;
             self.peers.entry(peer).or_insert_with(|| Peer {
                 challenge: random(),
-                life: None,
+                session: None,
                 hello_sent_ms: None,
                 answer_sent_ms: None,
                 hello_key,
@@ -181,12 +184,12 @@ impl Sessions {
         &self.secret
     }
 
-    /// Uses this authkey from now on; established sessions follow when their peers have it too.
+    /// Changes to this authkey. Established sessions follow when their peers have it too.
     pub fn set_secret(&mut self, secret: Secret) {
         for peer in self.peers.values_mut() {
             peer.hello_key = secret.key(&[&self.salt], &[HELLO]);
-            if let Some(life) = &mut peer.life {
-                life.add_keys(&secret, &self.salt);
+            if let Some(session) = &mut peer.session {
+                session.add_keys(&secret, &self.salt);
             }
         }
         (self.secret, self.offered, self.probe_at_ms) = (secret, None, 0);
@@ -199,7 +202,8 @@ impl Sessions {
 
     /// Peers whose sessions still use a former authkey.
     pub fn on_former_key(&self) -> impl Iterator<Item = u32> {
-        let lags = |peer: &Peer| peer.life.as_ref().is_some_and(|life| life.keys.secret != self.secret);
+        let lags =
+            |peer: &Peer| peer.session.as_ref().is_some_and(|session| session.keys.secret != self.secret);
         self.peers.iter().filter(move |(_, peer)| lags(peer)).map(|(id, _)| *id)
     }
 
@@ -214,9 +218,9 @@ impl Sessions {
     }
 
     fn probe(&mut self, to: u32) -> Option<Vec<u8>> {
-        let header = self.next_header(to, Kind::Beat);
-        let life = self.peers.get(&to)?.life.as_ref()?;
-        let keys = life.spare.iter().chain([&life.keys]).find(|keys| keys.secret == self.secret)?;
+        let header = self.next_header(to, Kind::Heartbeat);
+        let session = self.peers.get(&to)?.session.as_ref()?;
+        let keys = session.spare.iter().chain([&session.keys]).find(|keys| keys.secret == self.secret)?;
         Some(keys.to.seal(&header.write(), header.counter, &[]))
     }
 
@@ -226,48 +230,49 @@ impl Sessions {
     }
 
     #[cfg(test)]
-    /// The incarnation of the peer's life that hands were shaken with.
+    /// The incarnation of the peer that has a session.
     pub fn incarnation_of(&self, peer: u32) -> Option<u64> {
-        self.peers.get(&peer)?.life.as_ref().map(|life| life.incarnation)
+        self.peers.get(&peer)?.session.as_ref().map(|session| session.incarnation)
     }
 
-    /// A packet for a peer; `None` while no hands are shaken.
+    /// Seals a packet for a peer. `None` before the handshake.
     pub fn seal(&mut self, to: u32, kind: Kind, body: &[u8]) -> Option<Vec<u8>> {
         let header = self.next_header(to, kind);
-        let life = self.peers.get(&to)?.life.as_ref()?;
-        Some(life.keys.to.seal(&header.write(), header.counter, body))
+        let session = self.peers.get(&to)?.session.as_ref()?;
+        Some(session.keys.to.seal(&header.write(), header.counter, body))
     }
 
-    /// `None` while no hands are shaken.
+    /// `None` before the handshake.
     pub fn data_key(&self, to: u32) -> Option<DataKey> {
-        let key = self.peers.get(&to)?.life.as_ref()?.keys.to.clone();
+        let key = self.peers.get(&to)?.session.as_ref()?.keys.to.clone();
         Some(DataKey { key, header: self.header(to, Kind::Data), counter: self.counter.clone() })
     }
 
-    /// Hellos that are due, for peers that do not know us or that we do not know.
+    /// The hellos that are due, for peers whose handshake is not complete in both directions.
     pub fn hellos(&mut self, now_ms: u64) -> Vec<(u32, Vec<u8>)> {
         let due: Vec<u32> = self
             .peers
             .iter()
-            .filter(|(_, peer)| !peer.life.as_ref().is_some_and(|life| life.mutual))
+            .filter(|(_, peer)| !peer.session.as_ref().is_some_and(|session| session.mutual))
             .filter(|(_, peer)| peer.hello_sent_ms.is_none_or(|at| now_ms >= at + HELLO_INTERVAL_MS))
             .map(|(id, _)| *id)
             .collect();
         due.into_iter().filter_map(|id| Some((id, self.hello(id, [0; 16], now_ms)?))).collect()
     }
 
-    /// Those sent so far may have had no address to go to.
-    pub fn greet_again(&mut self) {
+    /// Makes hellos due at once, because the earlier ones may have had no address to go to.
+    pub fn resend_hellos(&mut self) {
         self.peers.values_mut().for_each(|peer| peer.hello_sent_ms = None);
     }
 
-    /// When [`Self::hellos`] has something next.
+    /// The time at which the next of [`Self::hellos`] is due.
     pub fn hello_deadline(&self) -> Option<u64> {
-        let waiting = self.peers.values().filter(|peer| !peer.life.as_ref().is_some_and(|life| life.mutual));
+        let waiting =
+            self.peers.values().filter(|peer| !peer.session.as_ref().is_some_and(|session| session.mutual));
         waiting.map(|peer| peer.hello_sent_ms.map_or(0, |at| at + HELLO_INTERVAL_MS)).min()
     }
 
-    /// Takes a packet from the network.
+    /// Authenticates a received packet. A dropped packet is counted by its reason.
     pub fn open(&mut self, now_ms: u64, packet: &[u8]) -> Result<Opened, Dropped> {
         self.open_uncounted(now_ms, packet).inspect_err(|reason| {
             *self.dropped.entry(*reason).or_default() += 1;
@@ -296,37 +301,41 @@ impl Sessions {
 
     fn open_in_session(&mut self, now_ms: u64, header: &Header, packet: &[u8]) -> Result<Opened, Dropped> {
         let from = header.sender;
-        let is_probe = header.kind == Kind::Beat && packet.len() == HEADER_BYTES + TAG_BYTES;
+        let is_probe = header.kind == Kind::Heartbeat && packet.len() == HEADER_BYTES + TAG_BYTES;
         if is_probe {
             self.adopt_offered_if(|secret, own| {
                 SessionKeys::new(secret, own, &header.salt).from.open(packet, header.counter).is_some()
             });
         }
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
-        let life = peer.life.as_mut().filter(|life| life.salt == header.salt).ok_or(Dropped::OtherLife)?;
-        // Not made for this life of ours (or not with our authkey): the peer may not know us yet.
-        let (index, body) = std::iter::once(&life.keys)
-            .chain(&life.spare)
+        let session = peer
+            .session
+            .as_mut()
+            .filter(|session| session.salt == header.salt)
+            .ok_or(Dropped::OtherIncarnation)?;
+        // This fails for another authkey, and also if the peer still seals for an earlier incarnation of this node.
+        let (index, body) = std::iter::once(&session.keys)
+            .chain(&session.spare)
             .enumerate()
             .find_map(|(index, keys)| Some((index, keys.from.open(packet, header.counter)?)))
             .ok_or(if is_probe { Dropped::NewerKey } else { Dropped::WrongKey })?;
-        if !life.window.accept(header.counter) {
+        if !session.window.accept(header.counter) {
             return Err(Dropped::Replay);
         }
-        life.mutual = true;
-        life.incumbent.on_packet(now_ms);
-        let switches = index > 0 && life.spare[index - 1].secret == self.secret;
+        session.mutual = true;
+        session.incumbent.on_packet(now_ms);
+        let switches = index > 0 && session.spare[index - 1].secret == self.secret;
         if switches {
-            std::mem::swap(&mut life.keys, &mut life.spare[index - 1]);
-        } else if index == 0 && !is_probe && life.keys.secret == self.secret {
-            life.spare.clear();
+            std::mem::swap(&mut session.keys, &mut session.spare[index - 1]);
+        } else if index == 0 && !is_probe && session.keys.secret == self.secret {
+            session.spare.clear();
         }
-        let incarnation = life.incarnation;
+        let incarnation = session.incarnation;
         let answer = if switches { self.probe(from) } else { None };
-        Ok(Opened { from, incarnation, kind: header.kind, body, answer, new_life: false })
+        Ok(Opened { from, incarnation, kind: header.kind, body, answer, new_session: false })
     }
 
-    /// `opens` is given the offered authkey and our salt.
+    /// Adopts the offered authkey if `opens` returns true for it and this incarnation's salt.
     fn adopt_offered_if(&mut self, opens: impl Fn(&Secret, &Salt) -> bool) {
         if let Some(secret) = self.offered.take_if(|secret| opens(secret, &self.salt)) {
             self.set_secret(secret);
@@ -338,7 +347,7 @@ impl Sessions {
         let open = |secret: &Secret| secret.key(&[&header.salt], &[HELLO]).open(packet, header.counter);
         self.adopt_offered_if(|secret, _| open(secret).is_some());
         let body = open(&self.secret).ok_or(Dropped::WrongKey)?;
-        // A later version may have more to say.
+        // A later version may append fields.
         let boot: Option<Boot> = body.get(48..).and_then(<[u8]>::first_chunk).copied();
         let body = body.first_chunk::<48>().ok_or(Dropped::OtherVersion)?;
         let part = |at: usize| -> [u8; 16] { std::array::from_fn(|i| body[at + i]) };
@@ -346,20 +355,20 @@ impl Sessions {
         let knows_us = accepted == self.salt;
         let fresh = (self.random)();
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
-        match peer.life.as_mut().map(|life| life.incumbent.admit(now_ms, boot, self.token_ms)) {
+        match peer.session.as_mut().map(|session| session.incumbent.admit(now_ms, boot, self.token_ms)) {
             None | Some(Admission::Admitted) => {}
             Some(Admission::Duplicate) => return Err(Dropped::Duplicate),
-            Some(_) => return Err(Dropped::OtherLife),
+            Some(_) => return Err(Dropped::OtherIncarnation),
         }
-        let mut new_life = false;
+        let mut new_session = false;
         let echoed = echo == peer.challenge;
         if echoed {
             peer.challenge = fresh;
-            let same = peer.life.as_mut().filter(|life| life.salt == header.salt);
-            if let Some(life) = same {
-                life.mutual |= knows_us;
+            let same = peer.session.as_mut().filter(|session| session.salt == header.salt);
+            if let Some(session) = same {
+                session.mutual |= knows_us;
             } else {
-                peer.life = Some(Life {
+                peer.session = Some(Session {
                     salt: header.salt,
                     incarnation: header.incarnation,
                     incumbent: Incumbent::new(now_ms, boot),
@@ -368,13 +377,14 @@ impl Sessions {
                     window: Window::from(header.counter),
                     mutual: knows_us,
                 });
-                new_life = true;
+                new_session = true;
             }
         }
-        let known = peer.life.as_ref().is_some_and(|life| life.salt == header.salt);
-        let rested = peer.answer_sent_ms.is_none_or(|at| now_ms >= at + ANSWER_INTERVAL_MS);
-        // An echo of our challenge is always answered if the peer lacks something: it is not a flood.
-        let answer = if (!knows_us || !known) && (rested || echoed) {
+        let known = peer.session.as_ref().is_some_and(|session| session.salt == header.salt);
+        let may_answer = peer.answer_sent_ms.is_none_or(|at| now_ms >= at + ANSWER_INTERVAL_MS);
+        // A hello that echoes the current challenge cannot be part of a flood, so the rate limit does not apply to
+        // it.
+        let answer = if (!knows_us || !known) && (may_answer || echoed) {
             peer.answer_sent_ms = Some(now_ms);
             self.hello(from, challenge, now_ms)
         } else {
@@ -386,7 +396,7 @@ impl Sessions {
             kind: Kind::Hello,
             body: Vec::new(),
             answer,
-            new_life,
+            new_session,
         })
     }
 
@@ -394,7 +404,7 @@ impl Sessions {
         let header = self.next_header(to, Kind::Hello);
         let peer = self.peers.get_mut(&to)?;
         peer.hello_sent_ms = Some(now_ms);
-        let accepted = peer.life.as_ref().map_or([0; 16], |life| life.salt);
+        let accepted = peer.session.as_ref().map_or([0; 16], |session| session.salt);
         let body: Vec<u8> = [peer.challenge, echo, accepted].into_iter().chain(self.boot).flatten().collect();
         Some(peer.hello_key.seal(&header.write(), header.counter, &body))
     }
@@ -438,10 +448,10 @@ fn next(counter: &AtomicU64) -> u64 {
 const HELLO: &[u8] = b"rhapsody link hello";
 const SESSION: &[u8] = b"rhapsody link session";
 
-/// Counters seen, for those that are not older than the window is wide.
+/// The replay window: the counters that were seen among the last [`Window::WIDTH`].
 struct Window {
     highest: u64,
-    /// Nothing at or below this is taken.
+    /// Counters up to this one are rejected.
     floor: u64,
     seen: [u64; Window::WORDS],
 }
@@ -464,7 +474,7 @@ impl Window {
                 let at = (self.highest.wrapping_add(step)) % Window::WIDTH;
                 self.seen[at as usize / 64] &= !(1 << (at % 64));
             }
-            // A jump over the whole window has cleared it all.
+            // A jump over the whole window has cleared all its bits.
             self.highest = counter;
         }
         let at = counter % Window::WIDTH;

@@ -1,6 +1,8 @@
+//! Tests the handshake, replay protection, and changes of the authkey.
+
 use super::*;
 
-fn life(id: u32, incarnation: u64, key: &str, seed: u8) -> Sessions {
+fn sessions_of(id: u32, incarnation: u64, key: &str, seed: u8) -> Sessions {
     let mut next = [seed; 16];
     let random = Box::new(move || {
         let carry = next.iter().position(|byte| *byte != 255).unwrap_or(0);
@@ -10,56 +12,56 @@ fn life(id: u32, incarnation: u64, key: &str, seed: u8) -> Sessions {
     Sessions::new(id, incarnation, "c", [1, 2, 3], Secret::new(key.as_bytes(), id > 0), random)
 }
 
-/// Carries packets between two until neither has more to say; everything said is recorded.
-fn shake(now_ms: u64, a: &mut Sessions, b: &mut Sessions) -> Vec<Vec<u8>> {
-    let mut said = Vec::new();
-    let mut on_the_way: Vec<Vec<u8>> = Vec::new();
+/// Delivers packets between two nodes until the handshake has ended. Returns all packets.
+fn handshake(now_ms: u64, a: &mut Sessions, b: &mut Sessions) -> Vec<Vec<u8>> {
+    let mut packets = Vec::new();
+    let mut in_flight: Vec<Vec<u8>> = Vec::new();
     let (a_id, b_id) = (a.id, b.id);
     for (from, to) in [(&mut *a, b_id), (&mut *b, a_id)] {
-        on_the_way.extend(from.hellos(now_ms).into_iter().filter(|(id, _)| *id == to).map(|(_, p)| p));
+        in_flight.extend(from.hellos(now_ms).into_iter().filter(|(id, _)| *id == to).map(|(_, p)| p));
     }
-    while let Some(packet) = on_the_way.pop() {
+    while let Some(packet) = in_flight.pop() {
         let receiver = Header::read(&packet).unwrap().receiver;
         let opened = if receiver == a_id { a.open(now_ms, &packet) } else { b.open(now_ms, &packet) };
-        said.push(packet);
-        on_the_way.extend(opened.unwrap().answer);
-        assert!(said.len() < 20, "handshake does not end");
+        packets.push(packet);
+        in_flight.extend(opened.unwrap().answer);
+        assert!(packets.len() < 20, "handshake does not end");
     }
-    said
+    packets
 }
 
 #[test]
-fn hands_are_shaken_and_packets_flow() {
-    let (mut a, mut b) = (life(1, 10, "k", 10), life(2, 20, "k", 20));
+fn packets_flow_after_the_handshake() {
+    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
     assert_eq!(a.seal(2, Kind::Data, b"early"), None);
-    shake(0, &mut a, &mut b);
+    handshake(0, &mut a, &mut b);
     assert_eq!((a.incarnation_of(2), b.incarnation_of(1)), (Some(20), Some(10)));
     for n in 0..10_000_u32 {
         let packet = a.seal(2, Kind::Data, &n.to_be_bytes()).unwrap();
         let opened = b.open(1, &packet).unwrap();
         assert_eq!((opened.from, opened.kind, opened.body), (1, Kind::Data, n.to_be_bytes().to_vec()));
     }
-    // Both know each other: nobody but the absent third is greeted.
-    let packet = b.seal(1, Kind::Beat, b"").unwrap();
+    // The handshake is complete, so only the absent third node gets hellos.
+    let packet = b.seal(1, Kind::Heartbeat, b"").unwrap();
     a.open(1, &packet).unwrap();
     assert_eq!(a.hellos(1000).iter().map(|(id, _)| *id).collect::<Vec<_>>(), [3]);
     assert!(b.hello_deadline().is_some());
     assert!(a.hellos(1001).is_empty());
-    a.greet_again();
-    assert_eq!(a.hellos(1001).len(), 1, "its name is looked up by now");
+    a.resend_hellos();
+    assert_eq!(a.hellos(1001).len(), 1, "a hello is due at once after an address is resolved");
 }
 
 #[test]
 fn a_handshake_survives_loss() {
-    let (mut a, mut b) = (life(1, 10, "k", 10), life(2, 20, "k", 20));
+    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
     let mut random = 12_345_u32;
     let mut now = 0;
     while a.incarnation_of(2).is_none() || b.incarnation_of(1).is_none() {
         now += 10;
         assert!(now < 5_000, "no handshake");
-        let mut way: Vec<(u32, Vec<u8>)> = a.hellos(now);
-        way.extend(b.hellos(now));
-        while let Some((to, packet)) = way.pop() {
+        let mut in_flight: Vec<(u32, Vec<u8>)> = a.hellos(now);
+        in_flight.extend(b.hellos(now));
+        while let Some((to, packet)) = in_flight.pop() {
             random = random.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
             // Two of three are lost.
             if !(random >> 16).is_multiple_of(3) {
@@ -67,17 +69,17 @@ fn a_handshake_survives_loss() {
             }
             let (receiver, other) = if to == 1 { (&mut a, 2) } else { (&mut b, 1) };
             if let Ok(Opened { answer: Some(answer), .. }) = receiver.open(now, &packet) {
-                way.push((other, answer));
+                in_flight.push((other, answer));
             }
         }
     }
 }
 
 #[test]
-fn reordered_is_fine_and_replayed_is_not() {
-    let (mut a, mut b) = (life(1, 10, "k", 10), life(2, 20, "k", 20));
-    shake(0, &mut a, &mut b);
-    let packets: Vec<_> = (0..100).map(|_| a.seal(2, Kind::Beat, b"x").unwrap()).collect();
+fn reordered_packets_are_accepted_and_replayed_ones_are_not() {
+    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+    handshake(0, &mut a, &mut b);
+    let packets: Vec<_> = (0..100).map(|_| a.seal(2, Kind::Heartbeat, b"x").unwrap()).collect();
     for packet in packets.iter().rev() {
         b.open(1, packet).unwrap();
     }
@@ -85,58 +87,57 @@ fn reordered_is_fine_and_replayed_is_not() {
         assert_eq!(b.open(1, packet), Err(Dropped::Replay));
     }
     for _ in 0..5_000 {
-        let packet = a.seal(2, Kind::Beat, b"x").unwrap();
+        let packet = a.seal(2, Kind::Heartbeat, b"x").unwrap();
         b.open(1, &packet).unwrap();
     }
     assert_eq!(b.open(1, &packets[0]), Err(Dropped::Replay));
     assert_eq!(b.dropped()[&Dropped::Replay], 101);
 }
 
-/// Whatever was ever recorded, played to a receiver that was restarted (and to the sender), before
-/// and after new hands are shaken, changes nothing.
+/// Recorded packets are replayed to a restarted receiver and to the sender, before and after the new handshake.
 #[test]
-fn an_earlier_life_is_worth_nothing() {
-    let (mut a, mut b1) = (life(1, 10, "k", 10), life(2, 20, "k", 20));
-    let mut recorded = shake(0, &mut a, &mut b1);
+fn packets_of_an_earlier_incarnation_have_no_effect() {
+    let (mut a, mut b1) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+    let mut recorded = handshake(0, &mut a, &mut b1);
     recorded.push(a.seal(2, Kind::Data, b"stop everything").unwrap());
-    recorded.push(a.seal(2, Kind::Beat, b"alive").unwrap());
+    recorded.push(a.seal(2, Kind::Heartbeat, b"alive").unwrap());
     recorded.push(b1.seal(1, Kind::Data, b"of b1").unwrap());
 
-    let mut b2 = life(2, 21, "k", 90);
+    let mut b2 = sessions_of(2, 21, "k", 90);
     let play = |to: &mut Sessions, now: u64| {
         for packet in &recorded {
             if let Ok(opened) = to.open(now, packet) {
                 assert_eq!(opened.kind, Kind::Hello);
-                assert!(!opened.new_life);
+                assert!(!opened.new_session);
             }
         }
     };
     play(&mut b2, 5);
     assert_eq!(b2.incarnation_of(1), None);
-    shake(100, &mut a, &mut b2);
+    handshake(100, &mut a, &mut b2);
     assert_eq!((a.incarnation_of(2), b2.incarnation_of(1)), (Some(21), Some(10)));
     play(&mut b2, 200);
     play(&mut a, 200);
     assert_eq!((a.incarnation_of(2), b2.incarnation_of(1)), (Some(21), Some(10)));
     let packet = a.seal(2, Kind::Data, b"now").unwrap();
     assert_eq!(b2.open(201, &packet).unwrap().body, b"now");
-    // Nor does the dead b1 get a word in, though its key is right and its counters are new.
+    // The replaced b1 is rejected too, although its authkey is right and its counters are new.
     let late = b1.seal(1, Kind::Data, b"of b1").unwrap();
-    assert_eq!(a.open(202, &late), Err(Dropped::OtherLife));
+    assert_eq!(a.open(202, &late), Err(Dropped::OtherIncarnation));
 }
 
 #[test]
 fn two_processes_that_claim_one_id_never_reuse_a_counter() {
-    let mut a = life(1, 10, "k", 10);
-    let (mut b1, mut b2) = (life(2, 20, "k", 20), life(2, 21, "k", 90));
+    let mut a = sessions_of(1, 10, "k", 10);
+    let (mut b1, mut b2) = (sessions_of(2, 20, "k", 20), sessions_of(2, 21, "k", 90));
     let mut seen = std::collections::BTreeSet::new();
     for round in 0..10 {
-        for (turn, b) in [&mut b1, &mut b2].into_iter().enumerate() {
-            let now = round * 1000 + turn as u64 * 500;
-            // Each forgets that it is known, as a process that hears nothing would greet again.
-            b.peers.get_mut(&1).unwrap().life = None;
-            shake(now, &mut a, b);
-            let packet = a.seal(2, Kind::Beat, b"x").unwrap();
+        for (index, b) in [&mut b1, &mut b2].into_iter().enumerate() {
+            let now = round * 1000 + index as u64 * 500;
+            // Drops the session, so that the process sends hellos again.
+            b.peers.get_mut(&1).unwrap().session = None;
+            handshake(now, &mut a, b);
+            let packet = a.seal(2, Kind::Heartbeat, b"x").unwrap();
             assert!(seen.insert(Header::read(&packet).unwrap().counter));
             b.open(now, &packet).unwrap();
         }
@@ -144,10 +145,10 @@ fn two_processes_that_claim_one_id_never_reuse_a_counter() {
 }
 
 #[test]
-fn what_is_not_ours_is_dropped_and_counted() {
-    let (mut a, mut b) = (life(1, 10, "k", 10), life(2, 20, "k", 20));
-    shake(0, &mut a, &mut b);
-    let mut stranger = life(1, 10, "other key", 30);
+fn foreign_packets_are_dropped_and_counted() {
+    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+    handshake(0, &mut a, &mut b);
+    let mut stranger = sessions_of(1, 10, "other key", 30);
     let hello = stranger.hellos(0).remove(0).1;
     assert_eq!(b.open(1, &hello), Err(Dropped::WrongKey));
     let packet = a.seal(2, Kind::Data, b"x").unwrap();
@@ -160,16 +161,16 @@ fn what_is_not_ours_is_dropped_and_counted() {
     let mut unknown = packet.clone();
     unknown[19] = 9;
     assert_eq!(b.open(1, &unknown), Err(Dropped::UnknownSender));
-    assert_eq!(a.open(1, &packet), Err(Dropped::UnknownSender), "our own, come back");
-    let mut third = life(3, 30, "k", 40);
+    assert_eq!(a.open(1, &packet), Err(Dropped::UnknownSender), "a node's own packet is rejected");
+    let mut third = sessions_of(3, 30, "k", 40);
     assert_eq!(third.open(1, &packet), Err(Dropped::OtherReceiver));
     assert_eq!(b.dropped().values().sum::<u64>(), 6);
     b.open(1, &packet).unwrap();
 }
 
 #[test]
-fn answers_are_not_a_flood() {
-    let (mut a, mut b) = (life(1, 10, "k", 10), life(2, 20, "k", 20));
+fn answers_to_hellos_are_rate_limited() {
+    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
     let hello = a.hellos(0).remove(0).1;
     let answers = (0..1000).filter(|n| b.open(n / 100, &hello).unwrap().answer.is_some()).count();
     assert!(answers <= 3, "{answers}");
@@ -199,8 +200,8 @@ fn assert_data_flows(a: &mut Sessions, b: &mut Sessions) {
 
 #[test]
 fn the_authkey_changes_without_losing_a_packet() {
-    let (mut a, mut b) = (life(1, 10, "old", 10), life(2, 20, "old", 20));
-    shake(0, &mut a, &mut b);
+    let (mut a, mut b) = (sessions_of(1, 10, "old", 10), sessions_of(2, 20, "old", 20));
+    handshake(0, &mut a, &mut b);
     a.set_secret(secret("new"));
     assert_eq!(b.open(0, &a.probes(0)[0].1), Err(Dropped::NewerKey));
     assert_data_flows(&mut a, &mut b);
@@ -217,26 +218,26 @@ fn the_authkey_changes_without_losing_a_packet() {
     assert_eq!(a.on_former_key().chain(b.on_former_key()).count(), 0);
     assert_eq!(b.open(0, &late), Err(Dropped::WrongKey), "the former keys are gone");
 
-    let mut stale = life(3, 30, "old", 30);
+    let mut stale = sessions_of(3, 30, "old", 30);
     assert_eq!(a.open(0, &stale.hellos(0)[0].1), Err(Dropped::WrongKey));
-    shake(2000, &mut a, &mut life(3, 31, "new", 40));
+    handshake(2000, &mut a, &mut sessions_of(3, 31, "new", 40));
     assert_eq!(a.incarnation_of(3), Some(31));
 }
 
 #[test]
 fn a_peer_that_restarts_with_the_offered_authkey_is_accepted() {
-    let (mut a, mut b) = (life(1, 10, "old", 10), life(2, 20, "new", 20));
+    let (mut a, mut b) = (sessions_of(1, 10, "old", 10), sessions_of(2, 20, "new", 20));
     a.offer_secret(secret("new"));
     let hello = b.hellos(0).remove(0).1;
     a.open(0, &hello).unwrap();
-    shake(100, &mut a, &mut b);
+    handshake(100, &mut a, &mut b);
     assert_data_flows(&mut a, &mut b);
 }
 
 #[test]
 fn an_authkey_that_one_node_lacks_keeps_the_link_up() {
-    let (mut a, mut b) = (life(1, 10, "old", 10), life(2, 20, "old", 20));
-    shake(0, &mut a, &mut b);
+    let (mut a, mut b) = (sessions_of(1, 10, "old", 10), sessions_of(2, 20, "old", 20));
+    handshake(0, &mut a, &mut b);
     for (now, key) in (0..).step_by(1000).zip(["1", "2", "3", "4", "5"]) {
         a.set_secret(secret(key));
         assert!(b.open(now, &a.probes(now)[0].1).is_err());
@@ -250,21 +251,21 @@ fn an_authkey_that_one_node_lacks_keeps_the_link_up() {
 #[test]
 fn another_boot_replaces_only_a_silent_session() {
     let machine = |id, incarnation, boot: u8| {
-        let mut sessions = life(id, incarnation, "key", incarnation as u8);
+        let mut sessions = sessions_of(id, incarnation, "key", incarnation as u8);
         sessions.set_boot(Some([boot; 16]));
         sessions
     };
     let (mut peer, mut original, mut copy) = (machine(1, 10, 1), machine(2, 20, 2), machine(2, 30, 3));
-    shake(0, &mut peer, &mut original);
+    handshake(0, &mut peer, &mut original);
     let refusals = [1000, 2500, 4000].map(|now| {
-        peer.open(now, &original.seal(1, Kind::Beat, b"beat").unwrap()).unwrap();
+        peer.open(now, &original.seal(1, Kind::Heartbeat, b"beat").unwrap()).unwrap();
         peer.open(now, &copy.hellos(now)[0].1).unwrap_err()
     });
-    assert_eq!(refusals, [Dropped::OtherLife, Dropped::OtherLife, Dropped::Duplicate]);
+    assert_eq!(refusals, [Dropped::OtherIncarnation, Dropped::OtherIncarnation, Dropped::Duplicate]);
 
     // A restarted process of the same boot does not wait.
-    shake(4100, &mut peer, &mut machine(2, 21, 2));
+    handshake(4100, &mut peer, &mut machine(2, 21, 2));
     assert_eq!(peer.incarnation_of(2), Some(21));
-    shake(6100, &mut peer, &mut copy);
+    handshake(6100, &mut peer, &mut copy);
     assert_eq!(peer.incarnation_of(2), Some(30));
 }

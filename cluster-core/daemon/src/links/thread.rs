@@ -1,10 +1,10 @@
 //! The thread that owns the links: sockets, sessions, heartbeat.
 //!
-//! It runs with real-time priority where that is allowed and touches neither disk nor XML. What it
-//! receives goes to the node's loop, and what does not fit into that queue is lost like any datagram. Peers send data
-//! only as fast as that loop acknowledges it, and the loop [sends](super::outlet) its own.
+//! It runs with real-time priority where that is allowed, and touches neither the disk nor XML. Received data goes to
+//! the event loop, and is dropped like a lost datagram if that queue is full. Peers send data only as fast as the
+//! loop acknowledges it, and the loop [sends](super::outlet) its own data.
 
-use super::handle::{Addresses, Heard, Order, Setup, Shared, State};
+use super::handle::{Addresses, LinkCommand, LinkEvent, Setup, Shared, State};
 use super::outlet::Route;
 use super::packet::{Dropped, Header, Kind};
 use super::{Secret, buffers, interfaces};
@@ -19,28 +19,28 @@ use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::AsFd;
 use std::sync::Arc;
 
-/// Packets read from one socket before the others and the beat get their turn.
+/// The limit of packets read from one socket before the other sockets and the heartbeat are served.
 const ROUND_MAX: usize = 512;
-/// An address that is not there is looked for this often, and whenever an interface changes.
+/// Binding to a missing address is retried at this interval, and whenever an interface changes.
 const BIND_RETRY_MS: u64 = 500;
-/// After an error in sending, a link to a peer rests for so long at first, and at most.
-const REST_MS: (u64, u64) = (20, 200);
+/// The first and the longest pause of a link to a peer after a send error.
+const BACKOFF_MS: (u64, u64) = (20, 200);
 /// The state and the routes are published no more often than this, unless a session or an address changes.
 const REPORT_MS: u64 = 20;
 const PACKET_BYTES_MAX: usize = 2048;
-/// Packets under an unknown authkey have the disk looked at no more often than this.
+/// The shortest interval between reads of the authkey that packets with an unknown key can cause.
 const KEY_LOOKUP_MS: u64 = 100;
 const DUPLICATE_REPORT_MS: u64 = 60_000;
 
-/// Refuses where another program has one of our addresses.
+/// Fails if another program has bound one of this node's addresses.
 pub fn check_free(id: NodeId, addresses: &Addresses) -> io::Result<()> {
     let own = addresses.get(&id).cloned().unwrap_or_default();
     let mut sockets: Vec<Option<Arc<UdpSocket>>> = own.iter().map(|_| None).collect();
     open_sockets(&own, &mut sockets, &mut State::default())
 }
 
-/// Opens what is not open yet of the addresses that are here now. An address that is in use is an
-/// error, an absent one is not: it may come.
+/// Opens the missing sockets. An address that is in use is an error. An absent address is not, because it may appear
+/// later.
 fn open_sockets(
     own: &[Option<SocketAddr>],
     sockets: &mut [Option<Arc<UdpSocket>>],
@@ -65,13 +65,13 @@ fn open_sockets(
     taken
 }
 
-type ToNode = Box<dyn Fn(Heard) -> Result<(), Heard> + Send>;
+type ToNode = Box<dyn Fn(LinkEvent) -> Result<(), LinkEvent> + Send>;
 
 pub(super) struct Runner {
     setup: Setup,
     sockets: Vec<Option<Arc<UdpSocket>>>,
-    /// Until when nothing is sent over a link that has just failed, and for how long next time.
-    rest: BTreeMap<(NodeId, usize), (u64, u64)>,
+    /// For each link with a send error: the end of its pause, and the length of that pause.
+    backoff: BTreeMap<(NodeId, usize), (u64, u64)>,
     bind_at: u64,
     report_at: u64,
     changes: Option<netlink_sys::Socket>,
@@ -81,7 +81,7 @@ pub(super) struct Runner {
     reported_secret: Secret,
     key_lookup_at: u64,
     duplicate_report_at: u64,
-    /// A finding that the node's queue had no room for.
+    /// A connectivity report that did not fit into the event loop's queue.
     unsent: Option<Connectivity>,
     stop: bool,
     to_node: ToNode,
@@ -100,7 +100,7 @@ impl Runner {
         open_sockets(setup.own(), &mut sockets, &mut state)?;
         Ok(Runner {
             sockets,
-            rest: BTreeMap::new(),
+            backoff: BTreeMap::new(),
             bind_at: 0,
             report_at: 0,
             changes: interfaces::watch().ok(),
@@ -122,9 +122,9 @@ impl Runner {
             let now = clock::mono_ms();
             self.bind(now);
             self.read(now);
-            self.obey();
+            self.run_commands();
             let now = clock::mono_ms();
-            self.beat(now);
+            self.send_heartbeats(now);
             if now >= self.report_at {
                 self.ping();
                 self.report();
@@ -137,14 +137,14 @@ impl Runner {
         self.sockets.into_iter().flatten().collect()
     }
 
-    /// Opens the sockets of addresses that have come.
+    /// Opens the sockets of addresses that have appeared.
     fn bind(&mut self, now: u64) {
         self.state.bound = self.sockets.iter().map(Option::is_some).collect();
         if now < self.bind_at || self.sockets.iter().all(Option::is_some) {
             return;
         }
         self.bind_at = now + BIND_RETRY_MS;
-        // One that somebody else has taken meanwhile is tried again like one that is not there.
+        // An address that another program has taken meanwhile is retried like a missing one.
         let _ = open_sockets(self.setup.own(), &mut self.sockets, &mut self.state);
         self.state.bound = self.sockets.iter().map(Option::is_some).collect();
     }
@@ -157,28 +157,28 @@ impl Runner {
                 match socket.recv_from(&mut buffer) {
                     Ok((length, _)) => {
                         self.state.received += 1;
-                        self.take(now, link, &buffer[..length]);
+                        self.handle_packet(now, link, &buffer[..length]);
                     }
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
-                    // A port that is closed at the other end is told to us here; nothing is lost.
+                    // The kernel reports a closed port at the peer here. No received packet is lost.
                     Err(_) => {}
                 }
             }
         }
     }
 
-    fn take(&mut self, now: u64, link: usize, packet: &[u8]) {
+    fn handle_packet(&mut self, now: u64, link: usize, packet: &[u8]) {
         let opened = match self.setup.sessions.open(now, packet) {
             Ok(opened) => opened,
             Err(Dropped::WrongKey | Dropped::NewerKey) if now >= self.key_lookup_at => {
                 self.key_lookup_at = now + KEY_LOOKUP_MS;
-                let _ = (self.to_node)(Heard::UnknownKey);
+                let _ = (self.to_node)(LinkEvent::UnknownKey);
                 return;
             }
             Err(Dropped::Duplicate) if now >= self.duplicate_report_at => {
                 self.duplicate_report_at = now + DUPLICATE_REPORT_MS;
                 let _ = Header::read(packet)
-                    .map(|header| (self.to_node)(Heard::Duplicate(header.sender)).is_ok());
+                    .map(|header| (self.to_node)(LinkEvent::Duplicate(header.sender)).is_ok());
                 return;
             }
             Err(_) => return,
@@ -191,7 +191,7 @@ impl Runner {
         let peers = &mut self.setup.peers;
         match opened.kind {
             Kind::Hello => {
-                if opened.new_life {
+                if opened.new_session {
                     self.state.incarnations.insert(from, opened.incarnation);
                     peers.on_session(from);
                     self.report_at = 0;
@@ -206,21 +206,21 @@ impl Runner {
                 }
                 return;
             }
-            Kind::Beat => {
-                let Some((heard_on, beat)) = opened.body.split_first() else { return };
-                if peers.on_heartbeat(now, (from, link), *heard_on, Beat::read(beat).as_ref()) {
+            Kind::Heartbeat => {
+                let Some((heard_on, heartbeat)) = opened.body.split_first() else { return };
+                if peers.on_heartbeat(now, (from, link), *heard_on, Beat::read(heartbeat).as_ref()) {
                     // This heartbeat can make the peer a member, which must not show with its links down.
                     self.report_at = 0;
                 }
             }
             Kind::Data => {
                 peers.on_data(now, (from, link));
-                if (self.to_node)(Heard::Datagram { from, bytes: opened.body }).is_err() {
+                if (self.to_node)(LinkEvent::Datagram { from, bytes: opened.body }).is_err() {
                     self.state.lost_in_queue += 1;
                 }
             }
         }
-        self.rest.remove(&(from, link));
+        self.backoff.remove(&(from, link));
     }
 
     fn ping(&mut self) {
@@ -235,19 +235,20 @@ impl Runner {
         }
     }
 
-    fn obey(&mut self) {
+    fn run_commands(&mut self) {
         let mut count = [0; 8];
         let _ = rustix::io::read(&self.shared.wake, &mut count);
-        let Ok(orders) = self.shared.orders.try_lock().map(|mut orders| std::mem::take(&mut *orders)) else {
+        let Ok(commands) = self.shared.commands.try_lock().map(|mut commands| std::mem::take(&mut *commands))
+        else {
             return;
         };
-        for order in orders {
-            match order {
-                Order::Advertise(beacon) => self.setup.peers.advertise(beacon),
-                Order::Addresses(addresses) => self.set_addresses(addresses),
-                Order::SetSecret(secret) => self.setup.sessions.set_secret(secret),
-                Order::OfferSecret(secret) => self.setup.sessions.offer_secret(secret),
-                Order::CorosyncConf { corosync, consensus_ms, addresses, routing } => {
+        for command in commands {
+            match command {
+                LinkCommand::Advertise(beacon) => self.setup.peers.advertise(beacon),
+                LinkCommand::Addresses(addresses) => self.set_addresses(addresses),
+                LinkCommand::SetSecret(secret) => self.setup.sessions.set_secret(secret),
+                LinkCommand::OfferSecret(secret) => self.setup.sessions.offer_secret(secret),
+                LinkCommand::CorosyncConf { corosync, consensus_ms, addresses, routing } => {
                     self.setup.routing = routing;
                     self.setup.sessions.set_token(corosync.token_ms);
                     self.setup.peers.set_corosync_conf(&corosync, consensus_ms);
@@ -256,12 +257,12 @@ impl Runner {
                     self.state.incarnations.retain(|id, _| listed(id));
                     self.set_addresses(addresses);
                 }
-                Order::Stop => return self.stop = true,
+                LinkCommand::Stop => return self.stop = true,
             }
         }
     }
 
-    /// A link whose own address is another one now gets a new socket.
+    /// Applies new addresses. A link whose local address has changed gets a new socket.
     fn set_addresses(&mut self, addresses: Addresses) {
         let links = addresses.values().map(Vec::len).max().unwrap_or(0);
         self.sockets.resize_with(links, || None);
@@ -275,27 +276,29 @@ impl Runner {
             let address = |all: &Addresses| all.get(&id)?.get(link).copied();
             address(&addresses) == address(&self.setup.addresses)
         });
-        self.rest.clear();
+        self.backoff.clear();
         self.setup.addresses = addresses;
-        // The published routes keep the former sockets open.
+        // Publishes the routes again, because the old ones keep the former sockets open.
         self.report();
         (self.bind_at, self.report_at) = (0, 0);
         self.bind(clock::mono_ms());
-        self.setup.sessions.greet_again();
+        self.setup.sessions.resend_hellos();
     }
 
-    fn beat(&mut self, now: u64) {
+    fn send_heartbeats(&mut self, now: u64) {
         let probes = self.setup.sessions.probes(now);
         for (to, packet) in self.setup.sessions.hellos(now).into_iter().chain(probes) {
             for link in 0..self.sockets.len() {
                 self.send_over(to, link, &packet);
             }
         }
-        let Some(beat) = self.setup.peers.next_heartbeat(now).map(|beat| beat.write()) else { return };
+        let Some(heartbeat) = self.setup.peers.next_heartbeat(now).map(|heartbeat| heartbeat.write()) else {
+            return;
+        };
         for to in self.setup.peers.peers().collect::<Vec<_>>() {
-            let bytes = [&[self.setup.peers.heard_on(now, to)], &beat[..]].concat();
+            let bytes = [&[self.setup.peers.heard_on(now, to)], &heartbeat[..]].concat();
             for link in 0..self.sockets.len() {
-                if let Some(packet) = self.setup.sessions.seal(to, Kind::Beat, &bytes) {
+                if let Some(packet) = self.setup.sessions.seal(to, Kind::Heartbeat, &bytes) {
                     self.send_over(to, link, &packet);
                 }
             }
@@ -304,12 +307,12 @@ impl Runner {
 
     fn report_connectivity(&mut self, now: u64) {
         if let Some(found) = self.setup.peers.next_connectivity(now) {
-            // A newer finding replaces one that had no room, but not its lateness.
+            // A newer report replaces the unsent one, but keeps the greater lateness.
             let late = self.unsent.take().map_or(0, |old| old.late_ms);
             self.unsent = Some(Connectivity { late_ms: found.late_ms.max(late), ..found });
         }
         if let Some(found) = self.unsent.take()
-            && let Err(Heard::Connectivity(found)) = (self.to_node)(Heard::Connectivity(found))
+            && let Err(LinkEvent::Connectivity(found)) = (self.to_node)(LinkEvent::Connectivity(found))
         {
             self.unsent = Some(found);
         }
@@ -329,27 +332,29 @@ impl Runner {
         let address = self.setup.addresses.get(&to).and_then(|links| links.get(link).copied().flatten());
         let Some(address) = address else { return };
         let now = clock::mono_ms();
-        if self.rest.get(&(to, link)).is_some_and(|(until, _)| now < *until) {
+        if self.backoff.get(&(to, link)).is_some_and(|(until, _)| now < *until) {
             return;
         }
         match socket.send_to(packet, address) {
             Ok(_) => self.state.sent += 1,
-            // An error that an earlier packet earned (port closed): this one was not sent. Once more.
+            // The error belongs to an earlier packet that met a closed port. This packet was not sent, so it is
+            // retried.
             Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
                 let _ = socket.send_to(packet, address);
                 self.state.sent += 1;
             }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => self.state.send_errors += 1,
-            // Interface down, no route, address gone: the link rests, longer each time.
+            // The interface is down, or the route or address is gone. The link pauses, for longer each time.
             Err(_) => {
                 self.state.send_errors += 1;
-                let rest = self.rest.get(&(to, link)).map_or(REST_MS.0, |(_, ms)| (ms * 2).min(REST_MS.1));
-                self.rest.insert((to, link), (now + rest, rest));
+                let backoff =
+                    self.backoff.get(&(to, link)).map_or(BACKOFF_MS.0, |(_, ms)| (ms * 2).min(BACKOFF_MS.1));
+                self.backoff.insert((to, link), (now + backoff, backoff));
             }
         }
     }
 
-    /// Makes the routes and the state known, unless somebody is just reading it (then in the next round).
+    /// Publishes the routes and the state. If their lock is held, that waits for the next round.
     fn report(&mut self) {
         let now = clock::mono_ms();
         let peers = self.setup.addresses.keys().copied().filter(|id| *id != self.setup.id);
@@ -365,7 +370,8 @@ impl Runner {
         self.state.drop_long = links.dropping_long().collect();
         self.state.on_former_key = self.setup.sessions.on_former_key().collect();
         let secret = self.setup.sessions.secret();
-        if *secret != self.reported_secret && (self.to_node)(Heard::NewKey(secret.authkey().to_vec())).is_ok()
+        if *secret != self.reported_secret
+            && (self.to_node)(LinkEvent::NewKey(secret.authkey().to_vec())).is_ok()
         {
             self.reported_secret = secret.clone();
         }
@@ -400,7 +406,7 @@ impl Runner {
                 interfaces::drain(changes);
             }
             self.bind_at = 0;
-            self.rest.clear();
+            self.backoff.clear();
         }
     }
 }

@@ -4,7 +4,7 @@
 //! open, read their own disks, and switch if the key there opens them. A key that was only written to a disk, or
 //! only to some, breaks no link: see [`Sessions`](crate::links::Sessions).
 
-use super::{Happened, Shell, workers};
+use super::{LoopEvent, Shell, workers};
 use crate::links::Secret;
 use crate::log;
 use anyhow::{Context, bail};
@@ -17,7 +17,7 @@ use std::time::Duration;
 
 /// The upper bound is Corosync's.
 const BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
-/// Without cipher and hash no key is needed; anybody on the network can then send valid packets.
+/// Used if neither a cipher nor a hash is configured. Any host on the network can then send valid packets.
 pub const NO_KEY: &[u8] = b"no authkey";
 /// How often the file is read to notice a manual change.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
@@ -69,13 +69,13 @@ pub struct KeyReader {
 }
 
 impl KeyReader {
-    pub fn start(paths: Paths, to_loop: SyncSender<Happened>) -> std::io::Result<KeyReader> {
+    pub fn start(paths: Paths, to_loop: SyncSender<LoopEvent>) -> std::io::Result<KeyReader> {
         let (requests, waiting) = sync_channel(1);
         workers::spawn("authkey", STACK_BYTES, move || {
             loop {
                 let report = match waiting.recv_timeout(CHECK_INTERVAL) {
-                    Ok(()) => Happened::KeyOnDisk,
-                    Err(RecvTimeoutError::Timeout) => Happened::KeyChecked,
+                    Ok(()) => LoopEvent::KeyOnDisk,
+                    Err(RecvTimeoutError::Timeout) => LoopEvent::KeyChecked,
                     Err(RecvTimeoutError::Disconnected) => return,
                 };
                 let conf = rhapsody_host::text_file::read_settings(paths.corosync_conf())
@@ -104,7 +104,7 @@ impl Shell {
             .is_ok_and(|conf| read(&self.paths, &conf).ok().as_ref() != Some(&self.setup.authkey))
     }
 
-    /// The links use this key from now on.
+    /// Records the key that the links have changed to.
     pub fn on_new_key(&mut self, key: Vec<u8>) {
         if let Some(searching) = &self.searching {
             searching.set_secret(Secret::new(&key, self.setup.encrypted));
@@ -112,7 +112,7 @@ impl Shell {
         self.setup.authkey = key;
         self.setup.has_former_key = false;
         self.notices.has_other_key_on_disk = false;
-        self.setup.note_in_force(&self.paths);
+        self.setup.record_in_force(&self.paths);
         log::info("a new authkey is in use");
     }
 }
@@ -123,7 +123,7 @@ mod tests {
     use std::fs;
 
     #[test]
-    fn the_key_comes_from_where_corosync_conf_says() {
+    fn corosync_conf_selects_the_source_of_the_key() {
         let root = std::env::temp_dir().join(format!("rhapsody-authkey-{}", std::process::id()));
         let paths = Paths::below(&root);
         fs::create_dir_all(paths.at("/etc/corosync")).unwrap();

@@ -13,11 +13,11 @@ use rhapsody_node::config::CorosyncConf;
 use std::os::unix::fs::PermissionsExt;
 
 impl Shell {
-    /// A client wants this node's file to be in force.
+    /// Handles a client's request to put this node's corosync.conf into force.
     pub fn reload(&mut self, client: ClientId, id: u64) -> Option<i32> {
         match self.read_again() {
             Ok(next) => {
-                // With a changed file the key follows when the members have accepted that.
+                // If the file has changed, the key is applied only after the members have accepted the file.
                 if next.text == self.setup.text {
                     self.use_key(&next.authkey);
                 }
@@ -37,11 +37,11 @@ impl Shell {
         }
     }
 
-    /// The file as it is now, if members that run can take it.
+    /// Reads the file from the disk. Fails if it has a change that a running cluster cannot apply.
     fn read_again(&self) -> anyhow::Result<Setup> {
         let mut next = Setup::read(&self.paths, Some(&self.setup.name), &self.setup.text)?;
         // The version of a file without a nodelist also counts the nodes that were found.
-        if next.places.is_empty() {
+        if next.networks.is_empty() {
             let version = |written, is_changed| self.driver.version_of_reload(written, is_changed);
             next.text = versioned(&next.text, &self.setup.text, version)?;
             next.version = Conf::parse(&next.text)?.config_version();
@@ -54,7 +54,7 @@ impl Shell {
         Ok(next)
     }
 
-    /// A running node never goes back to having no key.
+    /// Changes the links to this key. A running node never goes back to having no key.
     fn use_key(&mut self, key: &[u8]) {
         if key == self.setup.authkey {
             self.setup.has_former_key = false;
@@ -63,7 +63,7 @@ impl Shell {
         }
     }
 
-    /// Takes the key that was read with the write of this version of corosync.conf.
+    /// Applies the key that was read when this version of corosync.conf was written.
     pub fn use_key_of(&mut self, version: u64, key: anyhow::Result<Vec<u8>>) {
         match key {
             _ if version != self.setup.version => {}
@@ -75,11 +75,11 @@ impl Shell {
         }
     }
 
-    /// Configures the links by the file that is in force now.
+    /// Configures the links from the file that has come into force.
     pub fn apply_corosync_conf(&mut self, corosync: &CorosyncConf) {
         let next = match setup::parse(&corosync.text) {
-            Ok(next) => next.of_the_node_of(&mut self.setup),
-            // The node that had it read it well.
+            Ok(next) => next.with_identity_of(&mut self.setup),
+            // Unexpected, because the node that proposed the file has parsed it.
             Err(error) => return log::error(format!("the new corosync.conf is not understood: {error:#}")),
         };
         if let Some(searching) = &self.searching {
@@ -87,14 +87,14 @@ impl Shell {
         }
         let addresses = self.addresses_of(&next);
         self.setup = next;
-        self.setup.note_in_force(&self.paths);
+        self.setup.record_in_force(&self.paths);
         self.keep_addresses(&addresses);
         let consensus_ms = self.setup.usable_consensus_ms(self.feeder.as_ref());
         self.links.set_corosync_conf(corosync.clone(), consensus_ms, addresses, self.setup.routing);
         self.names.watch(&self.setup, &self.addresses);
     }
 
-    /// Addresses of a new file; a name that was looked up for the old one is not lost meanwhile.
+    /// The addresses in a new file. A host name that is unchanged keeps its resolved address until the next lookup.
     fn addresses_of(&self, next: &Setup) -> Addresses {
         let mut addresses = next.addresses(false);
         for (id, links) in &mut addresses {
@@ -124,25 +124,26 @@ fn ends(setup: &Setup, peer: NodeId, link: usize) -> ([Option<&String>; 2], Opti
     ([setup.id, peer].map(|id| setup.written.get(&id)?.get(link)?.as_ref()), setup.ports.get(link))
 }
 
-/// Writes the file, unless the disk has one as new. This waits for the disk, so the loop never calls it.
+/// Writes the file, unless the one on disk is at least as new. This waits for the disk, so the loop never calls it.
 pub(super) fn store(paths: &Paths, corosync: &CorosyncConf) -> anyhow::Result<()> {
     if let Some(found) = discovery::listed(&corosync.text) {
-        return discovery::keep(paths, &found);
+        return discovery::store(paths, &found);
     }
     let path = paths.corosync_conf();
-    let there = rhapsody_host::text_file::read_settings(&path).unwrap_or_default();
-    if Conf::parse(&there).is_ok_and(|conf| conf.config_version() >= corosync.version) {
+    let on_disk = rhapsody_host::text_file::read_settings(&path).unwrap_or_default();
+    if Conf::parse(&on_disk).is_ok_and(|conf| conf.config_version() >= corosync.version) {
         return Ok(());
     }
     files::write_whole(&path, corosync.text.as_bytes(), 0o600)
         .with_context(|| format!("cannot write {}", path.display()))?;
-    // As pcsd writes it.
+    // The same mode as pcsd gives the file.
     let mode = Conf::parse(&corosync.text)?.file_mode();
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))?;
     Ok(())
 }
 
-/// The text with the version that `decide` gives it, from the written one and from whether a setting has changed.
+/// Returns the text with the version that `decide` chooses from the written version and whether a setting has
+/// changed.
 fn versioned(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -> anyhow::Result<String> {
     let (mut new, old) = (Conf::parse(text)?, Conf::parse(in_force)?);
     let settings = |conf: &Conf| {

@@ -1,9 +1,10 @@
-//! The node process's side of its connection to the executor, and the care for the executor's life:
-//! if it dies, a successor is started, which adopts us and everything that runs. One that stands still
-//! is ended first.
+//! The node process's end of its connection to the executor.
+//!
+//! If the executor dies, this starts a successor, which adopts the node process and all running operations. A stalled
+//! executor is killed first.
 
-use super::Happened;
-use crate::executor::protocol::{FRAME_BYTES_MAX, Known, Run, ToExecutor, ToNode};
+use super::LoopEvent;
+use crate::executor::protocol::{FRAME_BYTES_MAX, KnownOperation, Run, ToExecutor, ToNode};
 use crate::log;
 use anyhow::{Context, bail};
 use rhapsody_client::frame;
@@ -19,8 +20,8 @@ use std::sync::mpsc::{Sender, SyncSender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// So long is tried to reach an executor before another one is started.
-const REACH: Duration = Duration::from_secs(2);
+/// How long a connection to an executor is retried before another one is started.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY: Duration = Duration::from_millis(2);
 const STACK_BYTES: usize = 256 << 10;
 
@@ -28,30 +29,30 @@ pub struct ExecutorLink {
     socket: PathBuf,
     program: PathBuf,
     args: Vec<String>,
-    to_loop: SyncSender<Happened>,
-    /// At the other end.
+    to_loop: SyncSender<LoopEvent>,
+    /// The executor at the other end of the connection.
     process: Option<Process>,
-    /// To the thread that writes; `None` while there is no executor.
+    /// The queue of the writing thread. `None` while there is no executor.
     writer: Option<Sender<ToExecutor>>,
-    /// Which connection is meant, so that the end of an old one is not taken for that of a new one.
+    /// The number of the current connection, so that the end of an earlier one can be ignored.
     connection: u64,
-    /// Runs that the executor has not answered; repeated to a successor that does not know them.
+    /// Runs without a result. They are sent again to a successor that does not know them.
     unanswered: BTreeMap<u64, Run>,
-    /// Blobs to be remembered; repeated likewise.
-    blobs: BTreeMap<String, String>,
+    /// The values that the executor should store. They are also sent again to a successor.
+    values: BTreeMap<String, String>,
 }
 
-/// What an executor says first.
+/// The content of the executor's `Hello`.
 pub struct Greeting {
     pub remembered: BTreeMap<String, String>,
-    pub operations: Vec<Known>,
+    pub operations: Vec<KnownOperation>,
 }
 
 impl ExecutorLink {
     pub fn connect(
         socket: &Path,
         args: &[String],
-        to_loop: SyncSender<Happened>,
+        to_loop: SyncSender<LoopEvent>,
     ) -> anyhow::Result<(ExecutorLink, Greeting)> {
         let program = std::env::current_exe().context("cannot find my own program")?;
         let mut link = ExecutorLink {
@@ -63,45 +64,46 @@ impl ExecutorLink {
             writer: None,
             connection: 0,
             unanswered: BTreeMap::new(),
-            blobs: BTreeMap::new(),
+            values: BTreeMap::new(),
         };
-        let (stream, greeting) = reach(socket, REACH).context("cannot reach the executor")?;
-        link.blobs.clone_from(&greeting.remembered);
+        let (stream, greeting) =
+            connect_within(socket, CONNECT_TIMEOUT).context("cannot reach the executor")?;
+        link.values.clone_from(&greeting.remembered);
         link.attach(stream)?;
         Ok((link, greeting))
     }
 
     pub fn run(&mut self, run: Run) {
         self.unanswered.insert(run.id, run.clone());
-        self.tell(ToExecutor::Run(Box::new(run)));
+        self.send(ToExecutor::Run(Box::new(run)));
     }
 
-    /// The result of a run has arrived and was used.
+    /// Confirms that the result of a run was handled.
     pub fn acknowledge(&mut self, id: u64) {
         self.unanswered.remove(&id);
-        self.tell(ToExecutor::Acknowledge { id });
+        self.send(ToExecutor::Acknowledge { id });
     }
 
     pub fn cancel(&mut self, id: u64) {
-        self.tell(ToExecutor::Cancel { id });
+        self.send(ToExecutor::Cancel { id });
     }
 
     pub fn remember(&mut self, key: String, value: Option<String>) {
         match &value {
-            Some(value) => self.blobs.insert(key.clone(), value.clone()),
-            None => self.blobs.remove(&key),
+            Some(value) => self.values.insert(key.clone(), value.clone()),
+            None => self.values.remove(&key),
         };
-        self.tell(ToExecutor::Remember { key, value });
+        self.send(ToExecutor::Remember { key, value });
     }
 
-    /// Says good-bye and waits until that is written.
+    /// Announces that this process will exit, and gives the writing thread time to send that.
     pub fn leave(&mut self, detach: bool) {
-        self.tell(ToExecutor::Leave { detach });
+        self.send(ToExecutor::Leave { detach });
         self.writer = None;
         thread::sleep(Duration::from_millis(20));
     }
 
-    fn tell(&self, message: ToExecutor) {
+    fn send(&self, message: ToExecutor) {
         if let Some(writer) = &self.writer {
             let _ = writer.send(message);
         }
@@ -128,11 +130,11 @@ impl ExecutorLink {
         thread::Builder::new().name("executor".to_owned()).stack_size(STACK_BYTES).spawn(move || {
             let mut stream = BufReader::new(stream);
             while let Ok(message) = frame::read_bounded::<ToNode>(&mut stream, FRAME_BYTES_MAX) {
-                if to_loop.send(Happened::Executor(message)).is_err() {
+                if to_loop.send(LoopEvent::Executor(message)).is_err() {
                     return;
                 }
             }
-            let _ = to_loop.send(Happened::ExecutorGone { connection });
+            let _ = to_loop.send(LoopEvent::ExecutorGone { connection });
         })?;
         self.writer = Some(writer);
         Ok(())
@@ -145,8 +147,8 @@ impl ExecutorLink {
         self.process.iter().for_each(|process| process.signal(Signal::KILL));
     }
 
-    /// The connection ended: another executor is needed. Returns at once.
-    pub fn gone(&mut self, connection: u64) {
+    /// Starts a successor of the executor after its connection has ended. Does not block.
+    pub fn on_disconnected(&mut self, connection: u64) {
         if connection != self.connection {
             return;
         }
@@ -154,8 +156,8 @@ impl ExecutorLink {
         log::error("the executor is gone; starting its successor");
         let (program, args, socket) = (self.program.clone(), self.args.clone(), self.socket.clone());
         let to_loop = self.to_loop.clone();
-        let searching = thread::Builder::new().name("successor".to_owned()).stack_size(STACK_BYTES);
-        let started = searching.spawn(move || {
+        let builder = thread::Builder::new().name("successor".to_owned()).stack_size(STACK_BYTES);
+        let started = builder.spawn(move || {
             loop {
                 let successor = Command::new(&program)
                     .arg("--successor")
@@ -167,10 +169,10 @@ impl ExecutorLink {
                 if let Err(error) = &successor {
                     log::error(format!("cannot start {}: {error}", program.display()));
                 }
-                match reach(&socket, REACH) {
+                match connect_within(&socket, CONNECT_TIMEOUT) {
                     Ok((stream, greeting)) => {
-                        let _ = to_loop.send(Happened::ExecutorBack { stream, greeting });
-                        // Ours to reap, should it end.
+                        let _ = to_loop.send(LoopEvent::ExecutorBack { stream, greeting });
+                        // The successor is a child of this process, and must be reaped if it exits.
                         if let Ok(mut child) = successor {
                             let _ = child.wait();
                         }
@@ -182,40 +184,39 @@ impl ExecutorLink {
             }
         });
         if let Err(error) = started {
-            // Without a thread there is no way back but a new life, which the executor's lock or
-            // pcsd brings about.
+            // Without the thread, only a restart of the core can recover from this.
             log::error(format!("cannot start a thread: {error}"));
             super::abort(1);
         }
     }
 
-    /// There is a successor: it is told what may have been lost on the way. The results it knows
-    /// already are returned.
-    pub fn back(&mut self, stream: UnixStream, greeting: Greeting) -> Vec<Known> {
+    /// Connects to a successor, and repeats the values and runs that it may have missed. Returns the operations that
+    /// it already knows.
+    pub fn on_reconnected(&mut self, stream: UnixStream, greeting: Greeting) -> Vec<KnownOperation> {
         if let Err(error) = self.attach(stream) {
             log::error(format!("cannot talk to the executor: {error:#}"));
             super::abort(1);
         }
-        for (key, value) in &self.blobs {
-            self.tell(ToExecutor::Remember { key: key.clone(), value: Some(value.clone()) });
+        for (key, value) in &self.values {
+            self.send(ToExecutor::Remember { key: key.clone(), value: Some(value.clone()) });
         }
-        for key in greeting.remembered.keys().filter(|key| !self.blobs.contains_key(*key)) {
-            self.tell(ToExecutor::Remember { key: key.clone(), value: None });
+        for key in greeting.remembered.keys().filter(|key| !self.values.contains_key(*key)) {
+            self.send(ToExecutor::Remember { key: key.clone(), value: None });
         }
         let known: Vec<u64> = greeting.operations.iter().map(|known| known.id).collect();
         for run in self.unanswered.values().filter(|run| !known.contains(&run.id)) {
-            self.tell(ToExecutor::Run(Box::new(run.clone())));
+            self.send(ToExecutor::Run(Box::new(run.clone())));
         }
         greeting.operations
     }
 }
 
-fn reach(socket: &Path, patience: Duration) -> anyhow::Result<(UnixStream, Greeting)> {
-    let give_up = Instant::now() + patience;
+fn connect_within(socket: &Path, timeout: Duration) -> anyhow::Result<(UnixStream, Greeting)> {
+    let deadline = Instant::now() + timeout;
     loop {
         match greet(socket) {
             Ok(found) => return Ok(found),
-            Err(error) if Instant::now() >= give_up => return Err(error),
+            Err(error) if Instant::now() >= deadline => return Err(error),
             Err(_) => thread::sleep(RETRY),
         }
     }
@@ -223,7 +224,7 @@ fn reach(socket: &Path, patience: Duration) -> anyhow::Result<(UnixStream, Greet
 
 fn greet(socket: &Path) -> anyhow::Result<(UnixStream, Greeting)> {
     let stream = UnixStream::connect(socket).with_context(|| format!("{}", socket.display()))?;
-    stream.set_read_timeout(Some(REACH))?;
+    stream.set_read_timeout(Some(CONNECT_TIMEOUT))?;
     frame::write(&mut &stream, &ToExecutor::Hello { pid: std::process::id() })?;
     let ToNode::Hello { remembered, operations } = frame::read_bounded(&mut &stream, FRAME_BYTES_MAX)? else {
         bail!("the executor did not answer the handshake");

@@ -94,7 +94,7 @@ impl FeederLink {
         Ok(is_missing)
     }
 
-    /// Ending a feeder feeds the watchdog, so it waits for a time at which that is allowed.
+    /// Ending a feeder feeds the watchdog, so this waits for a time at which feeding is allowed.
     fn end_outdated_feeder(&mut self, lease: &Lease) {
         let reads_disks = || {
             let state = self.states.read().filter(|state| state.lost_disks.is_empty() && !state.fenced);
@@ -113,7 +113,7 @@ impl FeederLink {
 
     pub fn grant(&mut self, lease: Lease) {
         if std::mem::take(&mut self.is_first_grant) {
-            // From now on, a stall of this thread resets the machine.
+            // Once a lease is granted, a stall of this thread resets the machine.
             sys::highest_ordinary_priority();
             let _ = std::thread::Builder::new().name("lock".to_owned()).spawn(sys::lock_code);
         }

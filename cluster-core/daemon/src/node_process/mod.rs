@@ -26,9 +26,9 @@ mod thresholds;
 mod workers;
 
 use crate::alerts::Alerts;
-use crate::executor::protocol::{Known, ToNode};
+use crate::executor::protocol::{KnownOperation, ToNode};
 use crate::links::search::Searching;
-use crate::links::{Addresses, Heard, Links, Secret};
+use crate::links::{Addresses, LinkEvent, Links, Secret};
 use crate::service_events::ServiceEvents;
 use crate::store::journal::Recent;
 use crate::{clock, log, sys, systemd};
@@ -44,7 +44,7 @@ use rhapsody_node::{Input, Now, Runner};
 use rhapsody_protocol::Request;
 use setup::Setup;
 use snapshots::Snapshots;
-use socket::{ClientId, Clients, Turn};
+use socket::{ClientId, Clients, RequestSlot};
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -53,15 +53,15 @@ use workers::Workers;
 
 /// The node process cannot start with this configuration; starting it again would not help.
 pub const EXIT_CANNOT_START: i32 = 78;
-/// Handled before the clock is looked at again.
+/// The limit of events that are handled before the timers are checked again.
 const ROUND_MAX: usize = 256;
 
-/// The load of the machine is looked at this often.
+/// The interval at which the machine's load is read.
 const LOAD_MS: u64 = 10_000;
 
-/// What the loop is told.
-pub enum Happened {
-    Heard(Heard),
+/// An event from another thread to the loop.
+pub enum LoopEvent {
+    Link(LinkEvent),
     Witness(rhapsody_witness::client::Input),
     Executor(ToNode),
     ServiceEvent {
@@ -75,22 +75,22 @@ pub enum Happened {
         stream: UnixStream,
         greeting: Greeting,
     },
-    Asked {
+    Request {
         client: ClientId,
         id: u64,
         request: Request,
-        turn: Turn,
+        slot: RequestSlot,
     },
     /// From the client of this connection to the permit socket.
     Permit(u64, permits::ClientEvent),
-    /// The ACLs let a client make this change.
+    /// A change that the ACLs permit to this client.
     Permitted {
         client: ClientId,
         id: u64,
         request: Request,
     },
-    /// The CIB as a response to clients, and of which state.
-    Written {
+    /// The CIB was serialized for clients. `key` identifies its state.
+    SnapshotWritten {
         key: (u64, u64, u64, u64),
         response: Arc<str>,
     },
@@ -107,8 +107,8 @@ pub enum Happened {
         result: Result<(), String>,
         key: anyhow::Result<Vec<u8>>,
     },
-    /// A configuration of this node lost in a merge and has this file now.
-    Kept {
+    /// A configuration that lost in a merge was saved under this file name.
+    LoserSaved {
         name: String,
     },
     Scheduled {
@@ -119,11 +119,11 @@ pub enum Happened {
         generation: u64,
         addresses: Addresses,
     },
-    /// Nodes that no file lists, this one among them.
+    /// The discovered nodes, including this one.
     Found(Found),
     /// The key that corosync.conf on this disk names.
     KeyOnDisk(Vec<u8>),
-    /// The same, read periodically. It is only compared, because no peer has asked for another key.
+    /// The key on this disk, read periodically. It is only compared, because no peer has used another key.
     KeyChecked(Vec<u8>),
     /// The disks that sbd reads have changed.
     SbdDisks(Option<String>),
@@ -133,14 +133,15 @@ pub enum Happened {
 pub struct Options {
     pub paths: Paths,
     pub node_name: Option<String>,
-    /// Handed on to a successor of the executor.
+    /// The arguments for a successor of the executor.
     pub args: Vec<String>,
 }
 
+/// The I/O around the driver: it turns events into the driver's inputs, and carries out its effects.
 struct Shell {
     paths: Paths,
     setup: Setup,
-    /// As far as names are looked up.
+    /// The addresses of the nodes, as far as their names are resolved.
     addresses: Addresses,
     names: Names,
     driver: Driver,
@@ -149,7 +150,7 @@ struct Shell {
     link_watch: LinkWatch,
     key_reader: authkey::KeyReader,
     notices: notices::Notices,
-    /// For nodes, where corosync.conf does not list them.
+    /// The discovery of nodes, if corosync.conf does not list them.
     searching: Option<Searching>,
     executor: ExecutorLink,
     feeder: Option<feeder_link::FeederLink>,
@@ -162,17 +163,17 @@ struct Shell {
     requests: Requests,
     snapshots: Snapshots,
     recent: Arc<Recent>,
-    happened: Receiver<Happened>,
+    inbox: Receiver<LoopEvent>,
 }
 
-/// Runs until the node leaves or detaches; the exit code.
+/// Runs until the node shuts down or detaches. Returns the exit code.
 pub fn run(options: Options) -> anyhow::Result<i32> {
     sys::lean_malloc();
     log::open(&options.paths.log(), "node");
     let signals = sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
     std::panic::set_hook(Box::new(|info| {
         log::error(format!("broken invariant: {info}"));
-        // The scheduler's thread catches its own: a configuration must not be able to end the core.
+        // The scheduler's thread catches its own panics, so that a configuration cannot end the core.
         if std::thread::current().name() != Some("scheduler") {
             abort(101);
         }
@@ -199,7 +200,7 @@ impl Shell {
                 self.send_run(run);
             }
             if now.mono_ms >= self.link_watch.deadline() {
-                self.look_at_links(now.mono_ms);
+                self.check_links(now.mono_ms);
                 if let Some(code) = self.publish_notices(now.mono_ms) {
                     return Ok(code);
                 }
@@ -220,17 +221,17 @@ impl Shell {
             let wait = deadlines.into_iter().flatten().min().map(|at| at.saturating_sub(now.mono_ms));
             let first = match wait {
                 Some(0) => Err(RecvTimeoutError::Timeout),
-                Some(ms) => self.happened.recv_timeout(Duration::from_millis(ms)),
-                None => self.happened.recv().map_err(|_| RecvTimeoutError::Disconnected),
+                Some(ms) => self.inbox.recv_timeout(Duration::from_millis(ms)),
+                None => self.inbox.recv().map_err(|_| RecvTimeoutError::Disconnected),
             };
             match first {
-                Ok(happened) => {
-                    if let Some(code) = self.take(happened) {
+                Ok(event) => {
+                    if let Some(code) = self.handle_event(event) {
                         return Ok(code);
                     }
                     for _ in 0..ROUND_MAX {
-                        let Ok(happened) = self.happened.try_recv() else { break };
-                        if let Some(code) = self.take(happened) {
+                        let Ok(event) = self.inbox.try_recv() else { break };
+                        if let Some(code) = self.handle_event(event) {
                             return Ok(code);
                         }
                     }
@@ -244,9 +245,9 @@ impl Shell {
                     if let Some(code) = self.on_timer() {
                         return Ok(code);
                     }
-                    // Never busy, should a deadline not move; but take what has come meanwhile.
-                    while let Ok(happened) = self.happened.try_recv() {
-                        if let Some(code) = self.take(happened) {
+                    // Handles queued events too, so that a deadline that stays in the past cannot starve them.
+                    while let Ok(event) = self.inbox.try_recv() {
+                        if let Some(code) = self.handle_event(event) {
                             return Ok(code);
                         }
                     }
@@ -256,85 +257,90 @@ impl Shell {
         }
     }
 
-    fn take(&mut self, happened: Happened) -> Option<i32> {
-        match happened {
-            Happened::Heard(Heard::Connectivity(found)) => self.handle(Input::Connectivity(found)),
-            Happened::Heard(Heard::Datagram { from, bytes }) => self.handle(Input::Datagram { from, bytes }),
-            Happened::Heard(Heard::UnknownKey) => {
+    fn handle_event(&mut self, event: LoopEvent) -> Option<i32> {
+        match event {
+            LoopEvent::Link(LinkEvent::Connectivity(found)) => self.handle(Input::Connectivity(found)),
+            LoopEvent::Link(LinkEvent::Datagram { from, bytes }) => {
+                self.handle(Input::Datagram { from, bytes })
+            }
+            LoopEvent::Link(LinkEvent::UnknownKey) => {
                 self.key_reader.read_again();
                 None
             }
-            Happened::Witness(input) => self.handle(Input::Witness(input)),
-            Happened::KeyOnDisk(key) => {
+            LoopEvent::Witness(input) => self.handle(Input::Witness(input)),
+            LoopEvent::KeyOnDisk(key) => {
                 self.links.offer_secret(Secret::new(&key, self.setup.encrypted));
                 None
             }
-            Happened::KeyChecked(key) => {
+            LoopEvent::KeyChecked(key) => {
                 self.notices.has_other_key_on_disk = key != self.setup.authkey;
                 None
             }
-            Happened::Heard(Heard::NewKey(key)) => {
+            LoopEvent::Link(LinkEvent::NewKey(key)) => {
                 self.on_new_key(key);
                 None
             }
-            Happened::SbdDisks(disks) => {
+            LoopEvent::SbdDisks(disks) => {
                 self.notices.sbd_disks.clone_from(&disks);
                 let input = self.own_attribute(rhapsody_cib::sbd::DISKS_ATTRIBUTE, disks);
                 self.handle(input)
             }
-            Happened::Executor(ToNode::Finished { id, result }) => {
+            LoopEvent::Executor(ToNode::Finished { id, result }) => {
                 self.finished(id, &result);
                 self.carry_out_effects()
             }
-            // Its services are being killed, and no unit can be stopped: the others must not wait for that.
-            Happened::Signal(libc::SIGTERM) if systemd::is_gone() => {
+            // Services are being killed and no unit can be stopped, so the other nodes must not wait for a clean
+            // shutdown.
+            LoopEvent::Signal(libc::SIGTERM) if systemd::is_gone() => {
                 log::warning("this machine is being forced down: the node cannot leave in order");
                 Some(1)
             }
-            Happened::Executor(ToNode::Terminate) | Happened::Signal(libc::SIGTERM | libc::SIGINT) => {
-                self.leave_in_order()
+            LoopEvent::Executor(ToNode::Terminate) | LoopEvent::Signal(libc::SIGTERM | libc::SIGINT) => {
+                self.shut_down()
             }
-            Happened::Signal(libc::SIGHUP) => Some(self.restart("asked by SIGHUP")),
-            Happened::Executor(ToNode::Hello { .. }) | Happened::Signal(_) => None,
-            Happened::ServiceEvent { resource, reason } => {
+            LoopEvent::Signal(libc::SIGHUP) => Some(self.restart("asked by SIGHUP")),
+            LoopEvent::Executor(ToNode::Hello { .. }) | LoopEvent::Signal(_) => None,
+            LoopEvent::ServiceEvent { resource, reason } => {
                 self.handle(Input::ServiceEvent { resource, reason })
             }
-            Happened::ExecutorGone { connection } => {
-                self.executor.gone(connection);
+            LoopEvent::ExecutorGone { connection } => {
+                self.executor.on_disconnected(connection);
                 None
             }
-            Happened::ExecutorBack { stream, greeting } => {
+            LoopEvent::ExecutorBack { stream, greeting } => {
                 log::info("a new executor has adopted this node process");
-                let known = self.executor.back(stream, greeting);
-                self.take_known_results(known)
+                let known = self.executor.on_reconnected(stream, greeting);
+                self.handle_known_results(known)
             }
-            Happened::Asked { client, id, request, turn: _turn } => self.asked(client, id, request),
-            Happened::Permitted { client, id, request } => self.ask_machine(client, id, request),
-            Happened::Written { key, response } => {
-                self.snapshots.written(self.driver.node(), key, response);
+            LoopEvent::Request { client, id, request, slot: _slot } => {
+                self.handle_request(client, id, request)
+            }
+            LoopEvent::Permitted { client, id, request } => self.forward_to_driver(client, id, request),
+            LoopEvent::SnapshotWritten { key, response } => {
+                self.snapshots.on_written(self.driver.node(), key, response);
                 None
             }
-            Happened::Permit(connection, event) => self.handle_permit_client(connection, event),
-            Happened::Heard(Heard::Duplicate(node)) => {
+            LoopEvent::Permit(connection, event) => self.handle_permit_client(connection, event),
+            LoopEvent::Link(LinkEvent::Duplicate(node)) => {
                 log::error(format!(
                     "two running machines claim to be node {node}; the one that was here first counts. Shut the copy down"
                 ));
                 None
             }
-            Happened::ClientGone { client } => self.client_gone(client),
-            Happened::Persisted { seq, result } => self.handle(Input::Persisted { seq, result }),
-            Happened::CorosyncConfStored { version, result, key } => {
+            LoopEvent::ClientGone { client } => self.client_gone(client),
+            LoopEvent::Persisted { seq, result } => self.handle(Input::Persisted { seq, result }),
+            LoopEvent::CorosyncConfStored { version, result, key } => {
                 self.use_key_of(version, key);
                 self.driver.on_corosync_conf_stored(now(), result);
                 self.carry_out_effects()
             }
-            Happened::Kept { name } => self.tell_of_loser(name),
-            Happened::Scheduled { request, transition } => {
+            LoopEvent::LoserSaved { name } => self.report_lost_configuration(name),
+            LoopEvent::Scheduled { request, transition } => {
                 self.handle(Input::Scheduled { request, transition })
             }
-            Happened::Found(found) => self.found(found),
-            Happened::Addresses { generation, addresses } => {
-                self.take_addresses(generation, &addresses);
+            LoopEvent::Found(found) => self.handle_found(found),
+            LoopEvent::Addresses { generation, addresses } => {
+                self.handle_addresses(generation, &addresses);
                 None
             }
         }
@@ -353,7 +359,7 @@ impl Shell {
     }
 
     /// Handles the results that an executor had before this process was connected to it.
-    fn take_known_results(&mut self, known: Vec<Known>) -> Option<i32> {
+    fn handle_known_results(&mut self, known: Vec<KnownOperation>) -> Option<i32> {
         known.into_iter().find_map(|known| {
             self.finished(known.id, &known.result?);
             self.carry_out_effects()

@@ -1,8 +1,9 @@
-//! Names in corosync.conf: looked up on a thread, because a name server may take its time, and again and again,
-//! because a node may come back at another address. No answer, or another one, takes away a link that works.
+//! Resolves the host names in corosync.conf. This runs on a thread, because a name server may be slow, and is
+//! repeated, because a node may return with another address. A working link keeps its address, whatever the name
+//! server answers.
 
 use super::setup::{self, Setup};
-use super::{Happened, Shell};
+use super::{LoopEvent, Shell};
 use crate::links::Addresses;
 use crate::log;
 use rhapsody_node::NodeId;
@@ -16,11 +17,11 @@ use std::time::Duration;
 
 /// Host names in corosync.conf are looked up again this often.
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(30);
-/// Under this key the executor keeps the addresses in use.
+/// The key under which the executor stores the addresses in use.
 pub const ADDRESSES: &str = "addresses";
 
 impl Shell {
-    pub fn take_addresses(&mut self, generation: u64, found: &Addresses) {
+    pub fn handle_addresses(&mut self, generation: u64, found: &Addresses) {
         let next = renewed(self.setup.id, &self.addresses, found, &self.links.state().up);
         if self.names.is_current(generation) && next != self.addresses {
             self.keep_addresses(&next);
@@ -34,7 +35,8 @@ impl Shell {
     }
 }
 
-/// The next process has a token's time to be heard, and the name server may be away just then.
+/// Fills in unresolved addresses from the last process. A new process must reach its peers within `token`, and the
+/// name server may be down just then.
 pub fn with_remembered(mut addresses: Addresses, remembered: Option<&str>) -> Addresses {
     let remembered: Addresses =
         remembered.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
@@ -46,7 +48,7 @@ pub fn with_remembered(mut addresses: Addresses, remembered: Option<&str>) -> Ad
     addresses
 }
 
-/// `up`: the links that work, by peer.
+/// Takes the newly resolved addresses only for links that do not work. `up` has the working links of each peer.
 fn renewed(own: NodeId, known: &Addresses, found: &Addresses, up: &BTreeMap<NodeId, Vec<bool>>) -> Addresses {
     let mut next = known.clone();
     for (id, links) in &mut next {
@@ -61,13 +63,13 @@ fn renewed(own: NodeId, known: &Addresses, found: &Addresses, up: &BTreeMap<Node
 }
 
 pub struct Names {
-    to_loop: SyncSender<Happened>,
-    /// Which file's names are looked up; threads of earlier files end.
+    to_loop: SyncSender<LoopEvent>,
+    /// Counts the versions of corosync.conf. The thread of an earlier version ends when this changes.
     generation: Arc<AtomicU64>,
 }
 
 impl Names {
-    pub fn new(to_loop: SyncSender<Happened>) -> Names {
+    pub fn new(to_loop: SyncSender<LoopEvent>) -> Names {
         Names { to_loop, generation: Arc::default() }
     }
 
@@ -76,7 +78,7 @@ impl Names {
     }
 
     pub fn watch(&self, setup: &Setup, known: &Addresses) {
-        let mine = self.generation.fetch_add(1, Ordering::SeqCst) + 1;
+        let own_generation = self.generation.fetch_add(1, Ordering::SeqCst) + 1;
         if !setup.has_names() {
             return;
         }
@@ -86,11 +88,11 @@ impl Names {
         let knows_all = unknown(&written, known).is_empty();
         let work = move || {
             if knows_all {
-                // Until the links have shown whether they work.
+                // Gives the links time to show whether they work.
                 std::thread::sleep(RESOLVE_INTERVAL);
             }
             let mut last = None;
-            while generation.load(Ordering::SeqCst) == mine {
+            while generation.load(Ordering::SeqCst) == own_generation {
                 let addresses = setup::resolve(&written, &ports, Some(&ip_version));
                 let unknown = unknown(&written, &addresses);
                 if last.as_ref() != Some(&addresses) {
@@ -108,7 +110,7 @@ impl Names {
                         ));
                     }
                 }
-                if to_loop.send(Happened::Addresses { generation: mine, addresses }).is_err() {
+                if to_loop.send(LoopEvent::Addresses { generation: own_generation, addresses }).is_err() {
                     return;
                 }
                 std::thread::sleep(if unknown.is_empty() {
@@ -130,8 +132,8 @@ fn unknown<'a>(written: &'a BTreeMap<NodeId, Vec<Option<String>>>, addresses: &A
     both.filter(|(_, address)| address.is_none()).filter_map(|(name, _)| name.as_deref()).collect()
 }
 
-/// A loopback address of this node in a cluster of several machines: Debian's installer gives one to the
-/// machine's own name.
+/// Returns this node's address if it is a loopback address in a cluster of several machines. Debian's installer maps
+/// the machine's own name to one.
 fn out_of_reach(id: NodeId, addresses: &Addresses) -> Option<IpAddr> {
     let own = addresses.get(&id)?.iter().flatten().map(|address| address.ip()).find(IpAddr::is_loopback)?;
     let mut others = addresses.iter().filter(|(node, _)| **node != id).flat_map(|(_, links)| links).flatten();
@@ -142,7 +144,7 @@ fn out_of_reach(id: NodeId, addresses: &Addresses) -> Option<IpAddr> {
 mod tests {
     use super::*;
 
-    /// Of nodes 1, 2, ...: the last number of each address, 0 for none.
+    /// Builds the addresses of nodes 1 to 3 from the last byte of each. 0 means unresolved.
     fn at(hosts: [u8; 3]) -> Addresses {
         (1..)
             .zip(hosts)

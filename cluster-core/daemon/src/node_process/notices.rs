@@ -14,7 +14,7 @@ const KEY_TIMEOUT_MS: u64 = 5000;
 pub struct Notices {
     pub sbd_disks: Option<String>,
     pub has_other_key_on_disk: bool,
-    /// Since when this node's disk or a connected peer has had another key than the one in use.
+    /// The time since which this node's disk or a connected peer has had another key than the one in use.
     key_differs_since: Option<u64>,
     logged_small_buffers: bool,
     witness_problem: Option<String>,
@@ -27,7 +27,7 @@ impl Notices {
 }
 
 impl Shell {
-    /// Also logs each change of it.
+    /// Returns the reason why the witness gives no vote, and logs each change of it.
     fn witness_problem(&mut self) -> Option<String> {
         let problem = self
             .driver
@@ -44,7 +44,8 @@ impl Shell {
         problem
     }
 
-    /// Called periodically, because a request may be lost between two views.
+    /// Publishes the attributes that differ. It is called periodically, because a request may be lost between two
+    /// views.
     pub fn publish_notices(&mut self, now_ms: u64) -> Option<i32> {
         let links = self.links.state();
         if links.small_buffers && !std::mem::replace(&mut self.notices.logged_small_buffers, true) {

@@ -62,7 +62,7 @@ impl Shell {
             Effect::GiveUp(id) => {
                 self.finished(
                     id,
-                    &OperationResult { lost: true, ..OperationResult::never("the result is unknown") },
+                    &OperationResult { lost: true, ..OperationResult::not_started("the result is unknown") },
                 );
             }
             Effect::LeftAlone(resource) => {
@@ -108,7 +108,7 @@ impl Shell {
         self.executor.run(run);
     }
 
-    /// Passes the end of a run on. The effects remain to be carried out.
+    /// Passes the result of a run on. The caller must carry out the effects.
     pub(super) fn finished(&mut self, id: u64, result: &OperationResult) {
         self.driver.on_run_reported(id);
         self.executor.acknowledge(id);
@@ -135,7 +135,7 @@ impl Shell {
         }
     }
 
-    /// Returns the exit code.
+    /// Prepares for a restart by the executor. Returns the exit code.
     pub(super) fn restart(&mut self, reason: &str) -> i32 {
         log::warning(format!("the node process starts again: {reason}"));
         self.end(None);
@@ -143,7 +143,7 @@ impl Shell {
     }
 
     fn start_stand_in(&mut self, StandIn { config, members, .. }: StandIn) {
-        let duty = stand_in::Duty {
+        let settings = stand_in::Settings {
             id: config.id,
             incarnation: config.incarnation,
             cluster_name: config.cluster_name,
@@ -154,12 +154,13 @@ impl Shell {
             authkey: self.setup.authkey.clone(),
             encrypted: self.setup.encrypted,
         };
-        if let Err(error) = stand_in::handover::start(&duty, &self.links.stop()) {
+        if let Err(error) = stand_in::handover::start(&settings, &self.links.stop()) {
             log::warning(format!("no stand-in sends heartbeats while the core is away: {error:#}"));
         }
     }
 
-    /// With `leave`, the executor ends too. It then keeps its state if the value is true.
+    /// Prepares for the exit. With `leave`, the executor exits too, and keeps its state if the value is true (a
+    /// detach).
     fn end(&mut self, leave: Option<bool>) {
         self.permits.revoke_all();
         self.links.stop();
@@ -175,11 +176,11 @@ impl Shell {
 
     fn publish(&mut self, mut event: Event) {
         let node = self.driver.node();
-        thresholds::note(&mut event, node.configuration());
+        thresholds::annotate(&mut event, node.configuration());
         let event = self.recent.add(event);
         let id_of =
             |name: &str| node.corosync().nodes.iter().find(|peer| peer.name == name).map(|peer| peer.id);
-        self.alerts.heard(&event, node.configuration(), id_of);
+        self.alerts.on_event(&event, node.configuration(), id_of);
         self.workers.write_line(event);
     }
 

@@ -1,7 +1,7 @@
 //! Serves the [permit socket](rhapsody_agents_run::permit). The node decides; this module answers, and kills the agent
 //! of a revoked permit.
 
-use super::{Happened, Shell, now};
+use super::{LoopEvent, Shell, now};
 use crate::log;
 use anyhow::Context;
 use rhapsody_agents_run::permit::{Kind, Request, line};
@@ -16,7 +16,7 @@ use std::path::Path;
 use std::sync::mpsc::SyncSender;
 use std::{fs, thread};
 
-/// All that one client may send.
+/// The limit for all data from one client.
 const BYTES_MAX: u64 = 4096;
 const STACK_BYTES: usize = 128 << 10;
 
@@ -26,7 +26,7 @@ pub enum ClientEvent {
     Closed,
 }
 
-/// By connection number.
+/// The clients that hold or await a permit, by connection number.
 #[derive(Default)]
 pub struct Holders(BTreeMap<u64, Holder>);
 
@@ -47,7 +47,8 @@ impl Holder {
         }
     }
 
-    /// A process that has ended may have left a daemon in its group, or passed its id on.
+    /// Kills the group only while the agent lives. An ended agent may have left a daemon in its group, or its pid may
+    /// be reused.
     fn kill_agent(&self) {
         if let Some(agent) = self.agent.filter(|agent| agent.is_alive()) {
             agent.signal_group(Signal::KILL);
@@ -56,7 +57,7 @@ impl Holder {
 }
 
 /// Only the core's own user is served, because a client names a process to be killed.
-pub fn listen(path: &Path, to_loop: SyncSender<Happened>) -> anyhow::Result<()> {
+pub fn listen(path: &Path, to_loop: SyncSender<LoopEvent>) -> anyhow::Result<()> {
     let _ = fs::remove_file(path);
     let listener =
         UnixListener::bind(path).with_context(|| format!("cannot listen at {}", path.display()))?;
@@ -71,7 +72,7 @@ pub fn listen(path: &Path, to_loop: SyncSender<Happened>) -> anyhow::Result<()> 
             };
             let peer = rustix::net::sockopt::socket_peercred(&stream);
             let to_loop = to_loop.clone();
-            let report = move |event| drop(to_loop.send(Happened::Permit(connection, event)));
+            let report = move |event| drop(to_loop.send(LoopEvent::Permit(connection, event)));
             if peer.is_ok_and(|peer| peer.uid == rustix::process::geteuid())
                 && let Err(error) = spawn().spawn(move || read(&stream, report))
             {
@@ -94,7 +95,7 @@ fn read(stream: &UnixStream, report: impl Fn(ClientEvent)) {
 }
 
 impl Holders {
-    /// The next core knows nothing of these permits.
+    /// Called before this process exits, because the next core knows nothing of these permits.
     pub fn revoke_all(&mut self) {
         for holder in self.0.values_mut() {
             holder.answer(&Err("the core is ending".to_owned()));
@@ -129,7 +130,7 @@ impl Shell {
             }
             ClientEvent::Closed => {
                 let holder = self.permits.0.remove(&connection)?;
-                // It still runs if the client has died.
+                // The agent is still running if the client has died.
                 holder.kill_agent();
                 self.driver.release_permit(now(), holder.permit);
             }

@@ -1,5 +1,5 @@
-//! Requests of clients: which the loop answers itself, which go to the machine, and what is added
-//! to the machine's answers on their way back.
+//! Handles clients' requests. The loop answers some itself and passes the rest to the driver, whose responses it
+//! completes with the state of the links.
 
 use super::{Shell, changes, now};
 use crate::node_process::socket::{Answer, ClientId};
@@ -7,11 +7,11 @@ use rhapsody_node::Input;
 use rhapsody_protocol::{CoreError, EventData, Request, Response, ResponseFrame};
 use std::collections::BTreeMap;
 
-/// More requests of one client that wait for their answers are refused.
+/// The limit of pending requests for one client. Further ones are refused.
 const OPEN_MAX: usize = 512;
-/// With less room in /run no node detaches.
+/// A node refuses to detach with less free space in /run.
 const DETACH_ROOM_BYTES: u64 = 1 << 20;
-/// The orderly leave that a signal asked for; no client has this number.
+/// The request number of a shutdown that a signal has caused. No client's request has this number.
 const LEAVE: u64 = 0;
 
 pub struct Requests {
@@ -24,17 +24,17 @@ struct Open {
     client: ClientId,
     id: u64,
     statistics: bool,
-    /// For the journal, once a change counts: by whom, and what.
+    /// The user and the summary of a change, for the journal once it is applied.
     change: Option<(String, String)>,
 }
 
 impl Requests {
-    /// Numbers go on above those of earlier lives, for which the coordinator may still have answers.
-    pub fn of_life(incarnation: u64) -> Requests {
+    /// The numbers begin above those of earlier incarnations, for which the DC may still send responses.
+    pub fn of_incarnation(incarnation: u64) -> Requests {
         Requests { last: incarnation << 20, open: BTreeMap::new(), leaving: false }
     }
 
-    /// A number of the machine for a client's request.
+    /// Registers a client's request, and returns its number for the driver.
     pub fn open(&mut self, client: ClientId, id: u64) -> u64 {
         self.last += 1;
         self.open.insert(self.last, Open { client, id, statistics: false, change: None });
@@ -43,13 +43,13 @@ impl Requests {
 }
 
 impl Shell {
-    pub fn asked(&mut self, client: ClientId, id: u64, request: Request) -> Option<i32> {
-        if !self.clients.is_there(client) {
+    pub fn handle_request(&mut self, client: ClientId, id: u64, request: Request) -> Option<i32> {
+        if !self.clients.is_connected(client) {
             return None;
         }
         match request {
             Request::Snapshot => {
-                self.snapshots.asked(self.driver.node(), client, id);
+                self.snapshots.request(self.driver.node(), client, id);
                 None
             }
             Request::Note { user, text } => {
@@ -67,17 +67,17 @@ impl Shell {
             }
             Request::Reload => self.reload(client, id),
             request => {
-                let request = self.snapshots.judge(self.driver.node(), (client, id), request)?;
+                let request = self.snapshots.check_acls(self.driver.node(), (client, id), request)?;
                 if let Some(text) = (request == Request::Detach).then(|| self.why_not_detach()).flatten() {
                     self.answer(client, id, Response::Error(CoreError::Refused { text }));
                     return None;
                 }
-                self.ask_machine(client, id, request)
+                self.forward_to_driver(client, id, request)
             }
         }
     }
 
-    /// The next processes could not go on as these do.
+    /// Returns the reason why the next core could not take over, if there is one.
     fn why_not_detach(&self) -> Option<String> {
         if self.has_other_key_on_disk() {
             let text = "the authkey was changed, and the others might reject this node after its restart; put the old one back, \
@@ -94,7 +94,7 @@ impl Shell {
         })
     }
 
-    pub fn ask_machine(&mut self, client: ClientId, id: u64, request: Request) -> Option<i32> {
+    pub fn forward_to_driver(&mut self, client: ClientId, id: u64, request: Request) -> Option<i32> {
         if self.requests.open.values().filter(|open| open.client == client).count() >= OPEN_MAX {
             let text = "too many requests at once".to_owned();
             self.answer(client, id, Response::Error(CoreError::NotReady { text }));
@@ -104,7 +104,7 @@ impl Shell {
         let statistics = request == Request::Statistics;
         let change = match &request {
             Request::Apply { patch, user, .. } => {
-                Some((user.clone().unwrap_or_else(|| "root".to_owned()), changes::told(patch)))
+                Some((user.clone().unwrap_or_else(|| "root".to_owned()), changes::summarize(patch)))
             }
             _ => None,
         };
@@ -112,7 +112,7 @@ impl Shell {
         self.handle(Input::Request { id: self.requests.last, request })
     }
 
-    /// Nobody waits any longer for what it asked.
+    /// Abandons the pending requests of a client that has disconnected.
     pub fn client_gone(&mut self, client: ClientId) -> Option<i32> {
         let of_client = self.requests.open.iter().filter(|(_, open)| open.client == client);
         let abandoned: Vec<u64> = of_client.map(|(number, _)| *number).collect();
@@ -120,21 +120,21 @@ impl Shell {
         abandoned.into_iter().find_map(|id| self.handle(Input::Abandoned { id }))
     }
 
-    /// Everybody who asks how the cluster is learns that something was lost, until this node is started anew.
-    pub fn tell_of_loser(&mut self, file: String) -> Option<i32> {
+    /// Publishes the file of a configuration that lost in a merge. The status shows it until this node restarts.
+    pub fn report_lost_configuration(&mut self, file: String) -> Option<i32> {
         let input = self.own_attribute("#lost-configuration", Some(file));
         self.handle(input)
     }
 
-    /// The status knows these by their names.
+    /// Builds the input that sets a transient attribute of this node.
     pub fn own_attribute(&mut self, name: &str, value: Option<String>) -> Input {
         self.requests.last += 1;
         let request = Request::SetAttribute { node: None, name: name.to_owned(), value, dampen_ms: None };
         Input::Request { id: self.requests.last, request }
     }
 
-    /// SIGTERM: the same as a request to stop, asked by nobody.
-    pub fn leave_in_order(&mut self) -> Option<i32> {
+    /// Handles SIGTERM as a `Stop` request without a client.
+    pub fn shut_down(&mut self) -> Option<i32> {
         if std::mem::replace(&mut self.requests.leaving, true) {
             return None;
         }
@@ -162,7 +162,7 @@ impl Shell {
         if let Response::Members { members, .. } = &mut response {
             let state = self.links.state();
             for member in members {
-                // Our own links are up where their addresses are.
+                // A link of this node counts as up if its address is bound.
                 let up =
                     if member.id == self.setup.id { Some(&state.bound) } else { state.up.get(&member.id) };
                 let written = self.setup.written.get(&member.id).into_iter().flatten();
@@ -180,7 +180,7 @@ impl Shell {
     fn with_links(&self, response: Response) -> Response {
         let mut values = match response {
             Response::Statistics { values } => values,
-            // A machine that does not count yet: ours are still worth telling.
+            // The driver has no statistics yet, but those of the links are still useful.
             _ => serde_json::json!({}),
         };
         let names = |id: rhapsody_node::NodeId| {

@@ -2,7 +2,7 @@
 //!
 //! sbd runs one process for each disk and names the disk in that process's title.
 
-use super::{Happened, workers};
+use super::{LoopEvent, workers};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -27,8 +27,8 @@ struct Watch {
     seen: Option<Instant>,
 }
 
-/// The value of the node attribute now; later values arrive as [`Happened::SbdDisks`].
-pub fn watch(to_loop: SyncSender<Happened>) -> std::io::Result<Option<String>> {
+/// Returns the current value of the node attribute. Later values arrive as [`LoopEvent::SbdDisks`].
+pub fn watch(to_loop: SyncSender<LoopEvent>) -> std::io::Result<Option<String>> {
     if !PROGRAMS.iter().any(|path| Path::new(path).exists()) {
         return Ok(None);
     }
@@ -39,7 +39,7 @@ pub fn watch(to_loop: SyncSender<Happened>) -> std::io::Result<Option<String>> {
         loop {
             std::thread::sleep(INTERVAL);
             let disks = watch.poll();
-            if disks != last && to_loop.send(Happened::SbdDisks(disks.clone())).is_err() {
+            if disks != last && to_loop.send(LoopEvent::SbdDisks(disks.clone())).is_err() {
                 return;
             }
             last = disks;
@@ -95,7 +95,7 @@ pub fn aliases(disk: &str) -> Vec<String> {
     same.map(|link| link.to_string_lossy().into_owned()).chain([disk.to_owned()]).collect()
 }
 
-/// Asks sysfs; opening a watchdog would arm it.
+/// Reads sysfs, because opening a watchdog would arm it.
 fn is_watchdog_armed() -> bool {
     let is_active =
         |watchdog: PathBuf| fs::read(watchdog.join("state")).is_ok_and(|state| state == b"active\n");

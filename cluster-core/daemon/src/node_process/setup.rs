@@ -1,8 +1,8 @@
-//! What a node process needs to know before it starts: corosync.conf, authkey, which node it is.
+//! Reads the settings that a node process needs to start: corosync.conf, the authkey, and which node it is.
 
 use super::feeder_link::FeederLink;
 use super::{authkey, discovery};
-use crate::links::place::Place;
+use crate::links::network::DiscoveryNetwork;
 use crate::links::{Addresses, interfaces};
 use crate::log;
 use anyhow::{Context, bail};
@@ -15,22 +15,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 
-/// Faster than this the beat would be a load and a scheduling hiccup a death.
+/// With a shorter token, heartbeats would be a load, and a scheduling delay would look like a node failure.
 const TOKEN_MIN_MS: u64 = 50;
 const PORT_DEFAULT: u16 = rhapsody_conf::defaults::PORT;
 const LINKS_MAX: usize = rhapsody_conf::defaults::LINKS as usize;
-/// In /run while the node uses the key that corosync.conf names. Release 0.1.0 does not write it.
+/// This file exists in /run while the node uses the key that corosync.conf names. Release 0.1.0 does not write it.
 const KEY_IS_CONFIGURED: &str = "authkey-is-configured";
-/// Bounds of what is published about ignored options: how many, and the characters of each.
+/// The limits for publishing ignored options: their number, and the characters of each.
 const IGNORED_MAX: (usize, usize) = (32, 100);
 
 pub struct Setup {
-    /// `config_version`
+    /// The `config_version` of the file.
     pub version: u64,
-    /// The whole file; with the nodes that were found where it lists none.
+    /// The whole file, with the discovered nodes added if it lists none.
     pub text: String,
-    /// Where to look for nodes; nowhere if the file lists them.
-    pub places: Vec<Place>,
+    /// The networks in which nodes are discovered. Empty if the file lists them.
+    pub networks: Vec<DiscoveryNetwork>,
     pub id: NodeId,
     pub name: String,
     pub cluster_name: String,
@@ -42,20 +42,21 @@ pub struct Setup {
     pub has_former_key: bool,
     /// Paths of the options that have no effect.
     pub ignored: Vec<String>,
-    /// Why the quorum device of a file that was already in force is not used.
+    /// The reason why the quorum device of a file that was already in force is not used.
     pub witness_problem: Option<String>,
     pub ip_version: String,
     pub routing: Routing,
     pub nodes: Vec<Peer>,
     pub quorum: QuorumConfig,
-    /// As written, by node and link: addresses or host names.
+    /// The addresses or host names as written in the file, by node and link.
     pub written: BTreeMap<NodeId, Vec<Option<String>>>,
     pub ports: [u16; LINKS_MAX],
 }
 
 impl Setup {
-    /// Reads the files. `wanted` is the node's name where the caller says it. `in_force` is the corosync.conf that the
-    /// node runs by, or empty: an unsafe option in there is tolerated, because refusing would get the node fenced.
+    /// Reads the files. `wanted` is the node's name, if the caller knows it. `in_force` is the corosync.conf that the
+    /// node is using, or empty. An unsafe option in that file is tolerated, because refusing it would get the node
+    /// fenced.
     pub fn read(paths: &Paths, wanted: Option<&str>, in_force: &str) -> anyhow::Result<Setup> {
         let mut setup = Setup::read_without_key(paths, wanted, in_force)?;
         setup.authkey = authkey::read(paths, &Conf::parse(&setup.text)?)?;
@@ -87,7 +88,7 @@ impl Setup {
                 (setup.id, setup.name) = setup.find_self(wanted)?;
                 setup
             } else {
-                discovery::stand(paths, &conf, wanted)?
+                discovery::initial_setup(paths, &conf, wanted)?
             };
             let mut problems = conf.check();
             for ignored in conf.ignored() {
@@ -101,8 +102,9 @@ impl Setup {
         setup.with_context(|| path.display().to_string())
     }
 
-    /// As [`read`](Self::read). But the successor of a process that has not left must be heard again at once, or the
-    /// node is fenced: it is the same node, and goes on by the same file where hands have spoiled that since.
+    /// Like [`read`](Self::read), except after a crash or a detach. The new process must then reach its peers at
+    /// once, or the node is fenced. So it keeps the node's name, and falls back to the file in force if the one on
+    /// disk has become unusable.
     pub fn read_at_start(paths: &Paths, wanted: Option<&str>) -> anyhow::Result<Setup> {
         let before = [paths.node_name(), paths.corosync_conf_in_force()].map(fs::read_to_string);
         let ([Ok(name), Ok(text)], true) = (before, paths.corosync_conf().exists()) else {
@@ -134,30 +136,31 @@ impl Setup {
         Ok(setup)
     }
 
-    /// For the successor. Without it that one reads the files, as at any start.
-    pub fn note_in_force(&self, paths: &Paths) {
+    /// Records the node's name, key and file in /run for the next node process. Without them, it reads the files as
+    /// at any start.
+    pub fn record_in_force(&self, paths: &Paths) {
         let _ = files::write_volatile(&paths.node_name(), self.name.as_bytes(), 0o644);
         let marker = paths.run().join(KEY_IS_CONFIGURED);
         let _ = if self.has_former_key { fs::remove_file(marker) } else { fs::write(marker, "") };
-        if self.places.is_empty() {
+        if self.networks.is_empty() {
             let _ = files::write_volatile(&paths.corosync_conf_in_force(), self.text.as_bytes(), 0o600);
         }
     }
 
-    /// A newer file, read for the node that runs by the one before.
-    pub fn of_the_node_of(self, before: &mut Setup) -> Setup {
+    /// Completes the setup of a newer file with the identity, key and discovery networks of the previous setup.
+    pub fn with_identity_of(self, before: &mut Setup) -> Setup {
         Setup {
             id: before.id,
             name: before.name.clone(),
             authkey: std::mem::take(&mut before.authkey),
             has_former_key: before.has_former_key,
-            places: std::mem::take(&mut before.places),
+            networks: std::mem::take(&mut before.networks),
             ..self
         }
     }
 
-    /// By name where one was given; else by an address of this machine, else by its host name. Only then
-    /// are names looked up.
+    /// Finds this node in the nodelist: by `wanted` if given, else by a local address, else by the host name. Names
+    /// are resolved only if all that fails.
     fn find_self(&self, wanted: Option<&str>) -> anyhow::Result<(NodeId, String)> {
         let of_name = |name: &str| self.nodes.iter().find(|node| node.name == name);
         if let Some(name) = wanted {
@@ -183,7 +186,7 @@ impl Setup {
         let host = host_name();
         let short = host.split('.').next().unwrap_or_default();
         let node = of_name(&host).or_else(|| of_name(short)).or_else(|| {
-            // A ring address that is this machine's name says the same.
+            // A ring address that equals the host name identifies the node too.
             self.nodes.iter().find(|node| {
                 let mut written = self.written.get(&node.id).into_iter().flatten().flatten();
                 written.any(|address| *address == host || *address == short)
@@ -200,7 +203,7 @@ impl Setup {
         Ok((node.id, node.name.clone()))
     }
 
-    /// What of it the machine can take while it runs.
+    /// The settings that the driver can apply while it runs.
     pub fn corosync(&self) -> CorosyncConf {
         CorosyncConf {
             version: self.version,
@@ -218,13 +221,13 @@ impl Setup {
         rhapsody_node::heartbeat::usable_consensus_ms(self.consensus_ms, &self.corosync(), watchdog.as_ref())
     }
 
-    /// Addresses that are written as such; names are missing here.
+    /// The addresses of all nodes. Host names are resolved only with `look_up`, and are otherwise `None`.
     pub fn addresses(&self, look_up: bool) -> Addresses {
         resolve(&self.written, &self.ports, look_up.then_some(&self.ip_version))
     }
 
-    /// This node's addresses, to see whether they are free. Names are looked up only if one of its ports is
-    /// taken at some address of this machine: no ordinary start waits for a name server.
+    /// This node's addresses, for the check that they are free. Names are resolved only if one of the ports is taken
+    /// on this machine, so that an ordinary start never waits for a name server.
     pub fn own_addresses_to_check(&self) -> Addresses {
         let own = self.written.get(&self.id).cloned().unwrap_or_default();
         let is_taken = |port: u16| {
@@ -248,7 +251,7 @@ pub fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }
 
-/// Addresses of what is written; with an `ip_version` names are asked for, which may take long.
+/// Parses the written addresses. With an `ip_version` it also resolves host names, which may take long.
 pub fn resolve(
     written: &BTreeMap<NodeId, Vec<Option<String>>>,
     ports: &[u16; LINKS_MAX],
@@ -316,7 +319,7 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
         routing: routing(&settings),
         version: settings.config_version,
         text: text.to_owned(),
-        places: Vec::new(),
+        networks: Vec::new(),
         id: 0,
         name: String::new(),
         cluster_name: settings.cluster_name.clone().unwrap_or_default(),
@@ -351,7 +354,7 @@ fn quorum(quorum: &rhapsody_conf::Quorum, device: Option<rhapsody_witness::Setti
     let tie_breaker = quorum.auto_tie_breaker.clone();
     QuorumConfig {
         unasked: quorum.provider.is_none(),
-        // For members that do not know the field above.
+        // One expected vote has the same effect on members of a version without `unasked`.
         expected_votes: if quorum.provider.is_some() { quorum.expected_votes } else { 1 },
         device,
         two_node: quorum.two_node,
@@ -379,7 +382,7 @@ mod tests {
         quorum {\n    provider: corosync_votequorum\n    two_node: 1\n}\n";
 
     #[test]
-    fn a_file() {
+    fn a_file_is_parsed_and_this_node_is_found_in_it() {
         let setup = parse(CONF).unwrap();
         assert_eq!((setup.token_ms, setup.encrypted, setup.cluster_name.as_str()), (1100, true, "c"));
         let nodes: Vec<_> = setup.nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
@@ -393,7 +396,7 @@ mod tests {
         assert!(setup.find_self(Some("n9")).unwrap_err().to_string().contains("n9"));
         let named =
             parse(&CONF.replace("127.0.0.1", "localhost").replace("addr: n2", "addr: 203.0.113.2")).unwrap();
-        assert_eq!(named.find_self(None).unwrap().0, 3, "by what its name stands for");
+        assert_eq!(named.find_self(None).unwrap().0, 3, "by its resolved name");
         let far =
             parse(&CONF.replace("127.0.0.1", "192.0.2.3").replace("addr: n2", "addr: 203.0.113.2")).unwrap();
         assert!(far.find_self(None).unwrap_err().to_string().contains("n2, n3, n1"));
@@ -434,7 +437,7 @@ mod tests {
         fs::write(paths.corosync_conf(), &with_device).unwrap();
         assert!(refusal().contains("`host` is missing"), "{}", refusal());
 
-        // What release 0.1.0 leaves for its successor.
+        // These are the files that release 0.1.0 leaves for its successor.
         fs::write(paths.node_name(), "n1").unwrap();
         fs::write(paths.corosync_conf_in_force(), &with_device).unwrap();
         let setup = start().unwrap();

@@ -1,11 +1,10 @@
 //! The core socket: /run/rhapsody/core.sock, for root and `hacluster`.
 //!
-//! Two small threads for each client: one reads requests and hands them to the node's loop, one
-//! writes what there is for that client. A client that does not read is cut off, never waited for.
-//! However many clients there are and however much they ask, the loop has at most one request of
-//! each before it, and one process does not take the places of the others.
+//! Each client has two small threads: one passes its requests to the event loop, and one writes its responses. A
+//! client that does not read is disconnected, never waited for. The loop's queue holds at most one request of each
+//! client, and one process cannot take all connections.
 
-use super::Happened;
+use super::LoopEvent;
 use crate::store::journal::Recent;
 use anyhow::Context;
 use rhapsody_client::frame::{self, FrameError};
@@ -22,34 +21,34 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::Duration;
 
-/// Clients at once; more wait until one leaves. (The tools that agents call are clients.)
+/// The limit of concurrent clients, which include the tools that agents call. Further ones wait.
 const CLIENTS_MAX: usize = 128;
-/// Connections of one process, which is pcsd; more are turned away.
+/// The limit of connections from one process, in practice pcsd. Further ones are refused.
 const CLIENTS_OF_PROCESS_MAX: usize = 32;
-/// Answers and events a client may have waiting.
+/// The limit of queued responses and events for one client.
 const WAITING_MAX: usize = 4096;
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How soon a stream of events notices that its client is gone.
-const QUIET: Duration = Duration::from_secs(1);
-/// Requests are small but for a patch.
+const EVENT_WAIT: Duration = Duration::from_secs(1);
+/// Only requests with a patch are large.
 const REQUEST_BYTES_MAX: usize = 64 << 20;
 const STACK_BYTES: usize = 256 << 10;
 
 pub type ClientId = u64;
 
-/// What is written to a client.
+/// A message for a client.
 pub enum Answer {
     Frame(ResponseFrame),
-    /// A long response that is JSON already and shared by many.
+    /// A long response that is already serialized, and is shared by many clients.
     Ready {
         id: u64,
         response: Arc<str>,
     },
 }
 
-/// Held by a request on its way to the loop: the next of the same client follows when it is dropped.
-pub struct Turn(#[allow(dead_code)] SyncSender<()>);
+/// Travels with a request to the loop. The client's next request is read only after this is dropped.
+pub struct RequestSlot(#[allow(dead_code)] SyncSender<()>);
 
 #[derive(Clone, Default)]
 pub struct Clients {
@@ -67,7 +66,7 @@ impl Clients {
         self.writers.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// Gives a client an answer; one that is gone or too slow does not get it.
+    /// Queues a message for a client. A client whose queue is full is disconnected.
     pub fn send(&self, client: ClientId, answer: Answer) {
         let mut writers = self.writers();
         let Some(writer) = writers.get(&client) else { return };
@@ -79,11 +78,11 @@ impl Clients {
         }
     }
 
-    pub fn is_there(&self, client: ClientId) -> bool {
+    pub fn is_connected(&self, client: ClientId) -> bool {
         self.writers().contains_key(&client)
     }
 
-    /// Waits a little, before the process ends, until what was sent has been written.
+    /// Gives the writing threads a moment before the process ends.
     pub fn flush(&self) {
         thread::sleep(Duration::from_millis(20));
     }
@@ -92,8 +91,8 @@ impl Clients {
         self.writers().remove(&client);
     }
 
-    /// Waits for a free place. False: this process has its share.
-    fn wait_for_place(&self, process: i32) -> bool {
+    /// Waits until another client can be admitted. Returns false if this process has reached its own limit.
+    fn wait_for_capacity(&self, process: i32) -> bool {
         loop {
             let writers = self.writers();
             if writers.values().filter(|writer| writer.process == process).count() >= CLIENTS_OF_PROCESS_MAX {
@@ -108,24 +107,23 @@ impl Clients {
     }
 }
 
-/// What the threads of clients share.
+/// The state that the clients' threads share.
 #[derive(Clone)]
 struct Shared {
     hacluster: Option<u32>,
     hello: Hello,
     clients: Clients,
     recent: Arc<Recent>,
-    to_loop: SyncSender<Happened>,
+    to_loop: SyncSender<LoopEvent>,
 }
 
-/// Starts to listen.
 pub fn listen(
     path: &Path,
     hello: Hello,
     recent: Arc<Recent>,
-    to_loop: SyncSender<Happened>,
+    to_loop: SyncSender<LoopEvent>,
 ) -> anyhow::Result<Clients> {
-    // An earlier node process of ours is gone (the executor runs one at a time).
+    // A socket that exists is stale, because the executor runs only one node process at a time.
     let _ = fs::remove_file(path);
     let listener =
         UnixListener::bind(path).with_context(|| format!("cannot listen at {}", path.display()))?;
@@ -138,7 +136,7 @@ pub fn listen(
         let mut next: ClientId = 0;
         for stream in listener.incoming() {
             let Ok(stream) = stream else {
-                // Out of descriptors: they come back when clients leave.
+                // Descriptors have run out. They are freed when clients disconnect.
                 thread::sleep(Duration::from_millis(10));
                 continue;
             };
@@ -151,7 +149,7 @@ pub fn listen(
     Ok(clients)
 }
 
-/// From the local file, because a directory service could delay the start of the node.
+/// Reads the local file, because a directory service could delay the start of the node.
 fn hacluster_uid() -> Option<u32> {
     let accounts = fs::read("/etc/passwd").ok()?;
     String::from_utf8_lossy(&accounts)
@@ -170,7 +168,7 @@ fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Resul
     stream.set_read_timeout(Some(HELLO_TIMEOUT))?;
     stream.set_write_timeout(Some(WRITE_TIMEOUT))?;
     let process = peer.pid.as_raw_pid();
-    if !shared.clients.wait_for_place(process) {
+    if !shared.clients.wait_for_capacity(process) {
         anyhow::bail!("process {process} has {CLIENTS_OF_PROCESS_MAX} connections; it gets no more");
     }
     let (queue, waiting) = sync_channel(WAITING_MAX);
@@ -178,9 +176,9 @@ fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Resul
     shared.clients.writers().insert(client, writer);
     let of_thread = shared.clone();
     let started = thread::Builder::new().name("client".to_owned()).stack_size(STACK_BYTES).spawn(move || {
-        let _ = converse(stream, client, queue, waiting, &of_thread);
+        let _ = serve_client(stream, client, queue, waiting, &of_thread);
         of_thread.clients.remove(client);
-        let _ = of_thread.to_loop.send(Happened::ClientGone { client });
+        let _ = of_thread.to_loop.send(LoopEvent::ClientGone { client });
     });
     if started.is_err() {
         shared.clients.remove(client);
@@ -188,7 +186,7 @@ fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Resul
     started.map(|_| ()).context("cannot start a thread")
 }
 
-fn converse(
+fn serve_client(
     stream: UnixStream,
     client: ClientId,
     queue: SyncSender<Answer>,
@@ -210,7 +208,7 @@ fn converse(
         }
         let _ = out.shutdown(Shutdown::Both);
     })?;
-    let mut listens = false;
+    let mut is_streaming = false;
     loop {
         let value: serde_json::Value = frame::read_bounded(&mut &stream, REQUEST_BYTES_MAX)?;
         let id = value.get("id").and_then(serde_json::Value::as_u64).unwrap_or(0);
@@ -219,40 +217,40 @@ fn converse(
             queue.try_send(answer).map_err(|_| anyhow::anyhow!("it does not read"))
         };
         match serde_json::from_value::<RequestFrame>(value) {
-            Ok(RequestFrame { request: Request::Events { .. }, .. }) if listens => {
+            Ok(RequestFrame { request: Request::Events { .. }, .. }) if is_streaming => {
                 refuse(CoreError::Refused { text: "this connection has a stream of events".to_owned() })?;
             }
             Ok(RequestFrame { request: Request::Events { since }, .. }) => {
-                listens = true;
+                is_streaming = true;
                 let (queue, shared) = (queue.clone(), shared.clone());
                 let since = if since == 0 { shared.recent.last() } else { since };
-                let work = move || tell_events(client, id, since, &queue, &shared);
+                let work = move || stream_events(client, id, since, &queue, &shared);
                 thread::Builder::new()
                     .name("client-events".to_owned())
                     .stack_size(STACK_BYTES)
                     .spawn(work)?;
             }
             Ok(RequestFrame { request, .. }) => {
-                let (turn, taken) = sync_channel(0);
-                shared.to_loop.send(Happened::Asked { client, id, request, turn: Turn(turn) })?;
-                // Ends with the turn; nothing is ever sent.
-                let _ = taken.recv();
+                let (slot, released) = sync_channel(0);
+                shared.to_loop.send(LoopEvent::Request { client, id, request, slot: RequestSlot(slot) })?;
+                // Nothing is ever sent: this returns when the loop drops the slot.
+                let _ = released.recv();
             }
             Err(_) => refuse(CoreError::Unsupported)?,
         }
     }
 }
 
-/// All events after number `since`, until the client is gone; as fast as it reads.
-fn tell_events(client: ClientId, id: u64, mut since: u64, queue: &SyncSender<Answer>, shared: &Shared) {
-    let tell = |response| queue.send(Answer::Frame(ResponseFrame { id, response })).is_ok();
-    if !tell(Response::Done) {
+/// Streams the events after number `since`, as fast as the client reads, until it disconnects.
+fn stream_events(client: ClientId, id: u64, mut since: u64, queue: &SyncSender<Answer>, shared: &Shared) {
+    let send = |response| queue.send(Answer::Frame(ResponseFrame { id, response })).is_ok();
+    if !send(Response::Done) {
         return;
     }
-    while shared.clients.is_there(client) {
-        for event in shared.recent.after(since, QUIET) {
+    while shared.clients.is_connected(client) {
+        for event in shared.recent.after(since, EVENT_WAIT) {
             since = event.number;
-            if !tell(Response::Event((*event).clone())) {
+            if !send(Response::Event((*event).clone())) {
                 return;
             }
         }
@@ -262,7 +260,7 @@ fn tell_events(client: ClientId, id: u64, mut since: u64, queue: &SyncSender<Ans
 fn write(mut to: &UnixStream, answer: &Answer) -> Result<(), FrameError> {
     match answer {
         Answer::Frame(frame) => frame::write(&mut to, frame),
-        // In pieces: a copy for each client would be as large as all of them together.
+        // It is written in pieces, to avoid a copy of the response for each client.
         Answer::Ready { id, response } => {
             let head = format!("{{\"id\":{id},\"response\":");
             let length = u32::try_from(head.len() + response.len() + 1)

@@ -1,4 +1,5 @@
-//! A node process begins: what it reads, what the executor has kept for it, and the threads around the loop.
+//! Starts the node process: reads its files and the state that the executor has kept, and starts the threads around
+//! the loop.
 
 use super::agents::{Agents, Descriptions};
 use super::authkey::KeyReader;
@@ -11,8 +12,8 @@ use super::requests::Requests;
 use super::setup::Setup;
 use super::snapshots::Snapshots;
 use super::workers::Workers;
-use super::{Happened, Options, Shell, discovery, now, sbd, socket};
-use crate::agent::Places;
+use super::{LoopEvent, Options, Shell, discovery, now, sbd, socket};
+use crate::agent::AgentLocations;
 use crate::alerts::Alerts;
 use crate::links::{Links, Secret, Sessions};
 use crate::service_events::ServiceEvents;
@@ -31,19 +32,21 @@ use rhapsody_protocol::{EventData, Hello, PROTOCOL};
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, TrySendError, sync_channel};
 
-/// What may wait for the loop.
-const HAPPENED_MAX: usize = 16 << 10;
+/// The capacity of the loop's event queue.
+const QUEUED_EVENTS_MAX: usize = 16 << 10;
 
 impl Shell {
     pub(super) fn start(options: Options, signals: std::os::fd::OwnedFd) -> anyhow::Result<Shell> {
         let paths = &options.paths;
         let stand_in = StandIn::find(paths);
-        for folder in [paths.state(), paths.log()] {
-            files::private_folder(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        for directory in [paths.state(), paths.log()] {
+            files::private_folder(&directory)
+                .with_context(|| format!("cannot make {}", directory.display()))?;
         }
         rhapsody_host::format::mark_directories(paths);
         let mut setup = Setup::read_at_start(paths, options.node_name.as_deref())?;
-        // Before the executor takes us for somebody who works and only needs another try.
+        // This is checked before connecting to the executor, which would afterwards treat the failure as a crash and
+        // retry.
         if stand_in.is_none() {
             links::check_free(setup.id, &setup.own_addresses_to_check()).context("cannot start the links")?;
         }
@@ -51,11 +54,11 @@ impl Shell {
             FeederLink::attach(paths, &setup.name, setup.id).context("cannot arm the watchdog (sbd)")?;
         let pid_file = paths.run().join("node.pid");
         let pid = format!("{}\n", Process::current());
-        // A full /run has room where the last one stood; to give up would get the node fenced.
+        // On a full /run the old file can still be overwritten in place. Failing here would get the node fenced.
         files::write_volatile(&pid_file, pid.as_bytes(), 0o600)
             .or_else(|_| std::fs::write(&pid_file, &pid))
             .with_context(|| format!("cannot write {}", pid_file.display()))?;
-        let (to_loop, happened) = sync_channel(HAPPENED_MAX);
+        let (to_loop, inbox) = sync_channel(QUEUED_EVENTS_MAX);
         let (executor, greeting) =
             ExecutorLink::connect(&paths.executor_socket(), &options.args, to_loop.clone())?;
         let searching = discovery::search(paths, &mut setup, &to_loop)?;
@@ -87,31 +90,31 @@ impl Shell {
             build: format!("rhapsody-core {}", env!("CARGO_PKG_VERSION")),
             name: setup.name.clone(),
         };
-        let places = Places::find(paths);
-        let alerts = Alerts::new(places.surroundings.clone(), incarnation);
-        let mut agents = Agents::new(places, incarnation);
+        let locations = AgentLocations::find(paths);
+        let alerts = Alerts::new(locations.surroundings.clone(), incarnation);
+        let mut agents = Agents::new(locations, incarnation);
         let described = std::fs::read(paths.descriptions()).unwrap_or_default();
-        agents.descriptions = Descriptions::read(&described, agents.places());
+        agents.descriptions = Descriptions::read(&described, agents.locations());
         let links = start_links(&setup, stand_in, addresses.clone(), &config, feeder.as_ref(), &to_loop)?;
         let sender = to_loop.clone();
         let witness = crate::witness::link::Link::new(paths.clone(), move |input| {
-            drop(sender.send(Happened::Witness(input)))
+            drop(sender.send(LoopEvent::Witness(input)))
         });
         let recent = Arc::new(Recent::open(&paths.journal()));
         let clients = socket::listen(&paths.core_socket(), hello, recent.clone(), to_loop.clone())?;
         super::permits::listen(&paths.permit_socket(), to_loop.clone())?;
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
-        let workers = Workers::start(paths, &setup.name, store, agents.places(), &to_loop)?;
+        let workers = Workers::start(paths, &setup.name, store, agents.locations(), &to_loop)?;
         watch_signals(signals, to_loop.clone())?;
         let events = to_loop.clone();
-        let service_events = ServiceEvents::new(agents.places().systemd_runs, move |resource, reason| {
-            let _ = events.send(Happened::ServiceEvent { resource: resource.to_owned(), reason });
+        let service_events = ServiceEvents::new(agents.locations().systemd_runs, move |resource, reason| {
+            let _ = events.send(LoopEvent::ServiceEvent { resource: resource.to_owned(), reason });
         });
-        if options.paths.root().is_none() && agents.places().systemd_runs {
+        if options.paths.root().is_none() && agents.locations().systemd_runs {
             let to_loop = to_loop.clone();
-            systemd::shutdown::watch(move || drop(to_loop.send(Happened::Signal(libc::SIGTERM))))?;
+            systemd::shutdown::watch(move || drop(to_loop.send(LoopEvent::Signal(libc::SIGTERM))))?;
         }
-        setup.note_in_force(paths);
+        setup.record_in_force(paths);
         let key_reader = KeyReader::start(paths.clone(), to_loop.clone())?;
         let notices = Notices::new(match &feeder {
             Some(feeder) => feeder.disks(),
@@ -139,10 +142,10 @@ impl Shell {
             workers,
             clients,
             permits: Default::default(),
-            requests: Requests::of_life(incarnation),
+            requests: Requests::of_incarnation(incarnation),
             snapshots,
             recent,
-            happened,
+            inbox,
             setup,
         };
         log::info(format!(
@@ -169,7 +172,7 @@ impl Shell {
         Ok(shell)
     }
 
-    /// The first input, then the results that waited for us.
+    /// Starts the driver, and then gives it the results that the executor has kept.
     fn begin(&mut self, stored: Start, missed: Option<(u64, u64)>, greeting: Greeting) {
         let is_fresh = !greeting.remembered.contains_key(&format!("{OWN_KEYS}incarnation"));
         let mut remembered = greeting.remembered;
@@ -188,14 +191,14 @@ impl Shell {
         let mut start = Start { remembered, ..stored };
         start.set_sbd_disks(self.notices.sbd_disks.as_deref());
         self.driver.start(now(), start, missed);
-        // Before the node joins. pcsd then stores it in the configuration, as Pacemaker does.
-        let standby = self.agents.places().surroundings.standby_at_start().filter(|_| is_fresh);
+        // This is set before the node joins. pcsd then stores it in the configuration, as Pacemaker does.
+        let standby = self.agents.locations().surroundings.standby_at_start().filter(|_| is_fresh);
         for name in standby.iter().flat_map(|_| ["standby", "#start-state"]) {
             let input = self.own_attribute(name, standby.map(str::to_owned));
             self.driver.on_input(now(), input);
         }
         self.carry_out_effects();
-        self.take_known_results(greeting.operations);
+        self.handle_known_results(greeting.operations);
         self.driver.node().stopped().for_each(|resource| self.service_events.watch_stopped(&resource));
         self.driver
             .node()
@@ -210,7 +213,7 @@ fn start_links(
     addresses: links::Addresses,
     config: &Config,
     feeder: Option<&FeederLink>,
-    to_loop: &SyncSender<Happened>,
+    to_loop: &SyncSender<LoopEvent>,
 ) -> anyhow::Result<Links> {
     let mut sessions = Sessions::new(
         setup.id,
@@ -224,8 +227,8 @@ fn start_links(
     sessions.set_token(setup.token_ms);
     let to_loop = to_loop.clone();
     #[allow(clippy::result_large_err, reason = "the links keep what the queue has no room for")]
-    let hear = move |heard| match to_loop.try_send(Happened::Heard(heard)) {
-        Err(TrySendError::Full(Happened::Heard(heard))) => Err(heard),
+    let forward = move |event| match to_loop.try_send(LoopEvent::Link(event)) {
+        Err(TrySendError::Full(LoopEvent::Link(event))) => Err(event),
         _ => Ok(()),
     };
     let wanted = links::Setup {
@@ -236,16 +239,16 @@ fn start_links(
         routing: setup.routing,
         inherited: stand_in.map(StandIn::relieve).unwrap_or_default(),
     };
-    Links::start(wanted, hear).context("cannot start the links")
+    Links::start(wanted, forward).context("cannot start the links")
 }
 
-fn watch_signals(signals: std::os::fd::OwnedFd, to_loop: SyncSender<Happened>) -> anyhow::Result<()> {
+fn watch_signals(signals: std::os::fd::OwnedFd, to_loop: SyncSender<LoopEvent>) -> anyhow::Result<()> {
     let work = move || {
         loop {
             let mut wait = [rustix::event::PollFd::new(&signals, rustix::event::PollFlags::IN)];
             let _ = rustix::event::poll(&mut wait, None);
             while let Some(signal) = sys::next_signal(&signals) {
-                if to_loop.send(Happened::Signal(signal)).is_err() {
+                if to_loop.send(LoopEvent::Signal(signal)).is_err() {
                     return;
                 }
             }

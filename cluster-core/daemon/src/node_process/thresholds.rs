@@ -1,11 +1,11 @@
-//! When the value of a node's attribute is bad news. Nobody has to configure that for the log: the rules that
-//! drive resources off a node say it (`rule -inf: default_ping_set lt 100`).
+//! Marks attribute events whose value has crossed a threshold. The thresholds need no configuration of their own:
+//! they come from the location rules with negative scores, such as `rule -inf: default_ping_set lt 100`.
 
 use rhapsody_cib::{Cib, Document, Element, RuleContext, Values, rules};
 use rhapsody_protocol::{Event, EventData};
 
 /// Gives the event of an attribute the field `threshold`, if its value is beyond one.
-pub fn note(event: &mut Event, cib: &Cib) {
+pub fn annotate(event: &mut Event, cib: &Cib) {
     if let EventData::Attribute { node, name, value: Some(value), .. } = event.data()
         && let threshold @ Some(_) = crossed(cib, &name, &value)
     {
@@ -25,7 +25,7 @@ fn crossed(cib: &Cib, name: &str, value: &str) -> Option<String> {
     Some(format!("{name} {} {}", cib.attr(expression, "operation")?, cib.attr(expression, "value")?))
 }
 
-/// By itself: the rest of its rule is about other things.
+/// Evaluates one expression alone, because the rest of its rule concerns other attributes.
 fn holds(cib: &Cib, expression: Element, name: &str, value: &str) -> bool {
     let mut rule = Document::new("rule");
     let alone = rule.append(rule.root(), "expression");
@@ -37,7 +37,7 @@ fn holds(cib: &Cib, expression: Element, name: &str, value: &str) -> bool {
 }
 
 #[test]
-fn only_what_drives_resources_away_is_a_threshold() {
+fn only_rules_with_negative_scores_define_thresholds() {
     let cib = Cib::parse(
         r#"<cib><configuration><constraints><rsc_location id="l" rsc="web">
         <rule id="a" score="50"><expression id="b" attribute="ping" operation="gte" value="100"/></rule>

@@ -1,8 +1,8 @@
-//! Work that may take long: writing the configuration, scheduling, writing the journal. Each on a
-//! thread of its own, so that a hung disk delays neither membership nor the next transition.
+//! The threads for slow work: writing the configuration, scheduling, and writing the journal. Each has its own
+//! thread, so that a hung disk delays neither membership nor the next transition.
 
-use super::{Happened, authkey, corosync_conf};
-use crate::agent::Places;
+use super::{LoopEvent, authkey, corosync_conf};
+use crate::agent::AgentLocations;
 use crate::log;
 use crate::store::cib::Store;
 use crate::store::event_log::EventLog;
@@ -22,11 +22,11 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, s
 use std::thread;
 use std::time::Duration;
 
-/// Lines that wait for a slow disk; more are lost to the file (not to those who listen).
+/// The limit of lines that wait for a slow disk. Further ones are missing from the file, but still reach subscribers.
 const LINES_MAX: usize = 4096;
-/// Inputs of transitions that wait to be compressed; more are lost.
+/// The limit of scheduler inputs that wait to be compressed. Further ones are dropped.
 const INPUTS_WAITING: usize = 4;
-/// A scheduler run on a deep configuration may need more than a small thread has.
+/// Scheduling a deeply nested configuration needs a large stack.
 const SCHEDULER_STACK_BYTES: usize = 8 << 20;
 const STACK_BYTES: usize = 512 << 10;
 /// At this size agents.log is rotated; one older file is kept.
@@ -53,12 +53,12 @@ enum Persist {
         bytes: Vec<u8>,
     },
     CorosyncConf(CorosyncConf),
-    /// It is dropped when the orders before it are done.
+    /// The sender is dropped when the thread has reached this job.
     Mark(Sender<()>),
 }
 
 enum Schedule {
-    Plan { request: u64, picture: Box<Picture>, basis: Box<Basis>, now: i64 },
+    Compute { request: u64, snapshot: Box<Picture>, basis: Box<Basis>, now: i64 },
     Free(Box<Runner>),
 }
 
@@ -67,8 +67,8 @@ impl Workers {
         paths: &Paths,
         node: &str,
         store: Store,
-        places: &Places,
-        to_loop: &SyncSender<Happened>,
+        locations: &AgentLocations,
+        to_loop: &SyncSender<LoopEvent>,
     ) -> std::io::Result<Workers> {
         let (persist, waiting) = channel();
         let (answers, own_paths) = (to_loop.clone(), paths.clone());
@@ -83,7 +83,7 @@ impl Workers {
         spawn("scheduler", SCHEDULER_STACK_BYTES, move || run_schedules(&keep, &waiting, &answers))?;
         let (journal, waiting) = sync_channel(LINES_MAX);
         let (writer, event_log) = (Writer::open(&paths.journal()), EventLog::open(paths, node));
-        let (paths, agents_log) = (paths.clone(), places.surroundings.log_file.clone());
+        let (paths, agents_log) = (paths.clone(), locations.surroundings.log_file.clone());
         spawn("journal", STACK_BYTES, move || write_lines(&paths, &agents_log, writer, event_log, &waiting))?;
         Ok(Workers { persist, schedule, journal })
     }
@@ -96,7 +96,7 @@ impl Workers {
         let _ = self.persist.send(Persist::Loser { origin, document });
     }
 
-    /// It shares the thread of the CIB, whose next file may record that this version was in force.
+    /// This shares the CIB's thread, because the next CIB file may record that this version was in force.
     pub fn store_corosync_conf(&self, corosync: CorosyncConf) {
         let _ = self.persist.send(Persist::CorosyncConf(corosync));
     }
@@ -107,13 +107,13 @@ impl Workers {
         let _ = done.recv_timeout(timeout);
     }
 
-    /// A file that only saves time.
+    /// Writes a cache file, without sync and without reporting errors.
     pub fn cache(&self, path: PathBuf, bytes: Vec<u8>) {
         let _ = self.persist.send(Persist::Cache { path, bytes });
     }
 
-    pub fn schedule(&self, request: u64, picture: Box<Picture>, basis: Box<Basis>, now: i64) {
-        let _ = self.schedule.send(Schedule::Plan { request, picture, basis, now });
+    pub fn schedule(&self, request: u64, snapshot: Box<Picture>, basis: Box<Basis>, now: i64) {
+        let _ = self.schedule.send(Schedule::Compute { request, snapshot, basis, now });
     }
 
     pub fn free(&self, runner: Box<Runner>) {
@@ -133,13 +133,13 @@ fn write_configurations(
     paths: &Paths,
     mut store: Store,
     waiting: &Receiver<Persist>,
-    to_loop: &SyncSender<Happened>,
+    to_loop: &SyncSender<LoopEvent>,
 ) {
     while let Ok(first) = waiting.recv() {
-        // While one was written others may have come: only the last of them matters.
+        // Of the configurations that have queued up during the last write, only the newest is written.
         let mut newest: Option<(Vec<u64>, Document)> = None;
-        for order in std::iter::once(first).chain(waiting.try_iter()) {
-            match order {
+        for job in std::iter::once(first).chain(waiting.try_iter()) {
+            match job {
                 Persist::Write { seq, document } => {
                     let mut seqs = newest.take().map_or_else(Vec::new, |(seqs, _)| seqs);
                     seqs.push(seq);
@@ -150,14 +150,17 @@ fn write_configurations(
                     let result = corosync_conf::store(paths, &corosync).map_err(|error| format!("{error:#}"));
                     let conf = Conf::parse(&corosync.text).map_err(anyhow::Error::new);
                     let key = conf.and_then(|conf| authkey::read(paths, &conf));
-                    let _ =
-                        to_loop.send(Happened::CorosyncConfStored { version: corosync.version, result, key });
+                    let _ = to_loop.send(LoopEvent::CorosyncConfStored {
+                        version: corosync.version,
+                        result,
+                        key,
+                    });
                 }
                 Persist::Cache { path, bytes } => drop(files::write_volatile(&path, &bytes, 0o600)),
                 Persist::Loser { origin, document } => match store.keep_loser(&origin, &document) {
                     Ok(name) => {
                         log::warning(format!("configuration of {origin} lost in a merge; kept as {name}"));
-                        if to_loop.send(Happened::Kept { name }).is_err() {
+                        if to_loop.send(LoopEvent::LoserSaved { name }).is_err() {
                             return;
                         }
                     }
@@ -171,7 +174,7 @@ fn write_configurations(
             log::error(format!("the configuration is not on disk: {error}"));
         }
         for seq in seqs {
-            if to_loop.send(Happened::Persisted { seq, result: result.clone() }).is_err() {
+            if to_loop.send(LoopEvent::Persisted { seq, result: result.clone() }).is_err() {
                 return;
             }
         }
@@ -181,26 +184,26 @@ fn write_configurations(
 fn run_schedules(
     inputs: &SyncSender<(String, i64)>,
     waiting: &Receiver<Schedule>,
-    to_loop: &SyncSender<Happened>,
+    to_loop: &SyncSender<LoopEvent>,
 ) {
     for work in waiting {
-        let (request, picture, basis, now) = match work {
-            Schedule::Plan { request, picture, basis, now } => (request, picture, basis, now),
+        let (request, snapshot, basis, now) = match work {
+            Schedule::Compute { request, snapshot, basis, now } => (request, snapshot, basis, now),
             Schedule::Free(runner) => {
                 drop(runner);
                 continue;
             }
         };
-        let mut cib = picture.write();
+        let mut cib = snapshot.write();
         let input = &cib;
-        let planned = catch_unwind(AssertUnwindSafe(move || basis.prepare(plan(input, now))));
-        let transition = planned.map_err(|_| "the scheduler failed on this configuration".to_owned());
+        let computed = catch_unwind(AssertUnwindSafe(move || basis.prepare(compute_transition(input, now))));
+        let transition = computed.map_err(|_| "the scheduler failed on this configuration".to_owned());
         let keep = transition.as_ref().map_or(true, |runner| !runner.transition().actions.is_empty());
-        if to_loop.send(Happened::Scheduled { request, transition }).is_err() {
+        if to_loop.send(LoopEvent::Scheduled { request, transition }).is_err() {
             return;
         }
         if keep {
-            // So that a replay decides by the same clock.
+            // Records the time, so that a replay makes the same decisions.
             let root = cib.root();
             cib.set_attr(root, "execution-date", &now.to_string());
             let limit = rhapsody_cib::ClusterOptions::at(&cib, now).integer("pe-input-series-max");
@@ -209,7 +212,7 @@ fn run_schedules(
     }
 }
 
-fn plan(cib: &Cib, now: i64) -> Transition {
+fn compute_transition(cib: &Cib, now: i64) -> Transition {
     let options = rhapsody_scheduler::Options { now, live: true, ..rhapsody_scheduler::Options::default() };
     rhapsody_scheduler::schedule(cib, &options).transition
 }
@@ -236,7 +239,7 @@ fn write_lines(
             EventData::FenceHistoryCleaned { node } => {
                 crate::store::fence_history::clean(paths, node.as_deref())
             }
-            // The daemon's own log is where an administrator looks when a node stays alone.
+            // An administrator looks in the daemon's own log when a node does not join.
             EventData::JoinRefused { .. } | EventData::WrongAuthkey {} | EventData::CallRefused { .. } => {
                 log::warning(&event.text)
             }

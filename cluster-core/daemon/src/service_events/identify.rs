@@ -12,9 +12,9 @@ const ENVIRONMENT_BYTES_MAX: u64 = 256 << 10;
 /// The kernel keeps this much of a program's name.
 const NAME_BYTES_MAX: usize = 15;
 
-/// What the configuration says about a service.
+/// The facts about a service that come from the configuration.
 pub struct Service {
-    /// In lower case.
+    /// The agent's name, in lower case.
     agent: String,
     /// Parameters that name a pid file, or a directory in /run.
     paths: Vec<PathBuf>,
@@ -44,12 +44,12 @@ pub struct Candidate {
     /// The resource whose agent has started it. A program that sets its process title erases this.
     resource: Option<String>,
     pid_file: Option<PathBuf>,
-    /// As from `wait`, if it is a zombie.
+    /// The exit status in the format of `wait`, if it is a zombie.
     pub status: Option<i32>,
 }
 
 impl Candidate {
-    /// Also finds a zombie.
+    /// Reads a process from /proc, even if it is a zombie.
     pub fn read(pid: u32) -> Option<Candidate> {
         let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_environment_goes_before_names() {
+    fn the_environment_takes_precedence_over_names() {
         let daemons = [
             (1, "redis-server", None, 0),
             (2, "redis-server", Some("cache"), 0),

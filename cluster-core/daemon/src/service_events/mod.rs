@@ -1,6 +1,5 @@
 //! Watches monitored resources for signs of a failure: a process crashes, a unit fails, an address or a carrier is lost.
-//! A clean stop is no event, because whoever stopped the service may be about to start it. Stopped units are watched for
-//! a start.
+//! A clean stop is no event, because it may be the first half of a restart. Stopped units are watched for a start.
 //!
 //! An event only makes the node run the resource's monitor early. A wrong event therefore costs one monitor, and a
 //! missed one leaves the failure to the interval. Each source has its own thread, so that none delays another.
@@ -24,12 +23,13 @@ pub struct ServiceEvents {
     network: Watcher<network::Network>,
     /// `None` without a systemd.
     units: Option<Watcher<units::Units>>,
-    /// The stopped resources whose units are watched. No operation tells when they are deleted.
+    /// The stopped resources whose units are watched. Their deletion causes no operation, so it is checked
+    /// periodically.
     stopped: BTreeSet<String>,
 }
 
 impl ServiceEvents {
-    /// `report` gets the resource and what has happened.
+    /// `report` is called with the resource and a description of the event.
     pub fn new(systemd_runs: bool, report: impl Fn(&str, String) + Send + Sync + 'static) -> ServiceEvents {
         let report: Report = Arc::new(report);
         ServiceEvents {

@@ -11,7 +11,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
 
 const INTERFACE_NAME_BYTES_MAX: usize = 15;
-/// Between two readings of the state, which bounds the work for a flapping interface.
+/// The pause between two readings of the state, which bounds the work for a flapping interface.
 const PAUSE: Duration = Duration::from_millis(20);
 
 pub enum Subject {
@@ -32,7 +32,7 @@ impl Subject {
 
 #[derive(Default)]
 struct State {
-    /// With the name of their interface.
+    /// Each address with the name of its interface.
     addresses: BTreeMap<IpAddr, String>,
     /// The interfaces that are up and have a carrier.
     connected: Vec<String>,

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 const PER_RESOURCE_MAX: usize = 8;
 /// Leaves most of the usual 1024 descriptors to clients and links.
 const DESCRIPTORS_MAX: usize = 256;
-/// Between two searches of /proc, so that resources that start together share one.
+/// The pause between two searches of /proc, so that resources that start together share one.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
 /// `kill -0` succeeds on a zombie, so the report waits this long for the process to be reaped. If that comes later,
 /// there is a second report.
@@ -29,13 +29,13 @@ pub struct Processes {
 #[derive(Default)]
 struct Watch {
     processes: Vec<(Candidate, OwnedFd)>,
-    /// Monitors since the last exit.
+    /// The number of monitors since the last exit.
     monitors: u64,
 }
 
 struct Exit {
     resource: String,
-    of: Candidate,
+    candidate: Candidate,
     pidfd: OwnedFd,
     at: Instant,
     is_reported: bool,
@@ -48,7 +48,7 @@ impl Source for Processes {
     fn watch(&mut self, resource: String, service: Service) {
         let watch = self.watches.entry(resource.clone()).or_default();
         watch.monitors += 1;
-        // A daemon may appear late, but many resources never have one.
+        // Searches become rarer: a daemon may appear late, but many resources never have one.
         if watch.monitors.is_power_of_two() {
             self.searches.insert(resource, service);
         }
@@ -63,8 +63,14 @@ impl Source for Processes {
     fn check(&mut self, report: &Report) -> Option<Instant> {
         let now = Instant::now();
         for (resource, watch) in &mut self.watches {
-            for (of, pidfd) in watch.processes.extract_if(.., |(_, pidfd)| is_readable(pidfd)) {
-                self.exits.push(Exit { resource: resource.clone(), of, pidfd, at: now, is_reported: false });
+            for (candidate, pidfd) in watch.processes.extract_if(.., |(_, pidfd)| is_readable(pidfd)) {
+                self.exits.push(Exit {
+                    resource: resource.clone(),
+                    candidate,
+                    pidfd,
+                    at: now,
+                    is_reported: false,
+                });
                 watch.monitors = 0;
             }
         }
@@ -107,11 +113,11 @@ impl Processes {
 impl Exit {
     /// Returns whether to check again.
     fn report_if_due(&mut self, report: &Report) -> bool {
-        let Candidate { process, name, .. } = &self.of;
+        let Candidate { process, name, .. } = &self.candidate;
         let zombie = Candidate::read(process.pid).filter(|now| now.process == *process);
         let is_zombie = zombie.is_some();
         let status = zombie.and_then(|zombie| zombie.status).or_else(|| crate::sys::exit_status(&self.pidfd));
-        if status.map_or_else(|| self.of.has_removed_pid_file(), is_clean) {
+        if status.map_or_else(|| self.candidate.has_removed_pid_file(), is_clean) {
             return false;
         }
         if !is_zombie || (!self.is_reported && self.at.elapsed() >= REAP_WAIT) {

@@ -16,7 +16,7 @@ pub type Report = Arc<dyn Fn(&str, String) + Send + Sync>;
 
 pub trait Source: Default + 'static {
     const THREAD: &'static str;
-    /// What to watch for one resource.
+    /// The description of what is watched for one resource.
     type Target: Send;
 
     /// Called at each run of the resource's monitor.

@@ -1,6 +1,6 @@
 //! Passes the sockets of the links from a node process to its stand-in, and on to the next node process.
 
-use super::Duty;
+use super::Settings;
 use anyhow::Context;
 use rhapsody_host::Paths;
 use rustix::net::{
@@ -22,9 +22,10 @@ const LINKS: usize = rhapsody_conf::defaults::LINKS as usize;
 
 pub type Sockets = Vec<Arc<UdpSocket>>;
 
-/// Returns once the peers can hear the stand-in.
-pub fn start(duty: &Duty, sockets: &Sockets) -> anyhow::Result<()> {
-    // The installed program: a version that could not take the sockets back does not know this command either.
+/// Starts the stand-in, and returns once its heartbeats reach the peers.
+pub fn start(settings: &Settings, sockets: &Sockets) -> anyhow::Result<()> {
+    // Runs the installed program, so that a version that could not take the sockets back fails here as an unknown
+    // command.
     let program = std::env::current_exe()?.to_string_lossy().trim_end_matches(" (deleted)").to_owned();
     let (mut stream, theirs) = UnixStream::pair()?;
     Command::new(program)
@@ -37,12 +38,12 @@ pub fn start(duty: &Duty, sockets: &Sockets) -> anyhow::Result<()> {
     stream.set_read_timeout(ANSWER_TIME)?;
     stream.set_write_timeout(ANSWER_TIME)?;
     send(&stream, sockets)?;
-    stream.write_all(&serde_json::to_vec(duty)?)?;
+    stream.write_all(&serde_json::to_vec(settings)?)?;
     stream.shutdown(Shutdown::Write)?;
     stream.read_exact(&mut [0]).context("it does not answer")
 }
 
-/// A starting node process's connection to the stand-in, which goes on if this is dropped.
+/// A starting node process's connection to the stand-in. The stand-in keeps running if this is dropped.
 pub struct StandIn {
     stream: UnixStream,
     sockets: Sockets,
@@ -55,7 +56,7 @@ impl StandIn {
         Some(StandIn { sockets: receive(&stream).ok()?, stream })
     }
 
-    /// Ends it, and waits until it no longer reads from the sockets.
+    /// Ends the stand-in, and waits until it has stopped reading from the sockets.
     pub fn relieve(mut self) -> Sockets {
         let _ = self.stream.write_all(&[0]).and_then(|()| self.stream.read_to_end(&mut Vec::new()));
         self.sockets

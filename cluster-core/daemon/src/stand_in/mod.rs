@@ -5,7 +5,7 @@
 pub mod handover;
 
 use crate::executor::{lock, timespec};
-use crate::links::{self, Addresses, Heard, Links, Secret, Sessions};
+use crate::links::{self, Addresses, LinkEvent, Links, Secret, Sessions};
 use crate::sys;
 use anyhow::Context;
 use handover::Sockets;
@@ -23,17 +23,18 @@ use std::path::PathBuf;
 use std::sync::mpsc::sync_channel;
 use std::time::{Duration, Instant};
 
-/// The others wait no longer for a detached node.
+/// The other nodes wait at most this long for a detached node.
 const LIFETIME: Duration = Duration::from_secs(600);
-/// A core that has not asked for the sockets by then is of a version that needs the port to be free.
+/// A new core that has not requested the sockets within this time is of a version that needs the port to be free.
 const CLAIM_TIME: Duration = Duration::from_millis(500);
-/// For the handshakes with the members.
-const GREETING_TIME: Duration = Duration::from_secs(1);
+/// The timeout for the handshakes with the members.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
 const TICK: Duration = Duration::from_millis(10);
 
-/// Read by the next version, so the fields change only as messages do.
+/// The settings that a detaching node process passes on. The next version reads them, so the fields must stay
+/// compatible.
 #[derive(Serialize, Deserialize)]
-pub struct Duty {
+pub struct Settings {
     pub id: NodeId,
     pub incarnation: u64,
     pub cluster_name: String,
@@ -45,7 +46,7 @@ pub struct Duty {
     pub encrypted: bool,
 }
 
-/// In a directory that only the core's user can enter.
+/// The socket is in a directory that only the core's user can enter.
 fn socket_path(paths: &Paths) -> PathBuf {
     paths.run().join("stand-in/socket")
 }
@@ -55,19 +56,19 @@ pub fn run(paths: &Paths) -> anyhow::Result<()> {
     let _ = std::fs::write("/proc/self/oom_score_adj", "-900");
     let mut parent = UnixStream::from(std::io::stdin().as_fd().try_clone_to_owned()?);
     let sockets = handover::receive(&parent).context("only a core that detaches starts its stand-in")?;
-    let duty: Duty = serde_json::from_reader(BufReader::new(&parent))?;
+    let settings: Settings = serde_json::from_reader(BufReader::new(&parent))?;
     let path = socket_path(paths);
     path.parent().map(files::private_folder).transpose()?;
     let _ = std::fs::remove_file(&path);
     let listener = UnixListener::bind(&path)?;
     listener.set_nonblocking(true)?;
-    let config = duty.config();
-    let mut links = duty.start_links(sockets.clone())?;
+    let config = settings.config();
+    let mut links = settings.start_links(sockets.clone())?;
     sys::lock_memory();
     let _ = parent.write_all(&[0]);
     let end = serve(paths, &listener, &signals, &sockets);
     let _ = std::fs::remove_file(&path);
-    if let End::GivesWay = end {
+    if let End::ReleasesPort = end {
         links.advertise(Beacon::last_of_stand_in(&config));
         std::thread::sleep(Duration::from_millis(interval_ms(config.corosync.token_ms)) + TICK);
     }
@@ -78,9 +79,9 @@ pub fn run(paths: &Paths) -> anyhow::Result<()> {
 enum End {
     /// The new node process waits for this connection to close.
     Relieved { _connection: UnixStream },
-    /// The machine stays up, and the others should go on waiting.
-    GivesWay,
-    /// As at a shutdown of the machine, which ends its resources too.
+    /// The stand-in frees the port. The machine stays up, so the other nodes should keep waiting.
+    ReleasesPort,
+    /// A signal has arrived, as at a shutdown of the machine, which ends its resources too.
     Terminated,
 }
 
@@ -113,10 +114,10 @@ fn serve(paths: &Paths, listener: &UnixListener, signals: &OwnedFd, sockets: &So
             break;
         }
     }
-    End::GivesWay
+    End::ReleasesPort
 }
 
-impl Duty {
+impl Settings {
     fn config(&self) -> Config {
         Config {
             id: self.id,
@@ -133,7 +134,7 @@ impl Duty {
 
     fn start_links(self, inherited: Sockets) -> std::io::Result<Links> {
         let peers = PeerLinks::of_stand_in(&self.config(), self.consensus_ms);
-        let Duty { id, incarnation, corosync, members, addresses, .. } = self;
+        let Settings { id, incarnation, corosync, members, addresses, .. } = self;
         let (ids, secret) =
             (corosync.nodes.iter().map(|peer| peer.id), Secret::new(&self.authkey, self.encrypted));
         let mut sessions =
@@ -145,15 +146,15 @@ impl Duty {
         #[allow(clippy::result_large_err, reason = "a box would allocate on the real-time thread")]
         let links = Links::start(
             links::Setup { id, addresses, sessions, peers, routing, inherited },
-            move |heard| {
-                if matches!(heard, Heard::Connectivity(net) if members.iter().all(|id| net.rows.contains_key(id)))
+            move |event| {
+                if matches!(event, LinkEvent::Connectivity(net) if members.iter().all(|id| net.rows.contains_key(id)))
                 {
                     let _ = greeted.try_send(());
                 }
                 Ok(())
             },
         )?;
-        let _ = all_greeted.recv_timeout(GREETING_TIME);
+        let _ = all_greeted.recv_timeout(HANDSHAKE_TIMEOUT);
         // A heartbeat during the handshake may have been dropped.
         std::thread::sleep(Duration::from_millis(interval_ms(token_ms)) + TICK);
         Ok(links)

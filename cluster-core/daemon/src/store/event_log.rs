@@ -1,5 +1,5 @@
-//! The event log for people (`rhapsody_story`): in the system's journal, with fields for
-//! machines, and in the `logfile` of corosync.conf, as its `logging` section says.
+//! Writes the human-readable event log, as formatted by `rhapsody_story`. The `logging` section of corosync.conf
+//! selects the destinations: the system's journal, with structured fields, and a `logfile`.
 
 use super::log_file::LogFile;
 use rhapsody_conf::{Conf, Logging};
@@ -11,18 +11,18 @@ use serde_json::Value;
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 
-/// Where systemd's journal takes entries with fields.
+/// The socket on which systemd's journal accepts entries with fields.
 const JOURNAL: &str = "/run/systemd/journal/socket";
-/// What any other syslog has.
+/// The socket of any other syslog daemon.
 const SYSLOG: &str = "/dev/log";
 const NAME: &str = "rhapsody-core";
-/// At this size a log is moved aside; one older file is kept.
+/// At this size the log is rotated. One older file is kept.
 const BYTES_MAX: u64 = 16 << 20;
 
 pub struct EventLog {
     paths: Paths,
     node: String,
-    story: Story,
+    formatter: Story,
     logging: Logging,
     syslog: Option<(UnixDatagram, bool)>,
     file: Option<LogFile>,
@@ -33,12 +33,12 @@ impl EventLog {
         let (paths, node) = (paths.clone(), node.to_owned());
         let logging = Conf::new().settings().logging;
         let mut event_log =
-            EventLog { paths, node, story: Story::default(), logging, syslog: None, file: None };
+            EventLog { paths, node, formatter: Story::default(), logging, syslog: None, file: None };
         event_log.read_settings();
         event_log
     }
 
-    /// Whoever needs more of a file that cannot be read complains about it.
+    /// An unreadable file is ignored here, because the start and the reload report it.
     fn read_settings(&mut self) {
         let text = rhapsody_host::text_file::read_settings(self.paths.corosync_conf()).unwrap_or_default();
         let Ok(conf) = Conf::parse(&text) else { return };
@@ -55,34 +55,34 @@ impl EventLog {
         if matches!(event.data(), EventData::CorosyncConf { .. }) {
             self.read_settings();
         }
-        for line in self.story.tell(event) {
+        for line in self.formatter.tell(event) {
             let (level, facility) = (line.priority as u8, self.logging.syslog_facility);
             if let Some((socket, is_journal)) =
                 self.syslog.as_ref().filter(|_| level <= self.logging.syslog_priority)
             {
                 let entry = if *is_journal { entry(event, &line, facility) } else { plain(&line, facility) };
-                // One that is lost is in our own journal.
+                // Errors are ignored, because the event is also in the core's own journal.
                 let _ = socket.send(&entry);
             }
             if let Some(file) = self.file.as_mut().filter(|_| level <= self.logging.logfile_priority) {
-                // A disk that takes nothing costs lines, nothing else.
+                // If the disk is full or broken, the line is dropped.
                 let _ = file.append(format!("{}\n", line.logged(event.wall_ms, &self.node)).as_bytes());
             }
         }
     }
 }
 
-/// The socket, and whether it takes fields.
+/// Connects to the system's log. Returns the socket, and whether it accepts fields.
 fn syslog() -> Option<(UnixDatagram, bool)> {
     let socket = UnixDatagram::unbound().ok()?;
-    // A journal that is busy must not hold up ours.
+    // A busy system journal must not delay the core's own journal.
     socket.set_nonblocking(true).ok()?;
     let is_journal = Path::new(JOURNAL).exists();
     socket.connect(if is_journal { JOURNAL } else { SYSLOG }).ok()?;
     Some((socket, is_journal))
 }
 
-/// An entry of systemd's journal: a field a line (no value of ours has two).
+/// Formats an entry for systemd's journal, with one field on each line. Line breaks in values are escaped.
 fn entry(event: &Event, line: &Line, facility: u8) -> Vec<u8> {
     let mut text = format!(
         "MESSAGE={}\nPRIORITY={}\nSYSLOG_FACILITY={facility}\nSYSLOG_IDENTIFIER={NAME}\nRHAPSODY_EVENT={}\n",

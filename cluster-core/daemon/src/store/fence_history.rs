@@ -16,7 +16,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 
-/// By the time of the journal's event, in milliseconds since 1970.
+/// The entries by the time of their journal event, in milliseconds since 1970.
 pub type History = BTreeMap<u64, FenceEvent>;
 
 #[derive(Serialize, Deserialize)]

@@ -1,10 +1,10 @@
 //! The journal, /var/log/rhapsody/journal.jsonl: one event a line, numbered without a gap.
 //!
-//! Numbers go on over restarts as long as the file is there. It is moved aside by size; the last
-//! files are kept. A disk that takes nothing costs lines, not events: those who listen get them.
+//! The numbering continues across restarts as long as the file exists. The file is rotated by size, and the last few
+//! are kept. If the disk is full, lines are missing from the file, but subscribers still get the events.
 
 use super::log_file::{LogFile, older};
-use super::past;
+use super::old_events;
 use rhapsody_protocol::Event;
 use std::collections::VecDeque;
 use std::fs::File;
@@ -14,26 +14,26 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::Duration;
 
 const BYTES_MAX: u64 = 16 << 20;
-/// `journal.jsonl.1` to `.3`.
+/// The number of rotated files: `journal.jsonl.1` to `.3`.
 const OLDER: u32 = 3;
-/// Events kept in memory for listeners that resume.
+/// The number of events that are kept in memory for subscribers that resume.
 const RECENT: usize = 1024;
-/// A listener gets no more events with one look.
-const AT_ONCE: usize = 256;
-/// Read from the end of the file to find the last number: mostly the first is enough.
+/// The limit of events that one call returns to a subscriber.
+const BATCH_MAX: usize = 256;
+/// How much of the file's end is read to find the last number. The first size is usually enough.
 const TAIL_BYTES: [u64; 2] = [4 << 10, 256 << 10];
 
-/// Numbers events and keeps the last of them. The node's loop only adds; who listens takes what he
-/// has not had yet, on a thread of his own and at his own pace.
+/// Numbers the events, and keeps the latest in memory. The event loop only adds. Each subscriber fetches events on
+/// its own thread, at its own pace.
 pub struct Recent {
     path: PathBuf,
-    kept: Mutex<Kept>,
+    buffer: Mutex<Buffer>,
     more: Condvar,
-    /// Held while old events are read: one listener at a time keeps the disk busy.
+    /// Held while old events are read, so that only one subscriber at a time uses the disk.
     reading: Mutex<()>,
 }
 
-struct Kept {
+struct Buffer {
     next: u64,
     events: VecDeque<Arc<Event>>,
 }
@@ -41,54 +41,55 @@ struct Kept {
 impl Recent {
     pub fn open(path: &Path) -> Recent {
         let last = last_number(path).or_else(|| last_number(&older(path, 1))).unwrap_or(0);
-        let kept = Kept { next: last + 1, events: VecDeque::new() };
-        let (kept, more, reading) = (Mutex::new(kept), Condvar::new(), Mutex::new(()));
-        Recent { path: path.to_owned(), kept, more, reading }
+        let buffer = Buffer { next: last + 1, events: VecDeque::new() };
+        let (buffer, more, reading) = (Mutex::new(buffer), Condvar::new(), Mutex::new(()));
+        Recent { path: path.to_owned(), buffer, more, reading }
     }
 
-    /// Gives an event its number and tells those who listen.
+    /// Numbers an event, and wakes the subscribers.
     pub fn add(&self, mut event: Event) -> Arc<Event> {
-        let mut kept = self.kept();
-        event.number = kept.next;
-        kept.next += 1;
-        if kept.events.len() == RECENT {
-            kept.events.pop_front();
+        let mut buffer = self.buffer();
+        event.number = buffer.next;
+        buffer.next += 1;
+        if buffer.events.len() == RECENT {
+            buffer.events.pop_front();
         }
         let event = Arc::new(event);
-        kept.events.push_back(event.clone());
-        drop(kept);
+        buffer.events.push_back(event.clone());
+        drop(buffer);
         self.more.notify_all();
         event
     }
 
-    fn kept(&self) -> MutexGuard<'_, Kept> {
-        self.kept.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+    fn buffer(&self) -> MutexGuard<'_, Buffer> {
+        self.buffer.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
     pub fn last(&self) -> u64 {
-        self.kept().next - 1
+        self.buffer().next - 1
     }
 
-    /// The next events after number `since`, some of them, as far as they are still known: from the
-    /// files where memory does not reach back. None when there is nothing new for so long.
+    /// Returns a batch of the events after number `since`. Those that have left the memory are read from the files.
+    /// The batch is empty if nothing new arrives within `wait`.
     pub fn after(&self, since: u64, wait: Duration) -> Vec<Arc<Event>> {
-        let nothing_new = |kept: &mut Kept| kept.next <= since + 1;
-        let waited = self.more.wait_timeout_while(self.kept(), wait, nothing_new);
-        let (kept, _) = waited.unwrap_or_else(|poisoned| poisoned.into_inner());
-        let first = kept.events.front().map_or(kept.next, |event| event.number);
+        let nothing_new = |buffer: &mut Buffer| buffer.next <= since + 1;
+        let waited = self.more.wait_timeout_while(self.buffer(), wait, nothing_new);
+        let (buffer, _) = waited.unwrap_or_else(|poisoned| poisoned.into_inner());
+        let first = buffer.events.front().map_or(buffer.next, |event| event.number);
         if since + 1 >= first {
-            let told = usize::try_from(since + 1 - first).unwrap_or(usize::MAX);
-            return kept.events.iter().skip(told).take(AT_ONCE).cloned().collect();
+            let delivered = usize::try_from(since + 1 - first).unwrap_or(usize::MAX);
+            return buffer.events.iter().skip(delivered).take(BATCH_MAX).cloned().collect();
         }
-        drop(kept);
+        drop(buffer);
         let _reading = self.reading.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-        let old = past::read(&files(&self.path), since, first, AT_ONCE);
+        let old = old_events::read(&files(&self.path), since, first, BATCH_MAX);
         if old.is_empty() {
-            // Lost to a full disk, or rotated away: it goes on with what there is, or will be.
-            let none = |kept: &mut Kept| kept.events.is_empty();
-            let waited = self.more.wait_timeout_while(self.kept(), wait, none);
-            let (kept, _) = waited.unwrap_or_else(|poisoned| poisoned.into_inner());
-            return kept.events.iter().take(AT_ONCE).cloned().collect();
+            // The events were lost to a full disk or to rotation. Continue with those in memory, or wait for the
+            // next.
+            let none = |buffer: &mut Buffer| buffer.events.is_empty();
+            let waited = self.more.wait_timeout_while(self.buffer(), wait, none);
+            let (buffer, _) = waited.unwrap_or_else(|poisoned| poisoned.into_inner());
+            return buffer.events.iter().take(BATCH_MAX).cloned().collect();
         }
         old.into_iter().map(Arc::new).collect()
     }
@@ -109,12 +110,12 @@ fn last_number_within(path: &Path, tail: u64) -> Option<u64> {
     file.seek(SeekFrom::Start(length.saturating_sub(tail))).ok()?;
     let mut bytes = Vec::new();
     file.take(tail).read_to_end(&mut bytes).ok()?;
-    // The last line may be half written, the first of the tail half read.
+    // The last line may be partly written, and the first line of the tail may be cut off.
     let lines = bytes.rsplit(|byte| *byte == b'\n');
     lines.filter_map(|line| serde_json::from_slice::<Event>(line).ok()).map(|event| event.number).next()
 }
 
-/// Writes lines; belongs to a thread of its own.
+/// Appends events to the file. It blocks, so it has its own thread.
 pub struct Writer(LogFile);
 
 impl Writer {
@@ -142,9 +143,9 @@ mod tests {
 
     #[test]
     fn numbers_go_on_and_streams_resume() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-journal-{}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
-        let path = folder.join("journal.jsonl");
+        let directory = std::env::temp_dir().join(format!("rhapsody-journal-{}", std::process::id()));
+        fs::create_dir_all(&directory).unwrap();
+        let path = directory.join("journal.jsonl");
         let (recent, mut writer) = (Recent::open(&path), Writer::open(&path));
         for _ in 0..1500 {
             writer.write(&recent.add(event("dc"))).unwrap();
@@ -154,7 +155,7 @@ mod tests {
             loop {
                 let after = numbers.last().copied().unwrap_or(since);
                 let next = recent.after(after, Duration::ZERO);
-                assert!(next.len() <= AT_ONCE);
+                assert!(next.len() <= BATCH_MAX);
                 if next.is_empty() {
                     return numbers;
                 }
@@ -163,13 +164,13 @@ mod tests {
         };
         assert_eq!(numbers(1498, &recent), [1499, 1500]);
         assert_eq!(numbers(0, &recent), (1..=1500).collect::<Vec<_>>());
-        // A crash in the middle of a line.
+        // Simulates a crash in the middle of a line.
         OpenOptions::new().append(true).open(&path).unwrap().write_all(b"{\"number\":15").unwrap();
         let (recent, mut writer) = (Recent::open(&path), Writer::open(&path));
         assert_eq!(recent.last(), 1500);
         writer.write(&recent.add(event("dc"))).unwrap();
         let recent = Recent::open(&path);
         assert_eq!(numbers(1499, &recent), [1500, 1501]);
-        fs::remove_dir_all(folder).unwrap();
+        fs::remove_dir_all(directory).unwrap();
     }
 }

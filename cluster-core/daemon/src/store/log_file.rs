@@ -1,4 +1,4 @@
-//! A file that only grows: moved aside by size, and made anew where somebody has deleted it.
+//! An append-only file that is rotated by size, and created again if it was deleted.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 pub struct LogFile {
     path: PathBuf,
     bytes_max: u64,
-    /// So many older files are kept: `NAME.1` is the youngest.
+    /// The number of rotated files that are kept. `NAME.1` is the newest.
     older: u32,
     file: Option<File>,
 }
@@ -22,7 +22,8 @@ impl LogFile {
         &self.path
     }
 
-    /// The file as it is now: what another process has moved aside is not written any more.
+    /// Returns the open file. It is reopened if it was deleted or is too long, as after a rotation by another
+    /// process.
     pub fn file(&mut self) -> io::Result<&mut File> {
         let state = self.file.as_ref().and_then(|file| file.metadata().ok());
         if !state.is_some_and(|it| it.nlink() > 0 && it.len() <= self.bytes_max) {
@@ -37,11 +38,11 @@ impl LogFile {
         }
     }
 
-    /// Adds whole lines.
+    /// Appends complete lines.
     pub fn append(&mut self, lines: &[u8]) -> io::Result<()> {
         let written = self.file()?.write_all(lines);
         if written.is_err() {
-            // Part of a line may be there: it is looked at when it is opened again.
+            // A partial line may have been written. Opening the file again terminates it.
             self.file = None;
         }
         written
@@ -68,7 +69,7 @@ pub fn rotate(path: &Path, bytes_max: u64, kept: u32) {
 fn open(path: &Path) -> io::Result<File> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     let mut file = OpenOptions::new().read(true).append(true).create(true).mode(0o640).open(path)?;
-    // A line that a crash or a full disk has cut must not swallow the next one.
+    // Terminates a line that a crash or a full disk has cut, so that the next line stays intact.
     if file.metadata()?.len() > 0 {
         let mut last = [0];
         file.seek(SeekFrom::End(-1))?;
@@ -85,13 +86,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_that_is_deleted_or_too_long_begins_anew() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-log-file-{}", std::process::id()));
-        let path = folder.join("a/core.log");
+    fn a_deleted_or_too_long_log_is_started_again() {
+        let directory = std::env::temp_dir().join(format!("rhapsody-log-file-{}", std::process::id()));
+        let path = directory.join("a/core.log");
         let mut log = LogFile::new(path.clone(), 10, 2);
         let read = |path: &Path| fs::read_to_string(path).unwrap();
         log.append(b"1\n").unwrap();
-        fs::remove_dir_all(&folder).unwrap();
+        fs::remove_dir_all(&directory).unwrap();
         log.append(b"2\n").unwrap();
         assert_eq!(read(&path), "2\n");
         for line in ["three\n", "four\n", "five\n", "sixsixsix\n", "7\n", "8\n"] {
@@ -99,7 +100,7 @@ mod tests {
         }
         let now = [path.clone(), older(&path, 1), older(&path, 2)].map(|path| read(&path));
         assert_eq!(now, ["7\n8\n", "five\nsixsixsix\n", "2\nthree\nfour\n"]);
-        // Another process writes there as well, and was first to move it aside.
+        // Another process writes to the same file, and rotates it first.
         let mut other = LogFile::new(path.clone(), 10, 2);
         other.append(b"long enough\n").unwrap();
         other.append(b"9\n").unwrap();
@@ -108,6 +109,6 @@ mod tests {
         fs::write(&path, "cut").unwrap();
         LogFile::new(path.clone(), 10, 2).append(b"11\n").unwrap();
         assert_eq!(read(&path), "cut\n11\n");
-        fs::remove_dir_all(folder).unwrap();
+        fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -1,4 +1,5 @@
-//! What is on disk: configurations, inputs of transitions, the journal, the incarnation.
+//! The daemon's files: configurations, scheduler inputs, the journal and event log, the fencing history, and the
+//! incarnation.
 
 pub mod cib;
 pub mod event_log;
@@ -6,5 +7,5 @@ pub mod fence_history;
 pub mod incarnation;
 pub mod journal;
 pub mod log_file;
-mod past;
+mod old_events;
 pub mod transitions;

@@ -1,7 +1,7 @@
 //! The inputs of the last transitions as Pacemaker keeps them (`pe-input-N.bz2`), for
 //! `rhapsody simulate -x` and `crm_simulate -x`: /var/lib/rhapsody/transitions.
 //!
-//! A convenience: written without sync, and a failure is only logged.
+//! They are only a diagnostic aid, so they are written without sync, and a failure is only logged.
 
 use bzip2::Compression;
 use bzip2::write::BzEncoder;
@@ -11,26 +11,27 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 pub struct Inputs {
-    folder: PathBuf,
+    directory: PathBuf,
     /// Numbers of the files, oldest first.
     kept: VecDeque<u64>,
     next: u64,
 }
 
 impl Inputs {
-    pub fn open(folder: &Path) -> Inputs {
-        let _ = rhapsody_host::files::private_folder(folder);
-        let numbers = fs::read_dir(folder).into_iter().flatten().flatten().filter_map(|entry| {
+    pub fn open(directory: &Path) -> Inputs {
+        let _ = rhapsody_host::files::private_folder(directory);
+        let numbers = fs::read_dir(directory).into_iter().flatten().flatten().filter_map(|entry| {
             let name = entry.file_name().into_string().ok()?;
             name.strip_prefix("pe-input-")?.strip_suffix(".bz2")?.parse::<u64>().ok()
         });
         let mut kept: Vec<u64> = numbers.collect();
         kept.sort_unstable();
         let next = kept.last().map_or(1, |last| last.saturating_add(1));
-        Inputs { folder: folder.to_owned(), kept: kept.into(), next }
+        Inputs { directory: directory.to_owned(), kept: kept.into(), next }
     }
 
-    /// `limit`: `pe-input-series-max`; a negative one keeps all.
+    /// Stores an input, and deletes the oldest ones beyond `limit`, which is `pe-input-series-max`. A negative limit
+    /// keeps all.
     pub fn keep(&mut self, cib: &str, limit: i64) {
         if limit != 0 {
             self.write(cib);
@@ -54,7 +55,7 @@ impl Inputs {
     }
 
     fn path(&self, number: u64) -> PathBuf {
-        self.folder.join(format!("pe-input-{number}.bz2"))
+        self.directory.join(format!("pe-input-{number}.bz2"))
     }
 }
 
@@ -64,19 +65,19 @@ mod tests {
 
     #[test]
     fn the_newest_are_kept_up_to_the_limit() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-inputs-{}", std::process::id()));
-        let mut inputs = Inputs::open(&folder);
+        let directory = std::env::temp_dir().join(format!("rhapsody-inputs-{}", std::process::id()));
+        let mut inputs = Inputs::open(&directory);
         for _ in 0..405 {
             inputs.keep("<cib/>", 400);
         }
-        assert_eq!(fs::read_dir(&folder).unwrap().count(), 400);
-        assert_eq!(Inputs::open(&folder).next, 406);
-        let newest = fs::File::open(folder.join("pe-input-405.bz2")).unwrap();
+        assert_eq!(fs::read_dir(&directory).unwrap().count(), 400);
+        assert_eq!(Inputs::open(&directory).next, 406);
+        let newest = fs::File::open(directory.join("pe-input-405.bz2")).unwrap();
         assert_eq!(std::io::read_to_string(bzip2::read::BzDecoder::new(newest)).unwrap(), "<cib/>");
         for (limit, count) in [(-1, 401), (3, 3), (0, 0)] {
-            Inputs::open(&folder).keep("<cib/>", limit);
-            assert_eq!(fs::read_dir(&folder).unwrap().count(), count);
+            Inputs::open(&directory).keep("<cib/>", limit);
+            assert_eq!(fs::read_dir(&directory).unwrap().count(), count);
         }
-        fs::remove_dir_all(folder).unwrap();
+        fs::remove_dir_all(directory).unwrap();
     }
 }

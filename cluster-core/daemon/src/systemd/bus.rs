@@ -13,10 +13,10 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
-/// Signals that may come between a call and its answer.
+/// The limit of signals between a call and its reply.
 const SIGNALS_MAX: usize = 10_000;
-/// How long an answer may take. `Reload` reads all units again.
-const ANSWER: Duration = Duration::from_secs(60);
+/// The timeout for a reply. It is long, because `Reload` reads all units again.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub struct Bus {
     stream: UnixStream,
@@ -24,7 +24,7 @@ pub struct Bus {
     descriptors: Vec<OwnedFd>,
 }
 
-/// An answer that says no.
+/// An error reply to a call.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Refused {
     pub name: String,
@@ -46,19 +46,21 @@ impl AsFd for Bus {
 }
 
 impl Bus {
-    /// A bus with a daemon gives each peer a name first; a socket of a service itself does not.
+    /// Connects and authenticates. `daemon` is true for a bus with a D-Bus daemon, which requires a `Hello` call
+    /// first.
     pub fn connect(socket: &Path, daemon: bool) -> anyhow::Result<Bus> {
         let stream = UnixStream::connect(socket).with_context(|| format!("{}", socket.display()))?;
-        stream.set_read_timeout(Some(ANSWER))?;
-        stream.set_write_timeout(Some(ANSWER))?;
+        stream.set_read_timeout(Some(REPLY_TIMEOUT))?;
+        stream.set_write_timeout(Some(REPLY_TIMEOUT))?;
         let mut bus = Bus { stream, serial: 0, descriptors: Vec::new() };
         let user: String =
             rustix::process::geteuid().as_raw().to_string().bytes().map(|b| format!("{b:02x}")).collect();
-        // At once: systemd would not look at a first call that comes together with the BEGIN alone.
+        // The lines are sent together, because systemd would ignore a first call that arrived along with a separate
+        // BEGIN.
         let greeting = format!("\0AUTH EXTERNAL {user}\r\nNEGOTIATE_UNIX_FD\r\nBEGIN\r\n");
         bus.stream.write_all(greeting.as_bytes())?;
-        bus.agreed("OK ")?;
-        bus.agreed("AGREE_UNIX_FD")?;
+        bus.expect_line("OK ")?;
+        bus.expect_line("AGREE_UNIX_FD")?;
         if daemon {
             let object = Object {
                 service: "org.freedesktop.DBus",
@@ -70,7 +72,7 @@ impl Bus {
         Ok(bus)
     }
 
-    fn agreed(&mut self, wanted: &str) -> anyhow::Result<()> {
+    fn expect_line(&mut self, wanted: &str) -> anyhow::Result<()> {
         let mut line = Vec::new();
         while !line.ends_with(b"\r\n") {
             let mut byte = [0];
@@ -86,7 +88,7 @@ impl Bus {
         Ok(())
     }
 
-    /// Asks and waits. The outer error is one of the connection, after which it is of no use.
+    /// Sends a call and waits for its reply. After the outer error, the connection is unusable.
     pub fn call(
         &mut self,
         object: Object,
@@ -113,7 +115,7 @@ impl Bus {
         Ok(self.serial)
     }
 
-    /// The next message, whatever it is.
+    /// Reads the next message of any kind.
     pub fn next(&mut self) -> anyhow::Result<Message> {
         let mut bytes = vec![0; message::PREFIX_BYTES];
         self.fill(&mut bytes)?;
@@ -122,7 +124,7 @@ impl Bus {
         Message::decode(&bytes)
     }
 
-    /// Waits for the next message for as long as it takes.
+    /// Removes the read timeout, so that [`next`](Self::next) waits indefinitely.
     pub fn wait_for_signals(&self) -> anyhow::Result<()> {
         Ok(self.stream.set_read_timeout(None)?)
     }

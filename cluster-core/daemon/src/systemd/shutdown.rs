@@ -1,9 +1,10 @@
-//! The machine is going to shut down or to reboot: logind says so before the first service is
-//! stopped, and waits for whoever has asked it to. In this time the node leaves the cluster while its
-//! network, its disks and the units that it manages are there. By itself logind waits five seconds,
-//! which is not enough for a database to stop, so it is told to wait longer.
+//! Delays a shutdown or reboot of the machine until the node has left the cluster.
 //!
-//! Without logind, or where it does not wait long enough, systemd stops our unit in its turn.
+//! logind announces a shutdown before the first service is stopped, and waits for the holders of inhibitor locks. So
+//! the node can leave while its network, disks and managed units are still up. logind's default delay of five seconds
+//! is too short to stop a database, so a drop-in raises it.
+//!
+//! Without logind, or if the delay runs out, systemd stops the core's unit in the normal order.
 
 use super::bus::Bus;
 use super::message::Object;
@@ -33,11 +34,11 @@ const OLD_NAME: &str = "50-rhapsody.conf";
 const ADMIN_DROP_INS: &str = "/etc/systemd/logind.conf.d";
 const SETTING: &str = "InhibitDelayMaxSec";
 const DELAY: &str = "10min";
-/// logind may come later, or come back.
+/// logind may start later than the core, or restart.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Calls `begins` when a shutdown begins, which then waits for the end of this process.
-pub fn watch(begins: impl Fn() + Send + 'static) -> std::io::Result<()> {
+/// Calls `on_shutdown` when a shutdown begins. The shutdown then waits for this process to exit.
+pub fn watch(on_shutdown: impl Fn() + Send + 'static) -> std::io::Result<()> {
     let work = move || {
         if let Err(error) = raise_inhibit_delay() {
             log::warning(format!(
@@ -46,7 +47,7 @@ pub fn watch(begins: impl Fn() + Send + 'static) -> std::io::Result<()> {
         }
         let mut last = String::new();
         loop {
-            if let Err(error) = listen(&begins) {
+            if let Err(error) = listen(&on_shutdown) {
                 let text = format!("a shutdown of this machine will not wait for us: {error:#}");
                 if text != last {
                     log::warning(&text);
@@ -69,7 +70,7 @@ fn raise_inhibit_delay() -> anyhow::Result<()> {
     let _ = fs::remove_file(path.with_file_name(OLD_NAME));
     let logind = ["kill", "--signal=HUP", "systemd-logind.service"];
     let out = Command::new("systemctl").args(logind).stdin(Stdio::null()).output()?;
-    // One that does not run yet will read it.
+    // A logind that is not running yet reads the file when it starts.
     anyhow::ensure!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr).trim());
     Ok(())
 }
@@ -89,20 +90,20 @@ fn drop_in(admin_drop_ins: &Path) -> String {
     format!("[Login]\n{SETTING}={}\n", chosen.as_deref().unwrap_or(DELAY))
 }
 
-fn listen(begins: &impl Fn()) -> anyhow::Result<()> {
+fn listen(on_shutdown: &impl Fn()) -> anyhow::Result<()> {
     let mut bus = Bus::connect(Path::new(SOCKET), true)?;
     let rule = format!("type='signal',interface='{}',member='PrepareForShutdown'", LOGIND.interface);
     bus.call(BUS, "AddMatch", &[&rule])??;
     let why = "leaves the cluster and hands its services over";
     bus.call(LOGIND, "Inhibit", &["shutdown", "rhapsody-core", why, "delay"])??;
-    // Closed, they would let logind go on.
+    // The inhibitor lock lasts as long as these descriptors are open.
     let _locks = bus.take_descriptors();
     bus.wait_for_signals()?;
     loop {
         let message = bus.next()?;
         if message.member == "PrepareForShutdown" && message.number() == Some(1) {
             log::info("this machine is going to shut down");
-            begins();
+            on_shutdown();
         }
     }
 }

@@ -1,28 +1,28 @@
-//! What systemd says of a unit, and what that means for a resource.
+//! Translates the state of a systemd unit into the state of a resource.
 
 use crate::agent::rc;
 
-/// What comes of an action: an exit code, and why.
+/// The outcome of an action: an OCF exit code and an exit reason.
 pub type End = (i32, String);
 
-/// How a unit stands, by systemd's words.
+/// A unit's `ActiveState` and `SubState`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct State {
     pub active: String,
     pub sub: String,
-    /// Something is still to be done with it.
+    /// The unit has a pending job.
     pub job: bool,
 }
 
-/// It ended by itself and systemd will start it again, and again.
-fn crashes(state: &State) -> bool {
+/// Whether the unit has exited and systemd is about to restart it, possibly in a loop.
+fn is_auto_restarting(state: &State) -> bool {
     state.active == "activating" && state.sub.starts_with("auto-restart")
 }
 
-/// Nothing is to be done with it, and it is on the way nowhere.
+/// Whether the unit has no job and is not between two states. A restart loop counts as settled.
 pub fn is_settled(state: &State) -> bool {
-    let on_its_way = matches!(state.active.as_str(), "activating" | "deactivating");
-    !state.job && (!on_its_way || crashes(state))
+    let is_changing = matches!(state.active.as_str(), "activating" | "deactivating");
+    !state.job && (!is_changing || is_auto_restarting(state))
 }
 
 pub fn serves(state: &State) -> bool {
@@ -37,7 +37,8 @@ pub fn judge(unit: &str, state: &State) -> End {
     match state.active.as_str() {
         _ if serves(state) => (rc::OK, String::new()),
         "failed" => (rc::NOT_RUNNING, format!("{unit} has failed, see 'journalctl -u {unit}'")),
-        // Not "not running": it may be back at any moment, and has to be stopped first.
+        // This is an error instead of "not running", because the unit may be back at any moment and must be stopped
+        // first.
         "activating" => (rc::GENERIC, format!("{unit} ended, and systemd starts it again ({})", state.sub)),
         _ => (rc::NOT_RUNNING, String::new()),
     }
@@ -48,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn states() {
+    fn unit_states_map_to_ocf_codes() {
         let table = [
             ("active", "running", rc::OK, false),
             ("reloading", "reload", rc::OK, false),
@@ -59,7 +60,7 @@ mod tests {
         ];
         for (active, sub, code, looping) in table {
             let state = State { active: active.into(), sub: sub.into(), job: false };
-            assert_eq!((judge("x", &state).0, crashes(&state)), (code, looping), "{active} {sub}");
+            assert_eq!((judge("x", &state).0, is_auto_restarting(&state)), (code, looping), "{active} {sub}");
         }
     }
 }

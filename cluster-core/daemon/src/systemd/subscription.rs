@@ -15,9 +15,9 @@ pub struct Subscription {
 struct Unit {
     /// `None` until systemd has resolved the name, which may be an alias.
     path: Option<String>,
-    /// The serial of the latest call about it.
+    /// The serial of the latest call about this unit.
     call: u32,
-    /// Likewise of the question for its job, which goes before that for its state.
+    /// The serial of the latest request for its job, which precedes the request for its state.
     job_call: Option<u32>,
     /// It has a job, or one has ended since its state was last read.
     has_job: bool,
@@ -26,7 +26,7 @@ struct Unit {
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Change {
-    /// It has failed although nobody was stopping it.
+    /// The unit has failed without having been asked to stop.
     Failed,
     Started,
 }

@@ -1,14 +1,14 @@
-//! `rhapsody-core unit ACTION NAME`: a unit as a resource. Run by the executor like an agent, and it
-//! ends like one: with an exit code of OCF and a reason.
+//! `rhapsody-core unit ACTION NAME`: manages a systemd unit as a resource. The executor runs it like an agent, and it
+//! exits with an OCF code and an exit reason.
 //!
-//! While the cluster manages a unit, a drop-in in /run tells systemd to leave it alone: it does not
-//! start it again by itself, and at a shutdown it stops the cluster first, which then moves the
-//! service away. While the machine is being shut down that order would hold up our own stop, so the
-//! drop-in goes before. To read all units again takes systemd some tenths of a second, in which nothing
-//! else happens: that is done only where it must be, and after the service is up or down if it can.
+//! While the cluster manages a unit, a drop-in in /run keeps systemd from restarting it. The drop-in also makes a
+//! shutdown stop the cluster first, which then moves the service away. During a shutdown that ordering would block
+//! the cluster's own stop of the unit, so the drop-in is removed first. A `daemon-reload` blocks systemd for some
+//! tenths of a second. It is therefore run only when necessary, and if possible after the service has started or
+//! stopped.
 //!
-//! Systemd is asked over its own socket, which works without a D-Bus daemon. While it executes itself
-//! anew nobody answers for a moment; then it is asked again, until the executor ends the operation.
+//! Calls go over systemd's private socket, which works without a D-Bus daemon. systemd does not answer while it
+//! re-executes itself, so calls are retried until the executor ends the operation.
 
 mod stop;
 
@@ -27,36 +27,37 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 pub(super) const SOCKET: &str = "/run/systemd/private";
-/// As versions before this one called the drop-in; a running unit may have it still.
-const DROP_IN_BEFORE: &str = "50-rhapsody.conf";
-/// Active since the core was first started: it ends after the core, and has a job at a shutdown only.
+/// The name of the drop-in in earlier versions. A running unit may still have it.
+const OLD_DROP_IN: &str = "50-rhapsody.conf";
+/// This target is active from the first start of the core. It stops after the core, and has a job only during a
+/// shutdown.
 const RESOURCES: &str = "rhapsody-resources.target";
 pub(super) const MANAGER: Object = Object {
     service: "org.freedesktop.systemd1",
     path: "/org/freedesktop/systemd1",
     interface: "org.freedesktop.systemd1.Manager",
 };
-/// Between two looks at a unit that is on its way, at first and at most.
-const LOOK: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(100));
-/// A unit that has failed here counts as started again when it has lived so long. One that crashes soon after each
-/// start would else be started here for ever; a failed start moves it.
+/// The first and the longest interval for polling a unit whose state is changing.
+const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(100));
+/// After a failure on this node, a start succeeds only if the unit stays up this long. Otherwise a unit that crashes
+/// soon after each start would be restarted here for ever, whereas a failed start moves it.
 const PROBATION: Duration = Duration::from_secs(2);
-/// Where nobody ends it when its time is over, it ends by itself.
+/// If the executor does not end this process at its timeout, it exits by itself this much later.
 const GRACE: Duration = Duration::from_secs(10);
 
 struct Systemd {
     bus: Option<Bus>,
-    give_up: Instant,
-    /// What it waited for when the time was over.
-    told: bool,
+    deadline: Instant,
+    /// The exit reason for the timeout was already printed.
+    reported_timeout: bool,
 }
 
-/// Carries an action out and says what came of it, as an agent does.
+/// Performs an action. Prints the exit reason and returns the exit code, as an agent does.
 pub fn run(action: &str, name: &str, limit: Duration) -> i32 {
-    let mut systemd = Systemd { bus: None, give_up: Instant::now() + limit, told: false };
+    let mut systemd = Systemd { bus: None, deadline: Instant::now() + limit, reported_timeout: false };
     let unit = full_name(name);
     let done = match action {
-        "monitor" => systemd.monitor(&unit).inspect(|end| note_end(&unit, end)),
+        "monitor" => systemd.monitor(&unit).inspect(|end| mark_if_ended(&unit, end)),
         "probe" => systemd.probe(&unit),
         "start" => systemd.start(&unit),
         "stop" => systemd.stop(&unit),
@@ -70,14 +71,14 @@ pub fn run(action: &str, name: &str, limit: Duration) -> i32 {
     code
 }
 
-/// A unit that may run is systemd's again.
+/// Returns control of a unit to systemd, without stopping it.
 pub fn leave_alone(name: &str) {
-    if forget_drop_in(&full_name(name)) {
+    if remove_drop_in(&full_name(name)) {
         let _ = std::thread::Builder::new().spawn(|| daemon_reload().status());
     }
 }
 
-/// `nginx` is nginx.service, and so is `db@10.2`.
+/// Appends `.service` to a name without a unit suffix, such as `nginx` or `db@10.2`.
 pub fn full_name(name: &str) -> String {
     if UNIT_KINDS.iter().any(|kind| name.ends_with(kind)) {
         name.to_owned()
@@ -88,7 +89,7 @@ pub fn full_name(name: &str) -> String {
 
 impl Systemd {
     fn monitor(&mut self, unit: &str) -> Result<End, End> {
-        // One that is being reloaded, or is about to be, serves meanwhile, however long that takes.
+        // A unit counts as running during a reload, or with one pending, however long that takes.
         let state = self.until(unit, |state| serves(state) || is_settled(state))?;
         Ok(match self.survivor(unit, &state)? {
             Some(why) => (rc::GENERIC, why),
@@ -96,7 +97,8 @@ impl Systemd {
         })
     }
 
-    /// Systemd gives up on a main process that it may not kill (`SendSIGKILL=no`) or cannot, and calls the unit failed.
+    /// Returns an exit reason if the main process of a failed unit still runs. systemd marks a unit as failed when it
+    /// may not (`SendSIGKILL=no`) or cannot kill that process.
     fn survivor(&mut self, unit: &str, state: &State) -> Result<Option<String>, End> {
         if state.active != "failed" || !unit.ends_with(".service") {
             return Ok(None);
@@ -110,24 +112,24 @@ impl Systemd {
         Ok(judge(unit, &self.after_job(unit)?))
     }
 
-    /// Is it there? If not, systemd may have it back: who was killed while it stopped the unit has left the
-    /// drop-in behind. If so, it is the cluster's from now on, whoever has started it.
+    /// Monitors the unit, and makes the drop-in match. A stopped unit loses the drop-in that an interrupted stop may
+    /// have left. A running unit gets one, even if the cluster did not start it.
     fn probe(&mut self, unit: &str) -> Result<End, End> {
         let end = self.monitor(unit)?;
         if end.0 == rc::NOT_RUNNING {
             self.hand_back(unit)?;
         } else if end.0 == rc::OK
-            && !drop_in_folder(unit).join(DROP_IN).exists()
+            && !drop_in_directory(unit).join(DROP_IN).exists()
             && write_drop_in(unit).is_ok()
         {
-            read_units_again();
+            reload_in_background();
         }
         Ok(end)
     }
 
     fn hand_back(&mut self, unit: &str) -> Result<(), End> {
-        if forget_drop_in(unit) && self.is_outdated(unit)? {
-            read_units_again();
+        if remove_drop_in(unit) && self.is_outdated(unit)? {
+            reload_in_background();
         }
         Ok(())
     }
@@ -135,18 +137,18 @@ impl Systemd {
     fn start(&mut self, unit: &str) -> Result<End, End> {
         write_drop_in(unit)?;
         let outdated = self.is_outdated(unit)?;
-        let had_failed = fs::remove_file(note_of_end(unit)).is_ok() || self.state(unit)?.active == "failed";
-        // How often it may be started is the cluster's to say; systemd counts as well.
+        let had_failed = fs::remove_file(end_marker(unit)).is_ok() || self.state(unit)?.active == "failed";
+        // Resets systemd's start limit, because the cluster decides how often the unit may start.
         let _ = self.manager("ResetFailedUnit", &[unit])?;
         self.job("StartUnit", unit)?;
         let mut state = self.after_job(unit)?;
         if outdated {
-            read_units_again();
+            reload_in_background();
         }
         let now = Instant::now();
-        let proven = now + PROBATION.min(self.give_up.saturating_duration_since(now) / 2);
+        let proven = now + PROBATION.min(self.deadline.saturating_duration_since(now) / 2);
         while had_failed && state.active == "active" && Instant::now() < proven {
-            sleep(LOOK.1);
+            sleep(POLL_INTERVAL.1);
             state = self.after_job(unit)?;
         }
         Ok(match judge(unit, &state) {
@@ -156,12 +158,12 @@ impl Systemd {
         })
     }
 
-    /// It is not active after its start, and has not failed either.
+    /// Explains why a unit is neither active nor failed after its start.
     fn why_not_started(&mut self, unit: &str) -> Result<String, End> {
         if unit.ends_with(".service")
             && self.get(unit, "Service", "Type")?.text().as_deref() == Some("oneshot")
         {
-            // The cluster would start it again and again.
+            // The cluster would otherwise start it again and again.
             return Ok(format!("{unit} does its work and ends: as a resource it needs RemainAfterExit=yes"));
         }
         Ok(format!(
@@ -169,21 +171,21 @@ impl Systemd {
         ))
     }
 
-    /// The unit is stopped without regard to ours from here on.
+    /// Removes the drop-in and reloads, so that the unit's stop is not ordered after the core's.
     fn release(&mut self, unit: &str) -> Result<(), End> {
-        if forget_drop_in(unit) {
+        if remove_drop_in(unit) {
             self.manager("Reload", &[])?.map_err(failed)?;
         }
         Ok(())
     }
 
-    /// Whether systemd has read the unit before its files were changed. What is neither active nor
-    /// enabled it reads anew each time.
+    /// Whether the unit's files have changed since systemd loaded it. A unit that is neither active nor enabled is
+    /// loaded again each time.
     fn is_outdated(&mut self, unit: &str) -> Result<bool, End> {
         Ok(self.get(unit, "Unit", "NeedDaemonReload")?.number() == Some(1))
     }
 
-    /// Asks for a job; what becomes of it the unit's state tells.
+    /// Queues a job. Its outcome must be read from the unit's state.
     fn job(&mut self, member: &str, unit: &str) -> Result<(), End> {
         self.manager(member, &[unit, "replace"])?.map(drop).map_err(failed)
     }
@@ -195,35 +197,35 @@ impl Systemd {
     /// Waits for a start or reload. A shutdown replaces its job with a stop job, which may be ordered after the
     /// core's own stop (as for every socket), so then only the state of the unit counts.
     fn after_job(&mut self, unit: &str) -> Result<State, End> {
-        let mut pause = LOOK.0;
+        let mut pause = POLL_INTERVAL.0;
         loop {
             let state = self.until(unit, |state| is_settled(&State { job: false, ..state.clone() }))?;
             if !state.job || self.state(RESOURCES)?.job {
                 return Ok(state);
             }
             self.wait(pause, &format!("{unit} is {} ({})", state.active, state.sub))?;
-            pause = (pause * 2).min(LOOK.1);
+            pause = (pause * 2).min(POLL_INTERVAL.1);
         }
     }
 
-    /// The first state of the unit that `will_do`.
-    fn until(&mut self, unit: &str, will_do: fn(&State) -> bool) -> Result<State, End> {
-        let mut pause = LOOK.0;
+    /// Polls the unit until its state satisfies `is_done`.
+    fn until(&mut self, unit: &str, is_done: fn(&State) -> bool) -> Result<State, End> {
+        let mut pause = POLL_INTERVAL.0;
         loop {
             let state = self.state(unit)?;
-            if will_do(&state) {
+            if is_done(&state) {
                 return Ok(state);
             }
-            if state.job && drop_in_folder(unit).join(DROP_IN).exists() && self.state(RESOURCES)?.job {
+            if state.job && drop_in_directory(unit).join(DROP_IN).exists() && self.state(RESOURCES)?.job {
                 self.release(unit)?;
             }
             self.wait(pause, &format!("{unit} is {} ({})", state.active, state.sub))?;
-            pause = (pause * 2).min(LOOK.1);
+            pause = (pause * 2).min(POLL_INTERVAL.1);
         }
     }
 
-    /// The job is asked for first: one that is done between two questions has left its mark on the answer
-    /// to the second. The other way round a service that has just been started looks inactive.
+    /// Reads the job before the state, so that the state reflects a job that ends between the calls. In the other
+    /// order, a service that has just started could look inactive.
     fn state(&mut self, unit: &str) -> Result<State, End> {
         let job = self.get(unit, "Unit", "Job")?.number().is_some_and(|job| job != 0);
         let active = self.get(unit, "Unit", "ActiveState")?.text().unwrap_or_default();
@@ -235,15 +237,15 @@ impl Systemd {
         let path = self.manager("LoadUnit", &[unit])?.map_err(failed)?.text().unwrap_or_default();
         let object = Object { path: &path, interface: "org.freedesktop.DBus.Properties", ..MANAGER };
         let interface = format!("org.freedesktop.systemd1.{kind}");
-        self.ask(object, "Get", &[&interface, name])?.map_err(failed)
+        self.call(object, "Get", &[&interface, name])?.map_err(failed)
     }
 
     fn manager(&mut self, member: &str, args: &[&str]) -> Result<Result<Message, Refused>, End> {
-        self.ask(MANAGER, member, args)
+        self.call(MANAGER, member, args)
     }
 
-    /// Asks until there is an answer. All that is asked here may be asked twice.
-    fn ask(&mut self, object: Object, member: &str, args: &[&str]) -> Result<Result<Message, Refused>, End> {
+    /// Repeats a call until there is a reply. All calls in this module are safe to repeat.
+    fn call(&mut self, object: Object, member: &str, args: &[&str]) -> Result<Result<Message, Refused>, End> {
         loop {
             let bus = match self.bus.take() {
                 Some(bus) => Ok(bus),
@@ -256,16 +258,16 @@ impl Systemd {
                 }
                 Err(error) => error,
             };
-            self.wait(LOOK.1 / 5, &format!("systemd does not answer: {lost:#}"))?;
+            self.wait(POLL_INTERVAL.1 / 5, &format!("systemd does not answer: {lost:#}"))?;
         }
     }
 
     fn wait(&mut self, pause: Duration, what: &str) -> Result<(), End> {
         let now = Instant::now();
-        if now >= self.give_up + GRACE {
+        if now >= self.deadline + GRACE {
             return Err((rc::GENERIC, what.to_owned()));
         }
-        if now + pause >= self.give_up && !std::mem::replace(&mut self.told, true) {
+        if now + pause >= self.deadline && !std::mem::replace(&mut self.reported_timeout, true) {
             eprintln!("ocf-exit-reason:{what}, and the time for that is over");
         }
         sleep(pause);
@@ -278,39 +280,40 @@ fn lives_in(pid: u32, unit: &str) -> bool {
     groups.split(['/', '\n']).any(|group| group == unit)
 }
 
-/// Of a unit that ends without an error systemd keeps nothing, and its next start has to know.
-fn note_end(unit: &str, (code, _): &End) {
-    if *code != rc::OK && drop_in_folder(unit).join(DROP_IN).exists() {
-        let _ = files::write_volatile(&note_of_end(unit), b"", 0o600);
+/// Records that a monitor found the unit down. systemd keeps no trace of a clean exit, but the next start must know
+/// of it.
+fn mark_if_ended(unit: &str, (code, _): &End) {
+    if *code != rc::OK && drop_in_directory(unit).join(DROP_IN).exists() {
+        let _ = files::write_volatile(&end_marker(unit), b"", 0o600);
     }
 }
 
-fn note_of_end(unit: &str) -> PathBuf {
+fn end_marker(unit: &str) -> PathBuf {
     Paths::from_env().run().join("ended").join(unit)
 }
 
 fn write_drop_in(unit: &str) -> Result<(), End> {
-    let folder = drop_in_folder(unit);
-    fs::create_dir_all(&folder)
-        .and_then(|()| fs::write(folder.join(DROP_IN), drop_in(unit)))
-        .map_err(|error| (rc::GENERIC, format!("cannot write {}: {error}", folder.display())))
+    let directory = drop_in_directory(unit);
+    fs::create_dir_all(&directory)
+        .and_then(|()| fs::write(directory.join(DROP_IN), drop_in(unit)))
+        .map_err(|error| (rc::GENERIC, format!("cannot write {}: {error}", directory.display())))
 }
 
-fn drop_in_folder(unit: &str) -> PathBuf {
+fn drop_in_directory(unit: &str) -> PathBuf {
     Path::new(RUNTIME_UNITS).join(format!("{unit}.d"))
 }
 
-/// Whether there was one.
-fn forget_drop_in(unit: &str) -> bool {
-    let folder = drop_in_folder(unit);
+/// Removes the drop-in. Returns whether there was one.
+fn remove_drop_in(unit: &str) -> bool {
+    let directory = drop_in_directory(unit);
     let was_there =
-        [DROP_IN, DROP_IN_BEFORE].map(|name| fs::remove_file(folder.join(name)).is_ok()).contains(&true);
-    let _ = fs::remove_dir(folder);
+        [DROP_IN, OLD_DROP_IN].map(|name| fs::remove_file(directory.join(name)).is_ok()).contains(&true);
+    let _ = fs::remove_dir(directory);
     was_there
 }
 
-/// Nobody waits for it: the service is up, or down, already.
-fn read_units_again() {
+/// Starts a `daemon-reload` without waiting for it, because the service has already started or stopped.
+fn reload_in_background() {
     let _ = daemon_reload().spawn();
 }
 
@@ -332,7 +335,7 @@ fn drop_in(unit: &str) -> String {
 }
 
 fn failed(refused: Refused) -> End {
-    // The last: no unit can have such a name.
+    // `InvalidArgs` means that the name is not valid for a unit.
     let missing =
         [".NoSuchUnit", ".UnitMasked", ".InvalidArgs"].iter().any(|name| refused.name.ends_with(name));
     (if missing { rc::INSTALLED } else { rc::GENERIC }, refused.text)
@@ -343,7 +346,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_units() {
+    fn unit_names_get_a_suffix() {
         for (name, full) in [
             ("nginx", "nginx.service"),
             ("nginx.service", "nginx.service"),

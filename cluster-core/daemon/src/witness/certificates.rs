@@ -12,7 +12,7 @@ pub fn prepare(paths: &Paths) -> Result<()> {
     if ["cert9.db", "cert8.db"].iter().any(|name| modified(&database.join(name)) > exported) {
         let done = export(paths)
             .with_context(|| format!("cannot export the certificates of {}", database.display()));
-        // An earlier export is worth trying where the tools have been removed since.
+        // If the tools have been removed, an earlier export may still work.
         return if exported.is_some() { Ok(()) } else { done };
     }
     ensure!(

@@ -12,7 +12,8 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Duration;
 
-/// After each read, so that a flood cannot fill the event loop's queue before the node closes the connection.
+/// The pause after each read, so that a flood cannot fill the event loop's queue before the node closes the
+/// connection.
 const READ_PAUSE: Duration = Duration::from_millis(1);
 
 type Deliver = Arc<dyn Fn(Input) + Send + Sync>;
@@ -20,7 +21,7 @@ type Deliver = Arc<dyn Fn(Input) + Send + Sync>;
 pub struct Link {
     paths: Paths,
     deliver: Deliver,
-    /// Started with the first connection.
+    /// The thread, which is started with the first connection.
     worker: Option<(Sender<Output>, Waker)>,
     heuristics: Option<heuristics::Run>,
 }
@@ -79,7 +80,7 @@ impl Worker {
             let _ = rustix::event::poll(&mut waits, None);
             waker.reset();
             let waiting: Vec<Output> = outputs.try_iter().collect();
-            // Attempts that the node has given up meanwhile are skipped.
+            // Attempts that the node has abandoned meanwhile are skipped.
             let obsolete = waiting.iter().rposition(|output| *output == Output::Close).unwrap_or(0);
             let done = waiting.into_iter().skip(obsolete).try_for_each(|output| self.carry_out(output));
             if let Err(error) = done.and_then(|()| self.read()) {

@@ -1,4 +1,4 @@
-//! What the witness remembers, in one file for each cluster. A thread writes them, so a slow disk delays no echo.
+//! The witness's persistent state, in one file for each cluster. A thread writes them, so a slow disk delays no echo.
 
 use crate::log;
 use anyhow::{Context, Result};
@@ -67,7 +67,7 @@ fn reserve(directory: &Path) {
     }
 }
 
-/// Asks instead of writing, which would wear out the flash memory of a small host.
+/// Uses `statvfs` instead of a test write, which would wear out the flash memory of a small host.
 fn is_writable(directory: &Path) -> bool {
     rustix::fs::statvfs(directory).is_ok_and(|disk| {
         !disk.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY)
@@ -84,7 +84,8 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// `checked` is regularly told whether the disk can be written.
+    /// Starts the thread. `done` is called after each write, and `checked` regularly with whether the disk is
+    /// writable.
     pub fn start(
         directory: PathBuf,
         done: impl Fn(&ClusterId, u64) + Send + 'static,

@@ -7,7 +7,7 @@ use std::io::ErrorKind::{Interrupted, WouldBlock};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-/// Beyond the socket's own buffer.
+/// The limit of unsent data beyond the socket's own buffer.
 const UNSENT_BYTES_MAX: usize = 8 << 10;
 
 pub struct Stream {
@@ -62,7 +62,7 @@ impl Stream {
             Err(error) => return Err(error.into()),
         };
         let data = self.decrypt(bytes);
-        // Also after an error, so that the peer gets the alert with the reason.
+        // This is done after an error too, so that the peer gets the alert with the reason.
         let flushed = self.flush();
         data.and_then(|data| flushed.map(|()| data))
     }

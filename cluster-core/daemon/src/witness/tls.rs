@@ -51,7 +51,7 @@ impl Session for Connection {
     }
 }
 
-/// `identity` has the own certificate and its key.
+/// `identity` is the PEM file with this node's certificate and key.
 pub fn connect(ca: &Path, identity: &Path) -> Result<Box<dyn Session>> {
     let verifier = ChainVerifier(roots(ca)?, provider().signature_verification_algorithms);
     let mut config = ClientConfig::builder_with_provider(provider())

@@ -10,19 +10,20 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub struct Cluster {
-    folder: PathBuf,
+    directory: PathBuf,
     number: u8,
     cores: Vec<Option<Child>>,
 }
 
 impl Cluster {
     pub fn new(number: u8, nodes: usize, token_ms: u64) -> Cluster {
-        let folder = std::env::temp_dir().join(format!("rhapsody-cluster-{number}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&folder);
-        let cluster = Cluster { folder, number, cores: (0..=nodes).map(|_| None).collect() };
+        let directory =
+            std::env::temp_dir().join(format!("rhapsody-cluster-{number}-{}", std::process::id()));
+        let _ = fs::remove_dir_all(&directory);
+        let cluster = Cluster { directory, number, cores: (0..=nodes).map(|_| None).collect() };
         let entries: String = (1..=nodes)
             .map(|n| {
                 let address = cluster.address(n);
@@ -55,15 +56,15 @@ impl Cluster {
     }
 
     pub fn root(&self, node: usize) -> PathBuf {
-        self.folder.join(format!("n{node}"))
+        self.directory.join(format!("n{node}"))
     }
 
-    /// Power on.
+    /// Starts the node's core.
     pub fn start(&mut self, node: usize) {
         self.start_under(node, &[]);
     }
 
-    /// Power on, by way of another command that execs the core.
+    /// Starts the node's core through another command, which must exec it.
     pub fn start_under(&mut self, node: usize, before: &[&str]) {
         let log = fs::OpenOptions::new().create(true).append(true).open(self.root(node).join("out")).unwrap();
         let words: Vec<&str> = before.iter().copied().chain([env!("CARGO_BIN_EXE_rhapsody-core")]).collect();
@@ -79,9 +80,9 @@ impl Cluster {
         self.cores[node] = Some(core);
     }
 
-    /// Power cut: all processes are gone, and so is /run.
+    /// Simulates a power cut: kills all processes of the node, and deletes its /run.
     pub fn crash(&mut self, node: usize) {
-        // All at once, and whatever one of them has started meanwhile.
+        // Kills them all at once, and repeats that for any process that was started meanwhile.
         let root = format!("RHAPSODY_ROOT={}\0", self.root(node).display());
         for _ in 0..100 {
             let processes = processes_with(&root);
@@ -126,7 +127,7 @@ impl Cluster {
         }
     }
 
-    /// Changes the configuration as pcsd does: a patch from what is there.
+    /// Changes the configuration as pcsd does, with a patch against the current CIB.
     pub fn change(&self, node: usize, edit: impl Fn(&mut Cib)) -> Result<Response, ClientError> {
         let old = self.cib(node);
         let mut new = old.clone();
@@ -140,7 +141,7 @@ impl Cluster {
 
     /// Sets a cluster property.
     pub fn set_property(&self, node: usize, name: &str, value: &str) -> Result<Response, ClientError> {
-        // The coordinator fills in an empty configuration first.
+        // The DC first fills in an empty configuration.
         until(|| self.cib(node).property("cluster-name").map(|_| ()));
         self.change(node, |cib| {
             let section = cib.crm_config_mut();
@@ -168,7 +169,7 @@ impl Drop for Cluster {
             }
             self.crash(node);
         }
-        let _ = fs::remove_dir_all(&self.folder);
+        let _ = fs::remove_dir_all(&self.directory);
     }
 }
 
@@ -189,22 +190,22 @@ pub fn kill_hard(pid: Option<u32>) {
     Command::new("kill").args(["-9", &pid]).status().unwrap();
 }
 
-pub fn until<T>(mut look: impl FnMut() -> Option<T>) -> T {
-    let give_up = Instant::now() + PATIENCE;
+pub fn until<T>(mut check: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + TIMEOUT;
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = check() {
             return found;
         }
-        assert!(Instant::now() < give_up, "waited in vain");
+        assert!(Instant::now() < deadline, "timed out");
         std::thread::sleep(Duration::from_millis(5));
     }
 }
 
 /// The next event with this code.
 pub fn event(events: &mut Events, code: &str) -> Event {
-    let give_up = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     loop {
-        assert!(Instant::now() < give_up, "no event {code}");
+        assert!(Instant::now() < deadline, "no event {code}");
         if let Some(event) = events.next(Duration::from_secs(1)).unwrap()
             && event.code == code
         {

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-/// Node 1 has the files; it has no quorum alone, so that it starts no resource.
+/// Gives node 1 the files of a format. It has no quorum alone, so it starts no resource.
 fn with_files(number: u8, format: u32) -> Cluster {
     let cluster = Cluster::new(number, 3, 300);
     let files =

@@ -1,9 +1,9 @@
-//! What resource agents have said of themselves, kept over restarts for as long as their programs stay the same.
+//! A cache of resource agents' metadata. An entry survives restarts as long as the agent's file is unchanged.
 //!
-//! To ask one costs as much as an operation, just when a node comes up and probes everything. A file that cannot be
-//! read or written costs that, and nothing else.
+//! A `meta-data` call costs as much as an operation, and is needed just when a starting node probes all resources. If
+//! the cache cannot be read or written, the calls are simply repeated.
 
-use crate::agent::Places;
+use crate::agent::AgentLocations;
 use crate::agent::described::Described;
 use rhapsody_node::agent_name;
 use rhapsody_transition::ActionResource;
@@ -25,7 +25,7 @@ struct Entry {
     described: Described,
 }
 
-/// The file of an agent as it is just now.
+/// The path, size and modification time of an agent's file.
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
 pub struct Program {
     path: PathBuf,
@@ -35,20 +35,20 @@ pub struct Program {
 }
 
 impl Program {
-    pub fn of(places: &Places, resource: &ActionResource) -> Option<Program> {
+    pub fn of(locations: &AgentLocations, resource: &ActionResource) -> Option<Program> {
         let (path, _) =
-            places.ocf_agent(resource.provider.as_deref().unwrap_or("heartbeat"), &resource.agent)?;
+            locations.ocf_agent(resource.provider.as_deref().unwrap_or("heartbeat"), &resource.agent)?;
         let file = std::fs::metadata(&path).ok()?;
         Some(Program { path, size: file.size(), modified: (file.mtime(), file.mtime_nsec()) })
     }
 }
 
 impl Descriptions {
-    /// Those of an earlier process that are still true.
-    pub fn read(kept: &[u8], places: &Places) -> Descriptions {
-        let mut by_name: BTreeMap<String, Entry> = serde_json::from_slice(kept).unwrap_or_default();
+    /// Loads the entries of an earlier process, and drops those whose agent has changed.
+    pub fn read(cached: &[u8], locations: &AgentLocations) -> Descriptions {
+        let mut by_name: BTreeMap<String, Entry> = serde_json::from_slice(cached).unwrap_or_default();
         by_name.retain(|_, entry| {
-            entry.program.is_some() && entry.program == Program::of(places, &entry.resource)
+            entry.program.is_some() && entry.program == Program::of(locations, &entry.resource)
         });
         Descriptions { by_name, changed: false }
     }
@@ -61,13 +61,13 @@ impl Descriptions {
         self.by_name.values().map(|entry| &entry.described)
     }
 
-    /// `program`: as it was before it was asked.
+    /// `program` is the state of the agent's file before the `meta-data` call.
     pub fn add(&mut self, resource: ActionResource, program: Option<Program>, described: Described) {
         self.by_name.insert(agent_name(&resource), Entry { resource, program, described });
         self.changed = true;
     }
 
-    /// For [`read`](Self::read), if there is something new.
+    /// Serializes the cache for [`read`](Self::read), if it has changed since the last call.
     pub fn take_if_changed(&mut self) -> Option<Vec<u8>> {
         std::mem::take(&mut self.changed).then(|| serde_json::to_vec(&self.by_name).ok())?
     }
@@ -81,7 +81,8 @@ mod tests {
     #[test]
     fn an_agent_is_asked_again_only_when_it_was_changed() {
         let root = std::env::temp_dir().join(format!("rhapsody-descriptions-{}", std::process::id()));
-        let places = Places { ocf_root: root.clone(), ..Places::find(&Paths::below(root.clone())) };
+        let locations =
+            AgentLocations { ocf_root: root.clone(), ..AgentLocations::find(&Paths::below(root.clone())) };
         let install = |text: &[u8]| files::write_volatile(&root.join("resource.d/p/A"), text, 0o755).unwrap();
         let resource = ActionResource {
             id: "a".into(),
@@ -93,12 +94,12 @@ mod tests {
         let described = Described { agent: Default::default(), reload: "reload".into() };
         install(b"one");
         let mut first = Descriptions::default();
-        first.add(resource.clone(), Program::of(&places, &resource), described.clone());
-        let kept = first.take_if_changed().unwrap();
-        assert_eq!(Descriptions::read(&kept, &places).of(&resource), Some(&described));
-        assert_eq!(Descriptions::read(&kept[..20], &places).of(&resource), None, "torn");
+        first.add(resource.clone(), Program::of(&locations, &resource), described.clone());
+        let cached = first.take_if_changed().unwrap();
+        assert_eq!(Descriptions::read(&cached, &locations).of(&resource), Some(&described));
+        assert_eq!(Descriptions::read(&cached[..20], &locations).of(&resource), None, "torn");
         install(b"another");
-        assert_eq!(Descriptions::read(&kept, &places).of(&resource), None);
+        assert_eq!(Descriptions::read(&cached, &locations).of(&resource), None);
         std::fs::remove_dir_all(root).unwrap();
     }
 }

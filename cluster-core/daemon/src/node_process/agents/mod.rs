@@ -3,8 +3,8 @@
 mod descriptions;
 mod vetting;
 
-use crate::agent::{self, Places, Plan, Reading, described, fence, secrets};
-use crate::executor::protocol::{Known, OperationResult, Run};
+use crate::agent::{self, AgentLocations, Plan, Reading, described, fence, secrets};
+use crate::executor::protocol::{KnownOperation, OperationResult, Run};
 pub use descriptions::Descriptions;
 use descriptions::Program;
 use rhapsody_agents_run::exec::{Command, End, Finished};
@@ -14,11 +14,11 @@ use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// All other runs are numbered from here, so that they never meet an operation's number.
+/// Runs of fence agents and metadata calls are numbered from here, so that they never collide with operations.
 const FENCE_NUMBERS: u64 = 1 << 63;
 
 pub struct Agents {
-    places: Places,
+    locations: AgentLocations,
     running: BTreeMap<u64, Running>,
     last_number: u64,
     pub descriptions: Descriptions,
@@ -42,7 +42,7 @@ enum Running {
     Description(Box<ActionResource>, Option<Program>),
 }
 
-/// The executor keeps this with a run, so that a later node process can read its end.
+/// The executor stores this with a run, so that a later node process can interpret its result.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Tag {
     reading: Reading,
@@ -63,23 +63,23 @@ pub enum Step {
 }
 
 impl Agents {
-    pub fn new(places: Places, incarnation: u64) -> Agents {
+    pub fn new(locations: AgentLocations, incarnation: u64) -> Agents {
         Agents {
-            places,
+            locations,
             running: BTreeMap::new(),
-            // Runs of an earlier node process may still be on their way.
+            // These numbers differ from those of earlier node processes, whose runs may still be in progress.
             last_number: FENCE_NUMBERS | (incarnation << 12 & (FENCE_NUMBERS - 1)),
             descriptions: Descriptions::default(),
             fence_agents: BTreeSet::new(),
         }
     }
 
-    pub fn places(&self) -> &Places {
-        &self.places
+    pub fn locations(&self) -> &AgentLocations {
+        &self.locations
     }
 
     /// Takes over the operations of an earlier node process.
-    pub fn adopt(&mut self, known: &[Known]) -> Vec<(u64, Purpose)> {
+    pub fn adopt(&mut self, known: &[KnownOperation]) -> Vec<(u64, Purpose)> {
         let mut operations = Vec::new();
         for known in known.iter().filter(|known| known.id < FENCE_NUMBERS) {
             if let Ok(tag) = serde_json::from_str::<Tag>(&known.tag) {
@@ -91,7 +91,7 @@ impl Agents {
     }
 
     /// Fence agents of an earlier node process. They must be ended, because their target may have rejoined.
-    pub fn orphans(known: &[Known]) -> impl Iterator<Item = u64> {
+    pub fn orphans(known: &[KnownOperation]) -> impl Iterator<Item = u64> {
         known.iter().filter(|known| known.id >= FENCE_NUMBERS && known.result.is_none()).map(|known| known.id)
     }
 
@@ -105,10 +105,10 @@ impl Agents {
         let (plan, reading) =
             match self.descriptions.of(resource).filter(|_| operation.task == "reload-agent") {
                 Some(described) => agent::plan(
-                    &self.places,
+                    &self.locations,
                     &Operation { task: described.reload.clone(), ..operation.clone() },
                 ),
-                None => agent::plan(&self.places, operation),
+                None => agent::plan(&self.locations, operation),
             };
         let command = match plan {
             Plan::Run(command) => *command,
@@ -133,7 +133,7 @@ impl Agents {
 
     pub fn fence(&mut self, request: &FenceRequest) -> Step {
         let id = request.id;
-        let command = match fence::request(&self.places, request) {
+        let command = match fence::request(&self.locations, request) {
             Ok(command) => command,
             Err(reason) => return Step::Fenced { id, result: FenceResult::NotRun { reason } },
         };
@@ -148,10 +148,10 @@ impl Agents {
 
     pub fn describe(&mut self, resource: ActionResource) -> Step {
         let name = agent_name(&resource);
-        let Some(command) = described::ask(&self.places, &resource) else {
+        let Some(command) = described::metadata_command(&self.locations, &resource) else {
             return Step::Described { agent: Agent { name, ..Agent::default() }, has_answered: false };
         };
-        let program = Program::of(&self.places, &resource);
+        let program = Program::of(&self.locations, &resource);
         let running = Running::Description(Box::new(resource), program);
         Step::Run(Box::new(self.begin(running, format!("meta-data of {name}"), command)))
     }
@@ -164,11 +164,11 @@ impl Agents {
 
     /// The executor's number for an operation or a fence request.
     pub fn run_of(&self, call: u64) -> u64 {
-        let is_it = |running: &Running| matches!(running, Running::Fence { id, .. } if *id == call);
-        self.running.iter().find(|(_, running)| is_it(running)).map_or(call, |(run, _)| *run)
+        let is_call = |running: &Running| matches!(running, Running::Fence { id, .. } if *id == call);
+        self.running.iter().find(|(_, running)| is_call(running)).map_or(call, |(run, _)| *run)
     }
 
-    /// `None` for a fence agent of an earlier node process.
+    /// Interprets the result of a run. `None` for a fence agent of an earlier node process.
     pub fn finished(&mut self, id: u64, result: &OperationResult) -> Option<Step> {
         Some(match self.running.remove(&id)? {
             Running::Operation(tag) => self.read(id, &tag, result),
@@ -207,7 +207,7 @@ impl Agents {
     fn scrubbed(&self, secrets_of: Option<&str>, result: &OperationResult) -> Finished {
         let mut finished = result.finished.clone();
         if let Some(resource) = secrets_of {
-            secrets::scrub(&self.places, resource, &mut finished);
+            secrets::scrub(&self.locations, resource, &mut finished);
         }
         finished
     }

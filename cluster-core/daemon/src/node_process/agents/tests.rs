@@ -1,15 +1,17 @@
+//! Tests the translation between the driver's calls of agents and the executor's runs.
+
 use super::*;
 use rhapsody_host::Paths;
 use rhapsody_transition::ActionResource;
 
 fn agents() -> Agents {
     let root = std::env::temp_dir().join(format!("rhapsody-agents-{}", std::process::id()));
-    let places = Places {
-        fence_folders: vec![],
+    let locations = AgentLocations {
+        fence_directories: vec![],
         own_agents: Some("/x/agent".into()),
-        ..Places::find(&Paths::below(root))
+        ..AgentLocations::find(&Paths::below(root))
     };
-    Agents::new(places, 7)
+    Agents::new(locations, 7)
 }
 
 fn operation(id: u64, class: &str, task: &str, interval_ms: u64) -> Operation {
@@ -71,7 +73,7 @@ fn executed(step: Option<Step>) -> (OpStatus, i32, bool) {
 }
 
 #[test]
-fn a_device_is_asked_at_its_start_and_not_at_its_stop() {
+fn a_device_is_checked_at_its_start_and_not_at_its_stop() {
     let mut agents = agents();
     let start = run(execute(&mut agents, &operation(2, "stonith", "start", 0)));
     assert_eq!(start.start_before_mono_ms, Some(99));
@@ -82,12 +84,12 @@ fn a_device_is_asked_at_its_start_and_not_at_its_stop() {
 }
 
 #[test]
-fn lost_refused_and_unstarted_runs_are_told_apart() {
+fn lost_refused_and_unstarted_runs_have_different_results() {
     let mut agents = agents();
     for (end, expected) in [
-        (OperationResult { lost: true, ..OperationResult::never("x") }, (OpStatus::Lost, 1, false)),
+        (OperationResult { lost: true, ..OperationResult::not_started("x") }, (OpStatus::Lost, 1, false)),
         (OperationResult::refused("too late"), (OpStatus::NotExecuted, 1, false)),
-        (OperationResult::never("too many open files"), (OpStatus::Done, 1, true)),
+        (OperationResult::not_started("too many open files"), (OpStatus::Done, 1, true)),
     ] {
         run(execute(&mut agents, &operation(1, "ocf", "start", 0)));
         assert_eq!(executed(agents.finished(1, &end)), expected);
@@ -97,13 +99,13 @@ fn lost_refused_and_unstarted_runs_are_told_apart() {
 
 #[test]
 fn the_operations_of_an_earlier_incarnation_are_read() {
-    // As version 0.2.0 writes it.
+    // The tag as version 0.2.0 writes it.
     let tag = r#"{"reading":"lsb_status","asked_mono_ms":5,"device":["f","start"],"described":null,"secrets_of":null}"#;
     assert_eq!(serde_json::to_string(&serde_json::from_str::<Tag>(tag).unwrap()).unwrap(), tag);
     let mut agents = agents();
     let known = [
-        Known { id: 1, tag: tag.to_owned(), result: None },
-        Known { id: FENCE_NUMBERS + 1, tag: String::new(), result: None },
+        KnownOperation { id: 1, tag: tag.to_owned(), result: None },
+        KnownOperation { id: FENCE_NUMBERS + 1, tag: String::new(), result: None },
     ];
     assert!(matches!(&agents.adopt(&known)[..], [(1, purpose)] if purpose.ordered_ms() == 5));
     assert!(Agents::orphans(&known).eq([FENCE_NUMBERS + 1]));
@@ -138,34 +140,34 @@ fn an_agent_reloads_by_the_action_in_its_metadata() {
 
 #[test]
 fn a_program_without_metadata_is_no_fence_agent() {
-    let folder = std::env::temp_dir().join(format!("rhapsody-vetting-{}", std::process::id()));
-    rhapsody_host::files::write_volatile(&folder.join("fence_x"), b"", 0o755).unwrap();
+    let directory = std::env::temp_dir().join(format!("rhapsody-vetting-{}", std::process::id()));
+    rhapsody_host::files::write_volatile(&directory.join("fence_x"), b"", 0o755).unwrap();
     let mut agents = agents();
-    agents.places.fence_folders.push(folder.clone());
+    agents.locations.fence_directories.push(directory.clone());
     let off = FenceRequest { agent: "fence_x".into(), ..request("off") };
     let mut start = operation(1, "stonith", "start", 0);
     start.resource.agent = "fence_x".into();
 
-    let asked = run(agents.fence(&off));
-    assert_eq!(asked.command.stdin.as_deref(), Some("action=metadata\n"));
-    let end = agents.finished(asked.id, &result(End::Exited(0), "usage"));
+    let vetting = run(agents.fence(&off));
+    assert_eq!(vetting.command.stdin.as_deref(), Some("action=metadata\n"));
+    let end = agents.finished(vetting.id, &result(End::Exited(0), "usage"));
     assert!(matches!(end, Some(Step::Fenced { id: 5, result: FenceResult::NotRun { .. } })));
-    let asked = run(execute(&mut agents, &start));
-    let end = agents.finished(asked.id, &result(End::Exited(0), "usage"));
+    let vetting = run(execute(&mut agents, &start));
+    let end = agents.finished(vetting.id, &result(End::Exited(0), "usage"));
     assert_eq!(executed(end), (OpStatus::NotInstalled, 5, false));
 
-    let asked = run(execute(&mut agents, &start));
-    let next = run(agents.finished(asked.id, &result(End::Exited(0), "<resource-agent/>")).unwrap());
+    let vetting = run(execute(&mut agents, &start));
+    let next = run(agents.finished(vetting.id, &result(End::Exited(0), "<resource-agent/>")).unwrap());
     assert_eq!((next.id, next.start_before_mono_ms), (1, None));
     assert_eq!(run(agents.fence(&off)).label, "off of f for n2");
-    std::fs::remove_dir_all(folder).unwrap();
+    std::fs::remove_dir_all(directory).unwrap();
 }
 
 #[test]
 fn a_local_secret_reaches_the_agent_and_nothing_else() {
     let root = std::env::temp_dir().join(format!("rhapsody-agents-secret-{}", std::process::id()));
     let mut agents = agents();
-    agents.places.surroundings.secrets.clone_from(&root);
+    agents.locations.surroundings.secrets.clone_from(&root);
     let params = BTreeMap::from([("key".to_owned(), "lrm://".to_owned())]);
     let with_secret = |id, task| Operation { params: params.clone(), ..operation(id, "ocf", task, 0) };
     let off = FenceRequest { params: params.clone(), ..request("off") };

@@ -7,13 +7,15 @@ use rhapsody_agents_run::exec::End;
 use rhapsody_agents_run::installed::is_own;
 
 impl Agents {
-    /// Returns the run that comes first. A program that has failed the check is asked each time, as it may be fixed.
+    /// Returns `run`, or a metadata call that must precede it. A program that has failed the check is checked again
+    /// each time, because it may have been fixed.
     pub(super) fn vet(&mut self, agent: &str, mut run: Run) -> Run {
         if is_own(agent) || self.fence_agents.contains(agent) {
             return run;
         }
-        let Ok(command) = fence::metadata(&self.places, agent, run.command.timeout_ms) else { return run };
-        // Asking a device does no harm, however late. Fencing does.
+        let Ok(command) = fence::metadata(&self.locations, agent, run.command.timeout_ms) else { return run };
+        // The check delays the run. An operation on a device is harmless when late, so only fencing keeps its
+        // deadline.
         run.start_before_mono_ms.take_if(|_| run.id < FENCE_NUMBERS);
         let vetting = Running::Vetting { agent: agent.to_owned(), then: Box::new(run) };
         self.begin(vetting, format!("metadata of {agent}"), command)

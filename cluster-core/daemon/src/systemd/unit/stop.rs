@@ -1,18 +1,21 @@
-//! A unit has stopped when nothing of it is left, which is more than that systemd is done with the job.
+//! Stops a unit. The stop is complete only when none of its processes and parts is left, which can be later than the
+//! end of systemd's job.
 
-use super::{LOOK, RESOURCES, Systemd, failed, lives_in};
+use super::{POLL_INTERVAL, RESOURCES, Systemd, failed, lives_in};
 use crate::agent::rc;
 use crate::systemd::state::{End, State, serves};
 use std::process::{Command, Stdio};
 
-/// What is asked before the stop: systemd forgets a unit that is inactive.
+/// The properties that are read before the stop, because systemd forgets an inactive unit.
 #[derive(Default)]
 struct Before {
-    /// 0: it has none.
+    /// 0 if the unit has no main process.
     main_pid: u32,
-    /// It serves, and systemd knows no process whose end would tell that it has stopped.
-    rests_on_command: bool,
-    /// Services that are `PartOf=` it, as the clusters of postgresql.service. They stop with it, in their own time.
+    /// The unit is active, but systemd tracks no process of it. Only the result of `ExecStop` shows whether it has
+    /// stopped.
+    depends_on_stop_command: bool,
+    /// Services that are `PartOf=` it, such as the clusters of postgresql.service. They stop with it, but may take
+    /// longer.
     parts: Vec<String>,
 }
 
@@ -23,25 +26,28 @@ impl Systemd {
             before => before?,
         };
         let mut state = self.stop_once(unit)?;
-        // A start that comes meanwhile, as by a socket or another unit, takes the place of the stop.
+        // A start in the meantime, such as by a socket or another unit, replaces the stop job.
         while !matches!(state.active.as_str(), "inactive" | "failed") {
-            self.wait(LOOK.1, &format!("{unit} was stopped and is {} ({})", state.active, state.sub))?;
+            self.wait(
+                POLL_INTERVAL.1,
+                &format!("{unit} was stopped and is {} ({})", state.active, state.sub),
+            )?;
             state = self.stop_once(unit)?;
         }
         while let Some(why) = self.survivor(unit, &state)? {
-            self.wait(LOOK.1, &why)?;
+            self.wait(POLL_INTERVAL.1, &why)?;
         }
-        // With `KillMode=none` systemd does not wait for it.
+        // With `KillMode=none`, systemd does not wait for the main process.
         while lives_in(before.main_pid, unit) {
             self.wait(
-                LOOK.1,
+                POLL_INTERVAL.1,
                 &format!("{unit} was stopped, and its main process {} runs on", before.main_pid),
             )?;
         }
         for part in &before.parts {
             self.settled(part)?;
         }
-        if before.rests_on_command && state.active == "failed" && has_failed(&stop_commands(unit)?) {
+        if before.depends_on_stop_command && state.active == "failed" && has_failed(&stop_commands(unit)?) {
             return Ok((
                 rc::GENERIC,
                 format!("the ExecStop of {unit} has failed, see 'journalctl -u {unit}'"),
@@ -58,11 +64,15 @@ impl Systemd {
             return Ok(Before { parts, ..Before::default() });
         }
         let main_pid = self.get(unit, "Service", "MainPID")?.number().unwrap_or(0);
-        Ok(Before { main_pid, rests_on_command: main_pid == 0 && self.is_left_to_itself(unit)?, parts })
+        Ok(Before {
+            main_pid,
+            depends_on_stop_command: main_pid == 0 && self.must_clean_up_itself(unit)?,
+            parts,
+        })
     }
 
-    /// Of a service without a main process: what it has set up or started stays unless it takes it away.
-    fn is_left_to_itself(&mut self, unit: &str) -> Result<bool, End> {
+    /// For a service without a main process: whether systemd leaves all cleanup to the service's own stop command.
+    fn must_clean_up_itself(&mut self, unit: &str) -> Result<bool, End> {
         let state = self.state(unit)?;
         let is_spared =
             matches!(self.get(unit, "Service", "KillMode")?.text().as_deref(), Some("none" | "process"));
@@ -74,7 +84,8 @@ impl Systemd {
         if shuts_down {
             self.release(unit)?;
         }
-        // Mounts and sockets come before all services: at a shutdown their stop would wait for the end of ours.
+        // Mounts and sockets are ordered before all services, so during a shutdown their stop would wait for the
+        // core's.
         let mode = if shuts_down && !unit.ends_with(".service") { "ignore-dependencies" } else { "replace" };
         match self.manager("StopUnit", &[unit, mode])?.map_err(failed) {
             Err((rc::INSTALLED, _)) => {
@@ -85,7 +96,7 @@ impl Systemd {
     }
 }
 
-/// A line for each, with how it has ended.
+/// Returns one line for each `ExecStop` command, with its exit status.
 fn stop_commands(unit: &str) -> Result<String, End> {
     let shown = Command::new("systemctl")
         .args(["show", "--property=ExecStop", "--", unit])
@@ -97,7 +108,8 @@ fn stop_commands(unit: &str) -> Result<String, End> {
     }
 }
 
-/// A unit also fails for its `ExecStopPost`, or for a process that had to be killed; then it has stopped.
+/// Whether an `ExecStop` command has failed. A unit also fails for its `ExecStopPost` or a killed process, but has
+/// then stopped.
 fn has_failed(commands: &str) -> bool {
     commands.lines().any(|line| line.contains("ignore_errors=no") && !line.contains("code=exited ; status=0"))
 }

@@ -1,18 +1,18 @@
-//! Events that are no longer in memory, from the files of the journal. Found by halves and read a few
-//! at a time, so that a journal of months costs no more than one of a day.
+//! Reads old events from the journal's files. It uses binary search and small batches, so that a long journal costs
+//! hardly more than a short one.
 
 use rhapsody_protocol::Event;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::PathBuf;
 
-/// No line is longer.
+/// The limit for the length of a line.
 const LINE_BYTES_MAX: u64 = 1 << 20;
-/// So close to the wanted line, the rest is read through.
-const CLOSE: u64 = 64 << 10;
+/// The binary search stops within this many bytes of the wanted line, and the rest is read sequentially.
+const SCAN_BYTES: u64 = 64 << 10;
 
-/// Events with numbers above `since` and below `until`, oldest first, at most `count` of them.
-/// `files`: the oldest first.
+/// Returns at most `count` events with numbers above `since` and below `until`, oldest first. `files` must be oldest
+/// first too.
 pub fn read(files: &[PathBuf], since: u64, until: u64, count: usize) -> Vec<Event> {
     let mut events: Vec<Event> = Vec::new();
     for path in files {
@@ -28,7 +28,7 @@ pub fn read(files: &[PathBuf], since: u64, until: u64, count: usize) -> Vec<Even
             match serde_json::from_slice::<Event>(&line) {
                 Ok(event) if event.number >= until => return events,
                 Ok(event) if event.number > last => events.push(event),
-                // Half a line that a crash has left, or one that was told already.
+                // Skips a partial line from a crash, or an event that was already returned.
                 _ => {}
             }
         }
@@ -36,10 +36,10 @@ pub fn read(files: &[PathBuf], since: u64, until: u64, count: usize) -> Vec<Even
     events
 }
 
-/// Goes to the begin of a line from where on all events above `since` follow.
+/// Seeks to the start of a line that precedes all events above `since`.
 fn find(reader: &mut BufReader<File>, since: u64) -> Option<()> {
     let (mut low, mut high) = (0, reader.seek(SeekFrom::End(0)).ok()?);
-    while high - low > CLOSE {
+    while high - low > SCAN_BYTES {
         let middle = low + (high - low) / 2;
         reader.seek(SeekFrom::Start(middle)).ok()?;
         let rest = next_line(reader)?.len() as u64;
@@ -76,9 +76,9 @@ mod tests {
 
     #[test]
     fn any_event_is_found_in_long_files() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-past-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
-        let files = [folder.join("none"), folder.join("old"), folder.join("new")];
+        let directory = std::env::temp_dir().join(format!("rhapsody-past-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
+        let files = [directory.join("none"), directory.join("old"), directory.join("new")];
         let line = |number: u64| {
             let text = "t".repeat((number % 7 * 100) as usize);
             format!(
@@ -105,6 +105,6 @@ mod tests {
         }
         assert_eq!(numbers(4999, 5003, 50), [5000, 5001, 5002]);
         assert_eq!(numbers(8000, 9000, 50), [0; 0]);
-        std::fs::remove_dir_all(folder).unwrap();
+        std::fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! Where agents, tools and their folders are on this machine.
+//! Finds agents, tools and their directories on this machine.
 
 use rhapsody_agents_run::installed::{OWN_OCF_AGENTS, is_fence_agent, is_own, is_program};
 use rhapsody_agents_run::surroundings::{Surroundings, program};
@@ -6,28 +6,30 @@ use rhapsody_host::{Paths, system};
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, Clone)]
-pub struct Places {
-    /// `resource.d/PROVIDER/TYPE` is below it.
+pub struct AgentLocations {
+    /// Contains `resource.d/PROVIDER/TYPE`.
     pub ocf_root: PathBuf,
     pub init_d: PathBuf,
-    /// Searched for fence agents, in this order.
-    pub fence_folders: Vec<PathBuf>,
-    /// Our own agents, one program.
+    /// These are searched for fence agents, in order.
+    pub fence_directories: Vec<PathBuf>,
+    /// `rhapsody-agent`, the one program that holds all built-in agents.
     pub own_agents: Option<PathBuf>,
-    /// This program, which also speaks to systemd.
+    /// This program, which also serves as the agent of systemd units.
     pub own: PathBuf,
     pub systemd_runs: bool,
     pub surroundings: Surroundings,
 }
 
-impl Places {
-    /// Looks around, and makes the folders that agents expect.
-    pub fn find(paths: &Paths) -> Places {
+impl AgentLocations {
+    /// Inspects the machine, and creates the directories that agents expect.
+    pub fn find(paths: &Paths) -> AgentLocations {
         let temporary = paths.at("/run/resource-agents");
-        Places {
+        AgentLocations {
             ocf_root: Some(paths.at("/usr/lib/ocf")).filter(|f| f.is_dir()).unwrap_or("/usr/lib/ocf".into()),
             init_d: PathBuf::from(system::INIT_SCRIPTS),
-            fence_folders: ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/sbin"].map(PathBuf::from).to_vec(),
+            fence_directories: ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/sbin"]
+                .map(PathBuf::from)
+                .to_vec(),
             own_agents: program("rhapsody-agent"),
             own: std::env::current_exe().unwrap_or_else(|_| "/usr/sbin/rhapsody-core".into()),
             systemd_runs: Path::new("/run/systemd/system").is_dir(),
@@ -35,8 +37,8 @@ impl Places {
         }
     }
 
-    /// The program of an OCF agent with the arguments before the action; ours where the
-    /// distribution has none of that name.
+    /// Returns the program of an OCF agent, and the arguments that precede the action. A built-in agent is used if
+    /// the distribution has none of that name.
     pub fn ocf_agent(&self, provider: &str, agent: &str) -> Option<(PathBuf, Vec<String>)> {
         let plain = |name: &str| !name.is_empty() && !name.contains('/') && !name.starts_with('.');
         if !plain(provider) || !plain(agent) {
@@ -54,11 +56,11 @@ impl Places {
         Some((program, vec![format!("ocf:rhapsody:{agent}")]))
     }
 
-    /// The program of a fence agent with the arguments before all others.
+    /// Returns the program of a fence agent, and its leading arguments.
     pub fn fence_agent(&self, agent: &str) -> Option<(PathBuf, Vec<String>)> {
         let plain = !agent.is_empty() && !agent.contains('/') && !agent.starts_with('.');
-        let folders = self.fence_folders.iter().filter(|_| plain);
-        let installed = folders.map(|folder| folder.join(agent)).find(|path| is_fence_agent(path));
+        let directories = self.fence_directories.iter().filter(|_| plain);
+        let installed = directories.map(|directory| directory.join(agent)).find(|path| is_fence_agent(path));
         if let Some(program) = installed {
             return Some((program, Vec::new()));
         }
@@ -73,26 +75,26 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
-    fn agents_are_found_and_ours_stand_in() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-places-{}", std::process::id()));
-        let provider = folder.join("resource.d/heartbeat");
+    fn installed_agents_are_preferred_to_built_in_ones() {
+        let directory = std::env::temp_dir().join(format!("rhapsody-places-{}", std::process::id()));
+        let provider = directory.join("resource.d/heartbeat");
         std::fs::create_dir_all(&provider).unwrap();
         for (name, mode) in [("Dummy", 0o755), ("IPaddr2", 0o644)] {
             std::fs::write(provider.join(name), "#!/bin/sh\n").unwrap();
             std::fs::set_permissions(provider.join(name), PermissionsExt::from_mode(mode)).unwrap();
         }
-        let places = Places {
-            ocf_root: folder.clone(),
+        let locations = AgentLocations {
+            ocf_root: directory.clone(),
             own_agents: Some("/x/rhapsody-agent".into()),
-            ..Places::find(&Paths::below(&folder))
+            ..AgentLocations::find(&Paths::below(&directory))
         };
-        assert_eq!(places.ocf_agent("heartbeat", "Dummy"), Some((provider.join("Dummy"), vec![])));
+        assert_eq!(locations.ocf_agent("heartbeat", "Dummy"), Some((provider.join("Dummy"), vec![])));
         let ours = Some(("/x/rhapsody-agent".into(), vec!["ocf:rhapsody:IPaddr2".to_owned()]));
-        assert_eq!(places.ocf_agent("heartbeat", "IPaddr2"), ours);
-        assert_eq!(places.ocf_agent("rhapsody", "IPaddr2"), ours);
-        assert_eq!(places.ocf_agent("heartbeat", "apache"), None);
-        assert_eq!(places.ocf_agent("heartbeat", "../heartbeat/Dummy"), None);
-        assert!(folder.join("run/resource-agents").is_dir());
-        std::fs::remove_dir_all(folder).unwrap();
+        assert_eq!(locations.ocf_agent("heartbeat", "IPaddr2"), ours);
+        assert_eq!(locations.ocf_agent("rhapsody", "IPaddr2"), ours);
+        assert_eq!(locations.ocf_agent("heartbeat", "apache"), None);
+        assert_eq!(locations.ocf_agent("heartbeat", "../heartbeat/Dummy"), None);
+        assert!(directory.join("run/resource-agents").is_dir());
+        std::fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -1,4 +1,4 @@
-//! The executor as the keeper of the node process: it starts one, and another when that one has crashed or hangs.
+//! Supervises the node process: starts it, and restarts it after a crash or a hang.
 
 use super::{Executor, GRACE, NodeProcess, readable};
 use crate::log;
@@ -11,7 +11,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// A node process that crashes again at once is started again after so long, at most.
+/// The longest delay before the restart of a node process that keeps crashing.
 const RESTART_DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// A new node process reads its files and arms the watchdog before it connects. On a slow machine, another would be
@@ -51,25 +51,26 @@ impl Executor {
         self.restart_delay = (self.restart_delay * 2).clamp(Duration::from_millis(50), RESTART_DELAY_MAX);
     }
 
-    /// The end of the node process: wanted, refused, or a crash to be repaired.
+    /// Kills a node process that does not respond, and handles its exit. Returns the executor's exit code after a
+    /// shutdown or a refused configuration. After a crash it schedules a restart.
     pub(super) fn watch_node(&mut self, now: Instant) -> Option<i32> {
         let node = self.node.as_ref()?;
         if !readable(node.watch.as_fd()) {
             let late = self.connect_by.is_some_and(|at| now >= at)
-                || self.leaving.as_ref().is_some_and(|leaving| now >= leaving.give_up);
+                || self.leaving.as_ref().is_some_and(|leaving| now >= leaving.deadline);
             if late {
                 log::error(format!("the node process {} does not answer; it is killed", node.process.pid));
                 node.process.signal_group(Signal::KILL);
                 self.connect_by = None;
                 if let Some(leaving) = &mut self.leaving {
-                    leaving.give_up = now + GRACE;
+                    leaving.deadline = now + GRACE;
                 }
             }
             return None;
         }
         self.reap();
-        // What it said last may still be in the socket.
-        self.hear();
+        // Its last messages may still be in the socket.
+        self.receive_messages();
         let node = self.node.take()?;
         self.link = None;
         self.connect_by = None;
@@ -90,7 +91,7 @@ impl Executor {
         log::error(format!(
             "the node process {} ended ({}); starting another",
             node.process.pid,
-            how(status)
+            describe_exit(status)
         ));
         self.restart_later();
         None
@@ -106,7 +107,7 @@ impl Executor {
     }
 }
 
-fn how(status: Option<WaitStatus>) -> String {
+fn describe_exit(status: Option<WaitStatus>) -> String {
     match status {
         Some(status) if status.signaled() => format!("signal {}", status.terminating_signal().unwrap_or(0)),
         Some(status) => format!("exit code {}", status.exit_status().unwrap_or(-1)),

@@ -1,4 +1,5 @@
-//! Where nodes that no file lists look for each other: a network, and our address in it.
+//! The network in which nodes discover each other if corosync.conf does not list them, and this machine's address in
+//! it.
 
 use super::interfaces::Local;
 use anyhow::Context;
@@ -6,24 +7,28 @@ use rhapsody_conf::{Callers, Node, Search};
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 
-/// A link by which nodes are looked for, and our address in it.
+/// A link that is used for discovery, with this machine's address on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct DiscoveryNetwork {
     pub own: Ipv4Addr,
-    /// Bits of the network; none while the interface is not up.
+    /// The prefix length of the network. `None` while the interface is not up.
     pub prefix: Option<u8>,
     pub search: Search,
 }
 
-impl Place {
-    /// `before`: the address of this machine when it was in the network last, which may not be up yet.
-    pub fn find(search: Search, locals: &[Local], before: Option<Ipv4Addr>) -> anyhow::Result<Place> {
+impl DiscoveryNetwork {
+    /// `before` is this machine's last address in the network. It is used if the interface is not up yet.
+    pub fn find(
+        search: Search,
+        locals: &[Local],
+        before: Option<Ipv4Addr>,
+    ) -> anyhow::Result<DiscoveryNetwork> {
         let network = search.network;
         let here = locals.iter().filter_map(|local| match local.address {
-            IpAddr::V4(address) if are_together(address, network, local.prefix) => Some((address, local)),
+            IpAddr::V4(address) if in_same_network(address, network, local.prefix) => Some((address, local)),
             _ => None,
         });
-        // A virtual address that is here just now is not ours.
+        // Secondary addresses come last, because a virtual address may move to another node.
         let best = here
             .min_by_key(|(address, local)| (*address != network, Some(*address) != before, local.secondary));
         let best = best.map(|(address, local)| (address, Some(local.prefix)));
@@ -36,26 +41,26 @@ impl Place {
                 if all.is_empty() { "none".to_owned() } else { all.join(", ") }
             )
         })?;
-        Ok(Place { own, prefix, search })
+        Ok(DiscoveryNetwork { own, prefix, search })
     }
 
-    /// A node that was found here before `bindnetaddr` was changed may be in another network.
+    /// Whether the node's address fits this network. A node that was discovered before `bindnetaddr` changed may not.
     pub fn can_hold(&self, node: &Node) -> bool {
         let address = node.address(self.search.link).and_then(|address| address.parse().ok());
         address.is_some_and(|address| match (&self.search.callers, self.prefix) {
             (Callers::Members(members), _) => address == self.own || members.contains(&address),
-            (_, Some(prefix)) => are_together(address, self.own, prefix),
+            (_, Some(prefix)) => in_same_network(address, self.own, prefix),
             (_, None) => true,
         })
     }
 }
 
-fn are_together(one: Ipv4Addr, other: Ipv4Addr, prefix: u8) -> bool {
+fn in_same_network(one: Ipv4Addr, other: Ipv4Addr, prefix: u8) -> bool {
     let network = |address: Ipv4Addr| u32::from(address).checked_shr(32 - u32::from(prefix.min(32)));
     network(one) == network(other)
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for DiscoveryNetwork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Search { port, callers, .. } = &self.search;
         match callers {
@@ -77,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn our_address_in_the_network() {
+    fn the_own_address_is_chosen_from_the_network() {
         let local = |address: &str, prefix, secondary| Local {
             address: address.parse().unwrap(),
             prefix,
@@ -93,7 +98,7 @@ mod tests {
         ];
         let own = |network: &str, before: Option<&str>| {
             let before = before.map(|text| text.parse().unwrap());
-            Place::find(search(network), &locals, before).map(|place| place.own.to_string())
+            DiscoveryNetwork::find(search(network), &locals, before).map(|found| found.own.to_string())
         };
         assert_eq!(own("10.0.0.0", None).unwrap(), "10.0.0.7");
         assert_eq!(own("10.0.0.9", None).unwrap(), "10.0.0.7", "the file of the other machine");
@@ -102,9 +107,9 @@ mod tests {
         let error = own("192.0.2.0", None).unwrap_err().to_string();
         assert!(error.contains("192.0.2.0") && error.contains("10.0.0.7/24"), "{error}");
 
-        let place = Place::find(search("10.0.1.0"), &locals, None).unwrap();
+        let network = DiscoveryNetwork::find(search("10.0.1.0"), &locals, None).unwrap();
         let node =
             |address: &str| Node { id: 1, name: "a".into(), addresses: vec![(0, address.into())], votes: 1 };
-        assert!(place.can_hold(&node("10.0.1.9")) && !place.can_hold(&node("10.0.0.9")));
+        assert!(network.can_hold(&node("10.0.1.9")) && !network.can_hold(&node("10.0.0.9")));
     }
 }
