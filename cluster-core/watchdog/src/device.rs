@@ -50,7 +50,8 @@ impl AsFd for Device {
 }
 
 impl Device {
-    /// Writes nothing to a file that is not a watchdog. One that is refused is left disarmed.
+    /// Opens and arms the device. It writes nothing to a file that is not a watchdog, and disarms a watchdog that it
+    /// refuses.
     pub fn open(path: &Path) -> Result<Device> {
         let file =
             OpenOptions::new().write(true).custom_flags(libc::O_NONBLOCK | libc::O_NOCTTY).open(path)?;

@@ -124,7 +124,7 @@ impl Disk {
     }
 }
 
-/// The sender of this host's messages.
+/// The name of this host, which is the sender of its messages.
 pub fn host_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }

@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// What the node process grants.
+/// The permission to feed that the node process grants.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Lease {
-    /// A node process that still exists then, and has not renewed this, is hung.
+    /// A node process that still exists at this time, and has not renewed the lease, is hung.
     pub alive_until: u64,
-    /// The last confirmation of quorum counts until then.
+    /// The last confirmation of quorum is valid until this time.
     pub quorate_until: u64,
     /// The node runs nothing and will start nothing, so it needs neither quorum nor disks.
     pub idle: bool,
@@ -23,14 +23,14 @@ pub struct Lease {
 }
 
 impl Lease {
-    /// Before the node has started, and after it has shut down.
+    /// The lease before the node has started, and after it has shut down.
     pub const RELEASED: Lease = Lease { alive_until: u64::MAX, quorate_until: 0, idle: true, reset: false };
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
     Feed,
-    /// Never decided: another program could open a closed device, and feed it.
+    /// [`Feeder::decide`] never returns this, because another program could open a closed device and feed it.
     FeedAndClose,
     /// The node is fenced, and the device may be fed one last time to give it the shortest timeout.
     Hasten(Command),
@@ -65,7 +65,7 @@ pub enum Reset {
     Timeout,
 }
 
-/// What the successor of a crashed feeder must know.
+/// The state that the successor of a crashed feeder needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Memory {
@@ -77,9 +77,9 @@ pub struct Memory {
 #[derive(Debug, Clone)]
 pub struct Feeder {
     timeout_s: u32,
-    /// By disk: until when its last read counts.
+    /// For each disk, the time until which its last read is valid.
     clear_until: Vec<u64>,
-    /// By late disk: when a pill may have been cleared from it.
+    /// For each late disk, the time at which a pill may have been cleared from it.
     cleared_at: BTreeMap<usize, u64>,
     memory: Memory,
     fed_at: Option<u64>,
@@ -110,8 +110,8 @@ impl Feeder {
 
     /// A pill may have been cleared from this disk. Call it before the [`handle_read`](Self::handle_read) of that read.
     ///
-    /// On a late disk that is mostly the pill of the last boot. A new one is on another disk too, so this one counts once
-    /// all others are still clear some time later.
+    /// On a late disk, that pill is usually from the last boot. A new pill would be on another disk too, so this disk
+    /// counts once all others are still clear some time later.
     pub fn handle_cleared(&mut self, disk: usize, now: u64) {
         if self.memory.late_disks.contains(&disk) {
             self.cleared_at.insert(disk, now);
@@ -135,7 +135,7 @@ impl Feeder {
         }
     }
 
-    /// As of the last [`decide`](Self::decide).
+    /// The reset that is due at this time, based on the last [`decide`](Self::decide).
     pub fn reset_due(&self, at: u64) -> Option<Reset> {
         let is_over = |since: &u64| at >= since + 1000 * u64::from(self.timeout_s);
         self.pill.map(Reset::Pill).or(self.memory.starved_since.filter(is_over).map(|_| Reset::Timeout))
@@ -145,7 +145,7 @@ impl Feeder {
         self.clear_until.get(disk).is_none_or(|until| now >= *until)
     }
 
-    /// Call it every [`timing::TICK_MS`], and act at once.
+    /// Decides the next action. Call it every [`timing::TICK_MS`], and act at once.
     pub fn decide(&mut self, now: u64, lease: &Lease, node_process_exists: bool) -> Action {
         self.pill = self.pill.or(lease.reset.then_some(Command::Reset));
         let obstacle = self.obstacle(now, lease, node_process_exists);

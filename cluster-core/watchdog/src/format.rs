@@ -5,7 +5,7 @@ const VERSION: u8 = 2;
 const NUMBERS_AT: usize = 12;
 const MINOR_VERSION_AT: usize = 32;
 const HEADER_BYTES: usize = 49;
-/// Without the final zero.
+/// The longest name, without its terminating zero.
 pub const NAME_BYTES_MAX: usize = 63;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,7 +61,7 @@ pub enum Command {
 }
 
 impl Command {
-    /// By code.
+    /// All commands, in the order of their codes.
     const ALL: [Command; 6] =
         [Command::Clear, Command::Test, Command::Reset, Command::Off, Command::Exit, Command::Crashdump];
 
@@ -73,7 +73,7 @@ impl Command {
         Command::ALL.into_iter().find(|command| command.name() == name)
     }
 
-    /// Whether it ends the receiver.
+    /// Whether it is a poison pill, which takes the receiver down.
     pub fn is_pill(self) -> bool {
         matches!(self, Command::Reset | Command::Off | Command::Crashdump)
     }
@@ -90,7 +90,7 @@ pub struct Slot {
 }
 
 impl Slot {
-    /// From its two sectors; `None` if it is free.
+    /// Parses the two sectors of a slot. `None` if the slot is free.
     pub fn parse(index: u8, sectors: &[u8]) -> Option<Slot> {
         let (owner, message) = sectors.split_at(sectors.len() / 2);
         let ((in_use, owner), (code, sender)) = (parse_record(owner)?, parse_record(message)?);
@@ -112,7 +112,7 @@ pub fn owner_sector(slot: u8) -> usize {
     1 + 2 * usize::from(slot)
 }
 
-/// Both sectors of a slot are a byte and a name.
+/// Encodes either sector of a slot. Each holds one byte and a name.
 pub fn record(byte: u8, name: &str) -> Vec<u8> {
     std::iter::once(byte).chain(name.bytes().take(NAME_BYTES_MAX)).collect()
 }

@@ -1,7 +1,8 @@
 //! Fencing without a power switch: a watchdog resets its own machine, and shared disks carry poison pills.
 //!
-//! [`feeder`], [`timing`] and [`format`] do no I/O, and the simulation runs the first two. [`device`], [`disk`],
-//! [`kernel`] and [`sysconfig`] access the machine. Nothing here knows views or the CIB; see `docs/internals/protocol.md` for those.
+//! Start reading at [`feeder`], which decides whether the watchdog is fed. [`feeder`], [`timing`] and [`format`] do
+//! no I/O, and the simulation runs the first two. [`device`], [`disk`], [`kernel`] and [`sysconfig`] access the
+//! machine. Nothing here knows views or the CIB; see `docs/internals/protocol.md` for those.
 
 pub mod device;
 pub mod disk;
@@ -20,17 +21,17 @@ pub const ATTRIBUTE: &str = "#watchdog";
 /// The node attribute with the disks that the node cannot read, separated by `;`.
 pub const LOST_DISKS_ATTRIBUTE: &str = "#sbd-lost-disks";
 
-/// The node attribute with what the node ignores in sbd's file, separated by `;`.
+/// The node attribute with the settings in sbd's file that the node ignores, separated by `;`.
 pub const IGNORED_ATTRIBUTE: &str = "#sbd-ignored";
 
-/// What a node with an armed watchdog tells the others.
+/// The settings that a node with an armed watchdog publishes to the other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Announcement {
-    /// As read back from the device.
+    /// The timeout as read back from the device.
     pub timeout_s: u32,
-    /// How many shared disks it reads. With none, it resets itself when it loses quorum.
+    /// The number of shared disks that the node reads. With none, it resets itself when it loses quorum.
     pub disks: usize,
-    /// The name of its slot on them.
+    /// The name of the node's slot on those disks.
     pub slot: String,
 }
 

@@ -7,7 +7,7 @@ use crate::sysconfig;
 use rhapsody_host::Paths;
 use rhapsody_text::input::{self, Kind};
 
-/// More are not reported, and each is cut to [`IGNORED_CHARS_MAX`].
+/// The limit of ignored settings that are reported. Each is cut to [`IGNORED_CHARS_MAX`].
 const IGNORED_MAX: usize = 16;
 const IGNORED_CHARS_MAX: usize = 80;
 
@@ -21,7 +21,7 @@ pub enum Delay {
 #[non_exhaustive]
 pub struct Policy {
     pub start_delay: Delay,
-    /// The pill that a timeout equals.
+    /// The action at a timeout, as the pill with the same effect.
     pub timeout_action: Command,
     pub flushes: bool,
     /// The watchdog's timeout during a crash dump; 0 stops it.
@@ -31,7 +31,7 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// The defaults if the file cannot be read, which [`sysconfig::Settings::read`] reports.
+    /// Returns the defaults if the file cannot be read. [`sysconfig::Settings::read`] reports that error.
     pub fn read(paths: &Paths) -> Policy {
         Policy::parse(&input::file(sysconfig::path(paths), Kind::Settings).unwrap_or_default())
     }
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_effect_is_named() {
+    fn ignored_settings_are_reported() {
         let policy =
             Policy::parse("SBD_DELAY=3\nSBD_TIMEOUT_ACTION=off,x\nSBD_OPTS=-n a -I 9 -Z\nSBD_PACEMAKER=no");
         assert_eq!(

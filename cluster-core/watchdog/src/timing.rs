@@ -1,4 +1,4 @@
-//! The timeouts that follow from a watchdog's, and whether configured ones fit. An error names values that would.
+//! Derives the other timeouts from the watchdog's, and checks configured ones. Each error suggests a value that fits.
 
 pub const TIMEOUT_DEFAULT_S: u32 = 5;
 /// The time between two decisions of the feeder.
@@ -15,7 +15,7 @@ pub fn lease_ms(timeout_s: u32) -> u64 {
     (ms(timeout_s) / 5).max(1000)
 }
 
-/// How long it is fed after the start of a read that found no pill.
+/// How long the watchdog is fed after the start of a read that found no pill.
 pub fn disk_lease_ms(timeout_s: u32) -> u64 {
     ms(timeout_s) / 2
 }
@@ -24,8 +24,8 @@ pub fn disk_interval_ms(timeout_s: u32) -> u64 {
     (ms(timeout_s) / 5).min(1000)
 }
 
-/// From the last feeding until the machine is down, with any driver. Timers with two stages, such as iTCO, reset after
-/// twice the timeout that they report. The margin is for an inexact timer.
+/// The time from the last feeding until the machine is down, with any driver. Timers with two stages, such as iTCO,
+/// reset after twice the timeout that they report. The margin is for an inexact timer.
 fn reset_ms(timeout_s: u32) -> u64 {
     2 * ms(timeout_s) + (ms(timeout_s) / 5).max(1000)
 }
@@ -63,7 +63,7 @@ pub fn check_recovery(timeout_s: u32, token_ms: u64, vote_ms: u64) -> Result<(),
     ))
 }
 
-/// For a positive `stonith-watchdog-timeout`.
+/// Checks a positive `stonith-watchdog-timeout`.
 pub fn check_wait(configured_ms: u64, timeout_s: u32) -> Result<(), String> {
     if configured_ms > ms(timeout_s) {
         return Ok(());

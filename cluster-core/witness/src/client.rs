@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 /// The first and the longest pause between two attempts to connect.
 const RETRY_MS: (u64, u64) = (50, 400);
 const ECHOES_PER_HEARTBEAT: u64 = 4;
-/// Reads and messages beyond those asked for, between two echoes. A flood must not keep the node busy.
+/// The limit of unrequested reads and messages between two echoes, so that a flood cannot keep the node busy.
 const UNASKED_MAX: u32 = 200;
 /// A witness must not be able to exhaust the view numbers.
 const VIEWS_AHEAD_MAX: u64 = 1 << 32;
@@ -24,7 +24,7 @@ pub enum Input {
     Heuristics { run: u64, passed: bool },
 }
 
-/// To be carried out in order. There is at most one connection.
+/// An effect for the caller, which must carry them out in order. There is at most one connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
     Connect {
@@ -34,7 +34,7 @@ pub enum Output {
     Send(Vec<u8>),
     StartTls,
     Close,
-    /// A run that is still under way is no longer needed.
+    /// Starts a run of the heuristics. A run that is still in progress can be cancelled.
     RunHeuristics {
         run: u64,
         commands: Vec<String>,
@@ -42,7 +42,7 @@ pub enum Output {
     },
 }
 
-/// What corosync.conf says about the cluster and this node.
+/// The cluster and this node, as corosync.conf describes them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Identity {
     pub cluster: String,
@@ -72,11 +72,11 @@ pub struct Status {
     pub remembers: bool,
     pub vote: &'static str,
     pub heuristics_passed: Option<bool>,
-    /// Why there is no vote, where an administrator should know.
+    /// The reason why there is no vote, if an administrator should know of it.
     pub problem: Option<String>,
 }
 
-/// Does nothing until it has settings and a partition.
+/// The client's state machine. It does nothing until it has settings and a partition.
 #[derive(Debug, Default)]
 pub struct Client {
     settings: Option<Settings>,
@@ -89,7 +89,7 @@ pub struct Client {
     retry_ms: u64,
     /// Why the last connection ended.
     failure: Option<String>,
-    /// The witness counts as unreachable from then on.
+    /// The witness counts as unreachable from this time on.
     contact_until: u64,
     heuristics: HeuristicsRuns,
     now: u64,
@@ -121,11 +121,11 @@ struct Connection {
     sequence: u32,
     tls: bool,
     extended: bool,
-    /// The connection is closed then, unless an echo is answered first.
+    /// The connection is closed at this time, unless an echo is answered first.
     expires: u64,
     /// Until an echo is answered, there is no lease.
     has_lease: bool,
-    /// As of the last echo.
+    /// The state of the witness's disk in the last reply to an echo.
     disk_is_failing: bool,
     trusted_from: u64,
     next_echo: u64,
@@ -143,9 +143,10 @@ struct Connection {
 impl Client {
     /// Applies a corosync.conf. There is no vote until the next [`report`](Self::report).
     pub fn configure(&mut self, settings: Option<&Settings>, identity: Identity) {
-        // These two change with the nodelist and the token, and do not concern the witness.
-        let spoken = |settings: &Settings| Settings { votes: 0, vote_wait_ms: 0, ..settings.clone() };
-        if settings.map(spoken) != self.settings.as_ref().map(spoken) {
+        // These two fields change with the nodelist and the token. The witness never sees them, so they need no
+        // reconnect.
+        let relevant = |settings: &Settings| Settings { votes: 0, vote_wait_ms: 0, ..settings.clone() };
+        if settings.map(relevant) != self.settings.as_ref().map(relevant) {
             self.close(None);
             self.contact_until = 0;
         }
@@ -157,7 +158,7 @@ impl Client {
         }
     }
 
-    /// Asks for the vote for this partition, and gives up that for any other.
+    /// Requests the vote for this partition, and releases the vote for any other.
     pub fn report(&mut self, now: u64, partition: Partition, position: Position) {
         self.position = position;
         if self.settings.is_none() || self.partition.as_ref() == Some(&partition) {
@@ -178,7 +179,7 @@ impl Client {
         self.partition.as_ref()
     }
 
-    /// As of the last [`tick`](Self::tick).
+    /// The witness's answer as of the last [`tick`](Self::tick).
     pub fn answer(&self) -> Answer {
         if self.contact_until > 0 && self.now >= self.contact_until {
             return Answer::Unreachable;
@@ -188,7 +189,8 @@ impl Client {
             Answer::Granted(_) if !connection.has_lease || self.now < connection.trusted_from => {
                 Answer::Undecided
             }
-            // Such a witness would let a node with a new disk replace the cluster's configuration with none.
+            // A witness without persistent state would let a node with a new disk replace the cluster's configuration
+            // with an empty one.
             Answer::Granted(Grant { views: None })
                 if self.position.revision.version == (0, 0) && !connection.forced =>
             {
@@ -213,7 +215,7 @@ impl Client {
         }
     }
 
-    /// Has the witness refuse its vote to partitions without this change.
+    /// Asks the witness to refuse its vote to partitions that lack this change.
     pub fn record(&mut self, revision: Revision) {
         let Some(connection) = self.connection.as_mut().filter(|connection| connection.extended) else {
             return;
@@ -361,7 +363,7 @@ impl Client {
         let (Some(connection), Some(settings)) = (&mut self.connection, &self.settings) else { return };
         (connection.next_echo, connection.unasked) =
             (self.now + settings.heartbeat_ms / ECHOES_PER_HEARTBEAT, 0);
-        // With this algorithm corosync-qnetd reconsiders only when it is asked.
+        // With this algorithm, corosync-qnetd reconsiders its vote only on request.
         let asks = settings.algorithm == Algorithm::LastManStanding
             && connection.reported
             && !connection.extended
@@ -445,7 +447,7 @@ impl Client {
             (Tls::Off, Tls::Required) => return Err("it requires TLS".to_owned()),
             (own, _) => own != Tls::Off && offered != Tls::Off,
         };
-        // They would pass for bytes that TLS has protected.
+        // Bytes that are already buffered would be mistaken for data that TLS has protected.
         if !connection.decoder.take_rest().is_empty() {
             return Err("it sends data before the handshake".to_owned());
         }

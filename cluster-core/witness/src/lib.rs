@@ -1,7 +1,9 @@
 //! The witness of a cluster (a quorum device): corosync-qnetd's protocol, and both of its ends as state machines.
 //!
-//! There are no sockets, clocks or files here. `rhapsody-core` and the simulation pass in bytes and the time, and carry
-//! out the outputs. `docs/internals/protocol.md` explains the leases, and the extension by which the witness remembers.
+//! There are no sockets, clocks or files here. `rhapsody-core` and the simulation pass in bytes and the time, and
+//! carry out the outputs. `docs/internals/protocol.md` explains the leases, and the extension by which the witness
+//! persists the latest change. Start reading at [`client::Client`] or [`server::Server`]; [`message`] has the wire
+//! format.
 
 pub mod client;
 pub mod message;
@@ -27,7 +29,7 @@ pub struct Settings {
     pub votes: u32,
     pub algorithm: Algorithm,
     pub tie_breaker: TieBreaker,
-    /// Of two equal partitions, the one that had the vote keeps it.
+    /// Between two equal partitions, the one that had the vote keeps it.
     pub keep_active: bool,
     /// The witness drops a client that is silent for 1.5 times this.
     pub heartbeat_ms: u64,
@@ -50,9 +52,9 @@ impl Settings {
 #[serde(default)]
 pub struct Heuristics {
     pub commands: Vec<String>,
-    /// For the run after a change of members.
+    /// The timeout of the run after a change of members.
     pub sync_timeout_ms: u64,
-    /// For regular runs.
+    /// The timeout of regular runs.
     pub timeout_ms: u64,
     /// `None`: there are no regular runs.
     pub interval_ms: Option<u64>,
@@ -106,7 +108,7 @@ impl Position {
     }
 }
 
-/// What the vote means to a partition.
+/// The effect of the vote on a partition's quorum.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Need {
     /// It has no quorum even with the vote.
@@ -128,8 +130,8 @@ pub struct Partition {
 /// The vote for one partition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grant {
-    /// The first and last view number that may use it; later grants have higher ones. `None` from a witness that
-    /// remembers nothing.
+    /// The first and last view number that may use it; later grants have higher ones. `None` from a witness without
+    /// persistent state.
     pub views: Option<(u64, u64)>,
 }
 

@@ -261,7 +261,7 @@ fn whole<T: Value>(mut bytes: &[u8]) -> Option<T> {
 
 macro_rules! options {
     ($($(#[$doc:meta])* $number:literal $name:ident: $type:ty,)*) => {
-        /// The receiver checks that the options it needs are there.
+        /// A message with its options. The receiver must check that those it needs are present.
         #[derive(Debug, Clone, Default, PartialEq, Eq)]
         pub struct Message {
             pub kind: Kind,

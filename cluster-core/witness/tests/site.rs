@@ -1,4 +1,4 @@
-//! Clients and a server, joined by connections without delay.
+//! A test fixture: clients and a server, joined by connections without delay.
 
 use rhapsody_witness::client::{self, Answer, Client, Identity};
 use rhapsody_witness::server::{self, ClusterId, Memory, Server};
@@ -36,7 +36,7 @@ pub struct Site {
 }
 
 impl Site {
-    /// A whole cluster that has the vote.
+    /// Builds a whole cluster, and runs until it has the vote.
     pub fn new(server: Server, nodes: NodeId, settings: &Settings) -> Site {
         let mut site = Site { server, ..Site::default() };
         let all: Vec<NodeId> = (1..=nodes).collect();
@@ -59,7 +59,7 @@ impl Site {
         self.clients.entry(node).or_default()
     }
 
-    /// The members have the [`FIRST`] configuration.
+    /// Forms a partition whose members have the [`FIRST`] configuration.
     pub fn form(&mut self, members: &[NodeId], need: Need) {
         self.views += 1;
         let partition =
@@ -87,7 +87,7 @@ impl Site {
             .collect()
     }
 
-    /// Only the clients that can reach it notice at once.
+    /// Restarts the witness. Only the clients that can reach it notice at once.
     pub fn replace_server(&mut self, server: Server) {
         self.server = server;
         for (node, connection) in self.connections.clone() {

@@ -1,4 +1,4 @@
-//! Which partition gets the vote, and when.
+//! Tests which partition gets the vote, and when.
 
 use crate::site::{FIRST, LEASE_MS, Site, settings};
 use rhapsody_witness::client::Answer;
@@ -7,7 +7,7 @@ use rhapsody_witness::{Algorithm, Heuristics, Need, Revision, Settings, TieBreak
 
 const CHANGE: Revision = Revision { made_in: (20, 1), version: (0, 2), ..FIRST };
 
-fn pair(settings: &Settings) -> Site {
+fn two_nodes(settings: &Settings) -> Site {
     Site::new(Server::new(0, []), 2, settings)
 }
 
@@ -32,7 +32,7 @@ fn the_tie_breaker_decides_between_equal_halves() {
 
 #[test]
 fn heuristics_beat_the_tie_breaker_and_move_the_vote() {
-    let mut site = pair(&with_heuristics());
+    let mut site = two_nodes(&with_heuristics());
     site.unhealthy = [1].into();
     site.split(&[&[1], &[2]]);
     assert_eq!(site.holders(), [2]);
@@ -80,7 +80,7 @@ fn two_partitions_never_count_the_vote_together() {
 
 #[test]
 fn a_partition_without_the_last_change_is_refused_until_it_is_forced() {
-    let mut site = pair(&settings());
+    let mut site = two_nodes(&settings());
     site.split(&[&[1], &[2]]);
     let (_, last_view) = site.client(1).grant().unwrap().views.unwrap();
     site.client(1).record(CHANGE);
@@ -98,7 +98,7 @@ fn a_partition_without_the_last_change_is_refused_until_it_is_forced() {
 #[test]
 fn a_change_is_confirmed_only_to_the_holder_and_from_the_disk() {
     for (node, disk_hangs) in [(2, false), (1, true)] {
-        let mut site = pair(&settings());
+        let mut site = two_nodes(&settings());
         site.split(&[&[1], &[2]]);
         site.disk_hangs = disk_hangs;
         site.client(node).record(CHANGE);
@@ -108,8 +108,8 @@ fn a_change_is_confirmed_only_to_the_holder_and_from_the_disk() {
 }
 
 #[test]
-fn a_whole_cluster_replaces_what_was_remembered_under_its_name() {
-    let mut site = pair(&settings());
+fn a_whole_cluster_replaces_the_state_stored_under_its_name() {
+    let mut site = two_nodes(&settings());
     site.client(1).record(CHANGE);
     site.split(&[&[1], &[2]]);
     assert_eq!(site.client(1).answer(), Answer::Stale);
@@ -121,7 +121,7 @@ fn a_whole_cluster_replaces_what_was_remembered_under_its_name() {
 
 #[test]
 fn clients_must_agree_with_their_cluster() {
-    let mut site = pair(&settings());
+    let mut site = two_nodes(&settings());
     site.add_cluster("other", &[3], &Settings { tls: Tls::Off, ..settings() });
     site.add_cluster("site", &[4], &Settings { tls: Tls::Off, ..settings() });
     site.add_cluster("site", &[5], &Settings { tie_breaker: TieBreaker::Highest, ..settings() });
@@ -132,7 +132,7 @@ fn clients_must_agree_with_their_cluster() {
 
 #[test]
 fn connections_are_bounded_and_displace_no_client() {
-    let mut site = pair(&settings());
+    let mut site = two_nodes(&settings());
     (1000..1100).for_each(|id| site.server.accept(site.now, id, String::new()));
     let closed = site.server.take_outputs().into_iter().filter(|output| matches!(output, Output::Close(_)));
     assert_eq!(closed.count(), 100 - HANDSHAKES_MAX);
@@ -143,7 +143,7 @@ fn connections_are_bounded_and_displace_no_client() {
 
 #[test]
 fn a_failing_disk_is_reported_and_votes_stay_ordered() {
-    let mut site = pair(&settings());
+    let mut site = two_nodes(&settings());
     site.disk_hangs = true;
     site.split(&[&[1], &[2]]);
     site.run(400);

@@ -24,7 +24,7 @@ pub struct Cluster {
     clients: BTreeMap<NodeId, Client>,
     /// The last winner, with its view numbers.
     winner: Option<(Partition, (u64, u64))>,
-    /// A holder that is no longer connected may count the vote until then.
+    /// A holder that has disconnected may count the vote until this time.
     reserved_until: Option<u64>,
 }
 
@@ -44,14 +44,14 @@ pub struct Client {
     pub health: Health,
     /// An administrator accepts the loss of changes. It counts for one grant.
     pub forced: bool,
-    /// What it was sent for its current partition.
+    /// The decision that was sent for its current partition.
     pub decision: Option<Decision>,
     heard_at: u64,
-    /// Of the last vote sent.
+    /// The sequence number of the last vote that was sent.
     sequence: u32,
     /// It got the vote, and has not confirmed a refusal since.
     may_hold: bool,
-    /// The reply to its last record, until that is on disk.
+    /// The reply to its last `Record`, held back until the change is on disk.
     receipt: Option<Vec<u8>>,
 }
 
@@ -94,7 +94,7 @@ impl Client {
         out.push(Output::Send(self.connection, message.encode()));
     }
 
-    /// The vote for the reply. Decisions always follow as messages of their own.
+    /// Handles a node list, and returns the vote for the reply. Decisions always follow as separate messages.
     fn handle_list(&mut self, message: &Message, node: NodeId) -> Option<Vote> {
         let nodes: BTreeSet<NodeId> = message.nodes.iter().copied().collect();
         match message.list? {

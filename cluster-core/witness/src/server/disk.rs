@@ -4,31 +4,31 @@
 
 use super::Memory;
 
-/// Enough for several hundred votes.
+/// The view numbers that each write reserves, enough for several hundred votes.
 const VIEWS_AHEAD: u64 = 4096;
-/// A vote waits this long for a write that it can do without.
+/// A vote waits this long for a write that is not required.
 const WAIT_MS: u64 = 300;
 /// A write that takes this long is reported.
 const FAILING_MS: u64 = 3000;
 
 #[derive(Debug, Default)]
 pub struct Disk {
-    /// The numbers of the last write that was requested, that no vote can do without, and that is done.
+    /// Write numbers: the last one requested, the last one that a vote requires, and the last one completed.
     requested: u64,
     required: u64,
     written: u64,
     /// The highest view number in the last write, and on the disk.
     requested_views: u64,
     written_views: u64,
-    /// Since when a write is awaited.
+    /// The time since which a write has been pending without progress.
     busy_since: Option<u64>,
     is_overdue: bool,
-    /// The host has found it full or read-only.
+    /// The disk was found to be full or read-only.
     pub is_unwritable: bool,
 }
 
 impl Disk {
-    /// The number of the write, and its content.
+    /// Registers a write. Returns its number and its content.
     pub fn begin_write(&mut self, now: u64, memory: Memory) -> (u64, Memory) {
         self.requested += 1;
         self.requested_views = memory.views.saturating_add(VIEWS_AHEAD);
@@ -48,7 +48,7 @@ impl Disk {
         }
     }
 
-    /// Nothing is reserved yet: an earlier process may have used all stored numbers.
+    /// Whether this process has yet to reserve view numbers. An earlier process may have used all stored ones.
     pub fn is_untested(&self) -> bool {
         self.requested == 0
     }

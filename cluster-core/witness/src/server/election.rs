@@ -1,4 +1,4 @@
-//! Which partition of a cluster should have the vote.
+//! Chooses the partition of a cluster that should have the vote.
 
 use super::Memory;
 use super::cluster::Client;
@@ -14,8 +14,8 @@ pub struct Candidate {
     /// It needs the vote on every member, and not all are connected.
     pub awaits_members: bool,
     pub is_stale: bool,
-    /// It lacks what the witness remembers, but has all nodes or an administrator's consent. A cluster that was set up
-    /// again under its old name is such a case.
+    /// It lacks the change that the witness has persisted, but has all nodes or an administrator's consent. A cluster
+    /// that was set up again under its old name is such a case.
     pub overrides_memory: bool,
     /// Its configuration and the version of its corosync.conf; `None` from clients without the extension.
     pub latest: Option<(Revision, u64)>,
@@ -23,7 +23,7 @@ pub struct Candidate {
     rank: Option<Rank>,
 }
 
-/// Compared in the order of the fields.
+/// The higher rank wins. The fields are compared in order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_majority: bool,
@@ -40,7 +40,7 @@ pub fn candidates(clients: &BTreeMap<NodeId, Client>, memory: &Memory) -> Option
     let mut found: Vec<Candidate> = Vec::new();
     for (node, client) in clients {
         match &client.partition {
-            // It has reconnected, and is running its heuristics.
+            // A holder has reconnected, and is still running its heuristics.
             None if memory.holders.contains(node) => return None,
             Some(partition) if found.iter().all(|known| known.partition != *partition) => {
                 let members: Vec<&Client> =

@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Clients without a certificate may take half of these.
 pub const CLIENTS_MAX: usize = 256;
-/// Connections that have not finished the handshake.
+/// The limit of connections that have not finished the handshake.
 pub const HANDSHAKES_MAX: usize = 32;
-/// With certificates, and as many without.
+/// The limit of clusters with certificates, and separately of those without.
 const CLUSTERS_MAX: usize = 512;
 const HANDSHAKE_MS: u64 = 10_000;
 /// A handshake that has taken this long makes room for a new one.
@@ -25,14 +25,15 @@ const REQUEST_BYTES_MAX: usize = 8192;
 
 pub type ConnectionId = u64;
 
-/// Clients without a certificate cannot change what is remembered for those with one.
+/// Identifies a cluster. `authenticated` is part of it, so that clients without a certificate cannot change the state
+/// of those with one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ClusterId {
     pub name: String,
     pub authenticated: bool,
 }
 
-/// What the witness persists for a cluster.
+/// The state that the witness persists for a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Memory {
@@ -80,10 +81,10 @@ struct Connection {
     address: String,
     decoder: Decoder,
     accepted_at: u64,
-    /// From the hello on.
+    /// Set by the client's hello.
     cluster: Option<ClusterId>,
     own_client: bool,
-    /// From the end of the handshake on.
+    /// Set at the end of the handshake.
     node: Option<NodeId>,
 }
 
@@ -121,7 +122,7 @@ impl Server {
         }
     }
 
-    /// Also for a connection that the client has closed.
+    /// Closes a connection. Call it also for one that the client has closed.
     pub fn close(&mut self, now: u64, id: ConnectionId, reason: &str) {
         let Some(connection) = self.connections.remove(&id) else { return };
         self.outputs.push(Output::Close(id));
