@@ -7,16 +7,16 @@ use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair};
 use std::collections::BTreeMap;
 
 const TIMEOUT_MS: u64 = 30_000;
-/// As `date` takes it.
+/// The default timestamp format, in the syntax of `date`.
 const TIMESTAMP: &str = "%H:%M:%S.%06N";
 
-/// The account that Pacemaker runs them by, and what is used where there is none.
+/// Alerts run as this account, as in Pacemaker, or as [`NOBODY`] if it does not exist.
 const ACCOUNT: &str = "hacluster";
 const NOBODY: &str = "65534";
-/// What agents take the version of Pacemaker for: the one that the tools print.
+/// The Pacemaker version that is reported to agents. It is the one that the tools print.
 const VERSION: &str = "3.0.2";
 
-/// What happened, by the word that agents know.
+/// The kind of an alert, which agents get as `CRM_alert_kind`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Kind {
@@ -54,7 +54,7 @@ impl Kind {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Target {
-    /// Of the alert and of the recipient.
+    /// The ids of the alert and of the recipient, separated by a space.
     pub id: String,
     pub path: String,
     pub recipient: Option<String>,
@@ -88,7 +88,7 @@ impl Target {
     }
 }
 
-/// From the id of a [`Target`]: that of its recipient, or of an alert without any.
+/// Extracts the recipient's id from the id of a [`Target`], or the alert's id if it has no recipient.
 pub fn subject(target: &str) -> &str {
     target.split_whitespace().next_back().unwrap_or_default()
 }
@@ -111,7 +111,7 @@ pub fn as_account(mut setpriv: Command, program: &str) -> Command {
     setpriv.arg("--").arg(program)
 }
 
-/// Has setpriv run the agent as the account that `passwd` has for it, with that account's home.
+/// Makes setpriv run the agent as the alerts' account from `passwd`, with that account's home.
 fn set_account(command: &mut Command, passwd: &str) {
     let entry =
         passwd.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|entry| entry[0] == ACCOUNT);
@@ -142,7 +142,7 @@ pub fn targets(cib: &Cib, kind: Kind, name: Option<&str>, now: i64) -> Vec<Targe
     found
 }
 
-/// Without a selection: everything but attributes.
+/// Whether an alert selects this event. Without a `select` element, it gets everything but attributes.
 fn wants(cib: &Cib, alert: Element, kind: Kind, name: Option<&str>) -> bool {
     let Some(element) = kind.select() else { return true };
     let Some(select) = cib.child(alert, "select") else { return kind != Kind::Attribute };
@@ -159,7 +159,7 @@ struct Settings {
 }
 
 impl Settings {
-    /// What stands at a recipient goes before what stands at its alert.
+    /// Adds the settings of an element. Those of a recipient are added last, and override those of its alert.
     fn with(mut self, cib: &Cib, at: Element, now: i64) -> Settings {
         let rules = RuleContext::at(now);
         let of = |kind: &str| {

@@ -1,4 +1,4 @@
-//! An agent's action run here and now, for somebody who wants to see what it says.
+//! Runs an agent's action directly on this machine, for a user who wants to see its output.
 
 use crate::exec::{self, Command, End, Finished};
 use crate::installed::{Installed, ocf_environment};
@@ -7,11 +7,11 @@ use crate::{local_secrets, lsb};
 use rhapsody_agents_catalog::AgentName;
 use std::collections::BTreeMap;
 
-/// What to run, of which resource.
+/// An action, and the resource that it is run for.
 #[derive(Debug, Clone)]
 pub struct Call<'a> {
     pub agent: &'a AgentName,
-    /// As agents call it: `start`, `stop`, `monitor`, `promote`, `demote`.
+    /// The agent's name for the action: `start`, `stop`, `monitor`, `promote` or `demote`.
     pub action: &'a str,
     /// The resource's id.
     pub instance: &'a str,
@@ -23,12 +23,12 @@ pub struct Call<'a> {
 }
 
 impl Installed {
-    /// Runs the action; None when there is no such agent on this machine. Exit codes are those of OCF for all kinds.
+    /// Runs the action. `None` if the agent is not installed. Exit codes are translated to OCF for all classes.
     pub fn call(&self, call: &Call<'_>) -> Option<Finished> {
         self.call_announced(call, |_| ())
     }
 
-    /// The same; `started` gets the agent's process id.
+    /// Like [`call`](Self::call), and passes the agent's process id to `started`.
     pub fn call_announced(&self, call: &Call<'_>, started: impl FnOnce(u32)) -> Option<Finished> {
         let (kind, is_monitor) = (&call.agent.kind, call.action == "monitor");
         let script = |path| Command::new(path).arg(if is_monitor { "status" } else { call.action });
@@ -59,7 +59,7 @@ impl Installed {
         }
         let mut command =
             Command { args, ..Command::new(program) }.arg(call.action).timeout_ms(call.timeout_ms);
-        // Room for a trace of the shell.
+        // Leaves room for a shell trace.
         command.stderr_bytes_max = 4 << 20;
         call.surroundings.give(&mut command);
         command = ocf_environment(command, call.agent, self.ocf_root())
@@ -88,7 +88,8 @@ mod tests {
     fn a_stopped_init_script_is_reported_as_not_running() {
         let root = std::env::temp_dir().join(format!("rhapsody-by-hand-{}", std::process::id()));
         let surroundings = &Surroundings::find(&root, &root, root.join("tmp"), Some(&root));
-        // A script that is written here could still be open in a child of another test.
+        // Existing programs serve as scripts, because a newly written one could still be open in a child of another
+        // test.
         for (script, action, rc) in
             [("/bin/false", "monitor", 7), ("/bin/false", "start", 1), ("/bin/true", "monitor", 0)]
         {

@@ -1,15 +1,16 @@
-//! The state in which an agent finds itself: what a daemon has changed for itself is put back
-//! between fork and exec. The one unsafe place of this crate, because that code runs in the child
-//! of a possibly threaded process and may only make async-signal-safe calls (all below are).
+//! Resets the process state that a daemon has changed, between the fork and the exec of an agent.
+//!
+//! This is the only unsafe code of the crate. It runs in the child of a process that may have threads, so it makes
+//! only async-signal-safe calls.
 
 #![allow(unsafe_code)]
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-/// Own process group, default signals and mask, default scheduling and OOM score, umask 022, no
-/// inherited descriptors but the three standard ones.
-pub(crate) fn ordinary(command: &mut Command) {
+/// Gives the child its own process group, default signal handlers and mask, default scheduling and OOM score, and
+/// umask 022. It inherits only the three standard descriptors.
+pub(crate) fn reset_state(command: &mut Command) {
     command.process_group(0);
     // SAFETY: only async-signal-safe system calls, no allocation, no lock.
     unsafe {
@@ -24,16 +25,17 @@ pub(crate) fn ordinary(command: &mut Command) {
             libc::sigemptyset(none.as_mut_ptr());
             libc::sigprocmask(libc::SIG_SETMASK, none.as_ptr(), std::ptr::null_mut());
             if libc::sched_getscheduler(0) != libc::SCHED_OTHER {
-                let ordinary = libc::sched_param { sched_priority: 0 };
-                libc::sched_setscheduler(0, libc::SCHED_OTHER, &ordinary);
+                let default = libc::sched_param { sched_priority: 0 };
+                libc::sched_setscheduler(0, libc::SCHED_OTHER, &default);
             }
             let score = libc::open(c"/proc/self/oom_score_adj".as_ptr(), libc::O_WRONLY | libc::O_CLOEXEC);
             if score >= 0 {
                 libc::write(score, c"0".as_ptr().cast(), 1);
                 libc::close(score);
             }
-            // Closed by the exec and not here: the pipe on which std reports a failed exec is among
-            // them. Kernels before 5.11 refuse the flag; there everything of ours is close-on-exec.
+            // The descriptors are closed by the exec instead of here, because they include the pipe on which std
+            // reports a failed exec. Kernels before 5.11 refuse the flag, but our own descriptors are all
+            // close-on-exec anyway.
             libc::syscall(libc::SYS_close_range, 3u32, u32::MAX, libc::CLOSE_RANGE_CLOEXEC);
             Ok(())
         });

@@ -4,7 +4,7 @@
 use rhapsody_host::Paths;
 use std::collections::BTreeMap;
 
-/// Set by systemd for the daemon itself. The locale is left out because agents parse what programs print.
+/// systemd sets these for the daemon itself. The locale is left out because agents parse the output of programs.
 const NOT_INHERITED: [&str; 16] = [
     "HOME",
     "INVOCATION_ID",
@@ -35,7 +35,8 @@ pub(crate) fn load(paths: &Paths) -> BTreeMap<String, String> {
     variables
 }
 
-/// Nothing unless systemd has started this process: agents must not depend on the shell of whoever did.
+/// The variables to pass on. There are none unless systemd has started this process, because agents must not depend
+/// on a user's shell.
 fn inherited(mut own: BTreeMap<String, String>) -> BTreeMap<String, String> {
     let is_service = own.contains_key("INVOCATION_ID");
     let matches = |name: &str, pattern: &str| match pattern {

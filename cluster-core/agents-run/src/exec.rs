@@ -1,13 +1,12 @@
-//! One program run to its end: bounded in time, in output, and in what it inherits.
+//! Runs one program to its end, with limits on its time, its output, and what it inherits.
 //!
-//! The program gets exactly the environment it is given, its own process group and an ordinary
-//! state (see `child`). Its output is read as it comes, so that it never blocks on a full pipe, and
-//! kept up to a bound: the beginning of stdout, the end of stderr (where the reason of a failure
-//! stands). On a timeout the whole process group is asked to end (SIGTERM) and, when that has not
-//! helped within a grace time, killed; what a program leaves running after its own end (a daemon
-//! it has started) is left alone and not waited for.
+//! The program gets exactly the given environment, its own process group, and a default process state (see `child`).
+//! Its output is read continuously, so that it never blocks on a full pipe. Only the beginning of stdout is kept, and
+//! the end of stderr, which has the reason of a failure. At a timeout the process group gets SIGTERM, and SIGKILL
+//! after a grace period. Processes that outlive a normal exit, such as a daemon that the program has started, are
+//! neither killed nor awaited.
 //!
-//! It knows nothing of agents but one thing: the line `ocf-exit-reason:...` on stderr.
+//! The only convention of agents that this module knows is the line `ocf-exit-reason:...` on stderr.
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open};
@@ -19,7 +18,7 @@ use std::path::PathBuf;
 use std::process::{self, Stdio};
 use std::time::{Duration, Instant};
 
-/// What to run.
+/// A program with its input and its limits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Command {
     pub program: PathBuf,
@@ -29,16 +28,17 @@ pub struct Command {
     /// Written to stdin, which is empty otherwise.
     pub stdin: Option<String>,
     pub timeout_ms: u64,
-    /// How long after SIGTERM the group is killed.
+    /// The time from SIGTERM until the process group is killed.
     pub grace_ms: u64,
-    /// So much of stdout is kept, from its beginning.
+    /// The number of bytes that are kept from the beginning of stdout.
     pub stdout_bytes_max: usize,
-    /// So much of stderr is kept, from its end.
+    /// The number of bytes that are kept from the end of stderr.
     pub stderr_bytes_max: usize,
 }
 
 impl Command {
-    /// With an ordinary environment and ordinary bounds (20 s, 5 s grace, 64 KiB).
+    /// A command with a minimal environment and the default limits: a timeout of 20 s, 5 s of grace, and 64 KiB of
+    /// each stream.
     pub fn new(program: impl Into<PathBuf>) -> Command {
         let env = [("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"), ("LANG", "C")];
         Command {
@@ -69,28 +69,28 @@ impl Command {
     }
 }
 
-/// How it ended.
+/// How a program has ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum End {
     Exited(i32),
-    /// By a signal that was not ours.
+    /// It was killed by a signal that this module did not send.
     Signaled(i32),
-    /// Our signals ended it.
+    /// It exceeded its timeout.
     TimedOut,
     /// There is no such program.
     Missing(String),
-    /// It is there but cannot be executed by us.
+    /// It exists, but this process cannot execute it.
     Denied(String),
-    /// The system could not start it now.
+    /// The system could not start it, for example for lack of memory or descriptors.
     NotStarted(String),
 }
 
-/// What came of it.
+/// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finished {
     pub end: End,
-    /// The beginning of stdout; bytes that are no text are replaced.
+    /// The beginning of stdout. Invalid UTF-8 is replaced.
     pub stdout: String,
     /// The end of stderr.
     pub stderr: String,
@@ -100,28 +100,29 @@ pub struct Finished {
 }
 
 impl Finished {
-    /// What the agent said last about why it failed (`ocf-exit-reason:` on stderr).
+    /// The last `ocf-exit-reason:` line on stderr, without that prefix.
     pub fn exit_reason(&self) -> Option<&str> {
         let reason = self.stderr.lines().rev().find_map(|line| line.strip_prefix("ocf-exit-reason:"))?;
         Some(reason.trim()).filter(|reason| !reason.is_empty())
     }
 }
 
-/// Runs it and waits for its end.
+/// Runs a command and waits for its end.
 pub fn run(command: &Command) -> Finished {
     run_announced(command, |_| ())
 }
 
-/// Runs it; `started` is told the process id (also the id of its process group) once it runs.
+/// Like [`run`]. Once the program runs, `started` is called with its process id, which is also that of its process
+/// group.
 pub fn run_announced(command: &Command, started: impl FnOnce(u32)) -> Finished {
     let begin = Instant::now();
-    let mut stdout = Kept::beginning(command.stdout_bytes_max);
-    let mut stderr = Kept::end(command.stderr_bytes_max);
+    let mut stdout = Capture::beginning(command.stdout_bytes_max);
+    let mut stderr = Capture::end(command.stderr_bytes_max);
     let end = match spawn(command) {
         Ok(child) => {
             started(child.id());
             let group = Pid::from_child(&child);
-            attend(child, command, begin, &mut stdout, &mut stderr).unwrap_or_else(|error| {
+            supervise(child, command, begin, &mut stdout, &mut stderr).unwrap_or_else(|error| {
                 // The caller may retry, and two calls must not overlap.
                 let _ = kill_process_group(group, Signal::KILL);
                 End::NotStarted(format!("lost sight of it: {error}"))
@@ -143,14 +144,14 @@ fn spawn(command: &Command) -> io::Result<process::Child> {
     prepared.args(&command.args).env_clear().envs(&command.env).current_dir("/");
     prepared.stdin(if command.stdin.is_some() { Stdio::piped() } else { Stdio::null() });
     prepared.stdout(Stdio::piped()).stderr(Stdio::piped());
-    crate::child::ordinary(&mut prepared);
+    crate::child::reset_state(&mut prepared);
     prepared.spawn()
 }
 
 fn not_started(command: &Command, error: &io::Error) -> End {
     let text = format!("{}: {error}", command.program.display());
     match error.kind() {
-        // An interpreter that is not there is the same error as a program that is not there.
+        // A missing interpreter causes the same error as a missing program.
         io::ErrorKind::NotFound if command.program.exists() => {
             End::Missing(format!("{}: its interpreter is not installed", command.program.display()))
         }
@@ -165,20 +166,20 @@ fn not_started(command: &Command, error: &io::Error) -> End {
     }
 }
 
-/// Which of our signals it has been sent.
+/// The last signal that was sent to the process group after the timeout.
 #[derive(Clone, Copy, PartialEq)]
-enum Asked {
+enum Sent {
     Nothing,
     Terminate,
     Kill,
 }
 
-fn attend(
+fn supervise(
     mut child: process::Child,
     command: &Command,
     begin: Instant,
-    stdout: &mut Kept,
-    stderr: &mut Kept,
+    stdout: &mut Capture,
+    stderr: &mut Capture,
 ) -> io::Result<End> {
     let group = Pid::from_child(&child);
     let ended = pidfd_open(group, PidfdFlags::empty())?;
@@ -192,11 +193,11 @@ fn attend(
     for pipe in [out.as_ref().map(|p| p.as_fd()), err.as_ref().map(|p| p.as_fd())].into_iter().flatten() {
         rustix::io::ioctl_fionbio(pipe, true)?;
     }
-    let mut asked = Asked::Nothing;
+    let mut sent = Sent::Nothing;
     let mut deadline = begin.checked_add(Duration::from_millis(command.timeout_ms));
     loop {
         let mut waits = vec![PollFd::new(&ended, PollFlags::IN)];
-        let mut of = [usize::MAX; 3];
+        let mut poll_index = [usize::MAX; 3];
         let streams: [(Option<rustix::fd::BorrowedFd<'_>>, PollFlags); 3] = [
             (input.as_ref().map(|p| p.as_fd()), PollFlags::OUT),
             (out.as_ref().map(|p| p.as_fd()), PollFlags::IN),
@@ -204,7 +205,7 @@ fn attend(
         ];
         for (slot, (stream, flags)) in streams.into_iter().enumerate() {
             if let Some(fd) = stream {
-                of[slot] = waits.len();
+                poll_index[slot] = waits.len();
                 waits.push(PollFd::from_borrowed_fd(fd, flags));
             }
         }
@@ -216,7 +217,7 @@ fn attend(
             Err(error) => return Err(error.into()),
         }
         let ready: Vec<bool> = waits.iter().map(|wait| !wait.revents().is_empty()).collect();
-        let hit = |slot: usize| ready.get(of[slot]).copied().unwrap_or(false);
+        let hit = |slot: usize| ready.get(poll_index[slot]).copied().unwrap_or(false);
         let (write, read_out, read_err) = (hit(0), hit(1), hit(2));
         if write && !feed(&mut input, &mut unwritten) {
             input = None;
@@ -228,48 +229,50 @@ fn attend(
             err = None;
         }
         if ready[0] {
-            // What it had written before its end; not what its daemons may go on writing.
+            // Reads what the program wrote before its exit, without waiting for output from its daemons.
             stdout.fill(&mut out, READ_LAST);
             stderr.fill(&mut err, READ_LAST);
-            if asked != Asked::Nothing {
-                // Not reaped yet, so the id of the group is still its own.
+            if sent != Sent::Nothing {
+                // The child is not reaped yet, so the id of its group cannot have been reused.
                 let _ = kill_process_group(group, Signal::KILL);
             }
             let status = child.wait()?;
-            return Ok(match (asked, status.code()) {
-                (Asked::Nothing, Some(code)) => End::Exited(code),
-                (Asked::Nothing, None) => {
+            return Ok(match (sent, status.code()) {
+                (Sent::Nothing, Some(code)) => End::Exited(code),
+                (Sent::Nothing, None) => {
                     End::Signaled(std::os::unix::process::ExitStatusExt::signal(&status).unwrap_or(0))
                 }
                 _ => End::TimedOut,
             });
         }
         if deadline.is_some_and(|at| Instant::now() >= at) {
-            let (signal, next) = match asked {
-                Asked::Nothing => (Signal::TERM, Asked::Terminate),
-                Asked::Terminate => (Signal::KILL, Asked::Kill),
-                // In the kernel (a hung mount): it will go when the kernel lets it. Nobody waits.
-                Asked::Kill => {
+            let (signal, next) = match sent {
+                Sent::Nothing => (Signal::TERM, Sent::Terminate),
+                Sent::Terminate => (Signal::KILL, Sent::Kill),
+                // It is stuck in the kernel, as on a hung mount. It will die when the call returns, and is not
+                // awaited.
+                Sent::Kill => {
                     return Ok(End::TimedOut);
                 }
             };
             let _ = kill_process_group(group, signal);
-            // A stopped process would not take the request to end.
+            // A stopped process would not handle SIGTERM.
             let _ = kill_process_group(group, Signal::CONT);
-            asked = next;
+            sent = next;
             deadline = Some(Instant::now() + Duration::from_millis(command.grace_ms));
         }
     }
 }
 
-/// The kernel does not count against a wait the time for which this process is stopped; the agent's timeout does.
+/// The longest single `poll`. Its timeout does not count the time for which this process is stopped, but the agent's
+/// must.
 const WAIT_MAX: Duration = Duration::from_millis(500);
-/// So much is read from one stream before the others and the clock get their turn.
+/// The limit for one read from a stream, before the other streams and the deadline are checked.
 const READ_ROUND: usize = 256 << 10;
-/// So much at most is taken after the end (a pipe holds 64 KiB, by an administrator's will 1 MiB).
+/// The limit for the last read after the exit. A pipe holds 64 KiB by default, and can be raised to 1 MiB.
 const READ_LAST: usize = 1 << 20;
 
-/// Writes what the pipe takes; false when there is nothing more to write or nobody to read it.
+/// Writes as much as the pipe accepts. Returns false if all is written, or the reader has closed it.
 fn feed(input: &mut Option<process::ChildStdin>, unwritten: &mut &[u8]) -> bool {
     let Some(pipe) = input else { return false };
     while !unwritten.is_empty() {
@@ -285,26 +288,26 @@ fn feed(input: &mut Option<process::ChildStdin>, unwritten: &mut &[u8]) -> bool 
 }
 
 /// The kept part of one stream.
-struct Kept {
+struct Capture {
     bytes: Vec<u8>,
     bytes_max: usize,
     from_end: bool,
     cut: bool,
 }
 
-impl Kept {
-    fn beginning(bytes_max: usize) -> Kept {
-        Kept { bytes: Vec::new(), bytes_max, from_end: false, cut: false }
+impl Capture {
+    fn beginning(bytes_max: usize) -> Capture {
+        Capture { bytes: Vec::new(), bytes_max, from_end: false, cut: false }
     }
 
-    fn end(bytes_max: usize) -> Kept {
-        Kept { bytes: Vec::new(), bytes_max, from_end: true, cut: false }
+    fn end(bytes_max: usize) -> Capture {
+        Capture { bytes: Vec::new(), bytes_max, from_end: true, cut: false }
     }
 
-    fn take(&mut self, chunk: &[u8]) {
+    fn append(&mut self, chunk: &[u8]) {
         if self.from_end {
             self.bytes.extend_from_slice(chunk);
-            // Dropped in larger pieces, so that a flood is not moved byte by byte.
+            // The excess is dropped in large pieces, so that a flood does not move the buffer at each read.
             if self.bytes.len() > self.bytes_max.saturating_mul(2).max(8192) {
                 self.drop_excess();
             }
@@ -321,7 +324,7 @@ impl Kept {
         self.bytes.drain(..excess);
     }
 
-    /// Reads what is there, at most `bytes_max`; false at the end of the stream.
+    /// Reads at most `bytes_max` of the available data. Returns false at the end of the stream.
     fn fill(&mut self, pipe: &mut Option<impl Read>, bytes_max: usize) -> bool {
         let Some(pipe) = pipe else { return false };
         let mut chunk = [0; 16 << 10];
@@ -331,7 +334,7 @@ impl Kept {
                 Ok(0) => return false,
                 Ok(n) => {
                     seen += n;
-                    self.take(&chunk[..n]);
+                    self.append(&chunk[..n]);
                 }
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return error.kind() == io::ErrorKind::WouldBlock,

@@ -1,3 +1,5 @@
+//! Tests the limits and the process state of a run, with shell scripts.
+
 use super::*;
 
 fn sh(script: &str) -> Command {
@@ -8,14 +10,14 @@ fn sh(script: &str) -> Command {
 
 fn alive(pid: u32) -> bool {
     let state = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    // Zombies wait for a parent of theirs and are not alive.
+    // A zombie only waits to be reaped, and does not count as alive.
     state.rsplit(')').next().is_some_and(|rest| !rest.is_empty() && !rest.trim_start().starts_with('Z'))
 }
 
-/// Killed it is; when it is gone is up to the kernel.
+/// Waits for a killed process to disappear, which the kernel does asynchronously.
 fn gone(pid: u32) -> bool {
-    let give_up = Instant::now() + Duration::from_secs(5);
-    while alive(pid) && Instant::now() < give_up {
+    let deadline = Instant::now() + Duration::from_secs(5);
+    while alive(pid) && Instant::now() < deadline {
         std::thread::yield_now();
     }
     !alive(pid)
@@ -56,7 +58,7 @@ fn a_flood_is_read_but_not_kept() {
 }
 
 #[test]
-fn output_that_is_no_text() {
+fn invalid_utf8_in_the_output_is_replaced() {
     let done = run(&sh("printf '\\377\\376ok'"));
     assert!(done.stdout.ends_with("ok"), "{:?}", done.stdout);
 }
@@ -72,7 +74,7 @@ fn a_timeout_ends_the_whole_group() {
 }
 
 #[test]
-fn a_timeout_ends_who_ignores_sigterm_or_is_stopped() {
+fn a_timeout_ends_a_program_that_ignores_sigterm_or_is_stopped() {
     let script = "trap '' TERM; (trap '' TERM; sleep 60) & echo $!; while :; do sleep 60; done";
     let done = run(&sh(script).timeout_ms(100));
     assert_eq!(done.end, End::TimedOut);
@@ -91,7 +93,7 @@ fn a_daemon_left_behind_is_not_waited_for_nor_killed() {
 }
 
 #[test]
-fn the_child_is_ordinary() {
+fn the_child_has_the_default_process_state() {
     let open = std::fs::File::open("/dev/null").unwrap();
     rustix::io::fcntl_setfd(&open, rustix::io::FdFlags::empty()).unwrap();
     let script = "umask; grep -E '^Sig(Blk|Ign)' /proc/self/status; ls /proc/self/fd | wc -l; cat /proc/self/oom_score_adj; ps -o pgid= -p $$; echo $$; env";
@@ -99,10 +101,10 @@ fn the_child_is_ordinary() {
     let lines: Vec<&str> = done.stdout.lines().map(str::trim).collect();
     assert_eq!(lines[0], "0022");
     assert_eq!(lines[1], "SigBlk:\t0000000000000000");
-    // All that have a name; 32 and 33 belong to the C library, which does not let us set them.
+    // No named signal is ignored. Signals 32 and 33 belong to the C library, which does not allow setting them.
     let ignored = lines[2].strip_prefix("SigIgn:\t").unwrap();
     assert_eq!(u64::from_str_radix(ignored, 16).unwrap() & 0x7fff_ffff, 0);
-    // stdin, stdout, stderr and the folder that ls reads.
+    // These are stdin, stdout, stderr and the directory that ls reads.
     assert_eq!(lines[3], "4", "{}", done.stdout);
     assert_eq!(lines[4], "0");
     assert_eq!(lines[5], lines[6]);
@@ -111,7 +113,7 @@ fn the_child_is_ordinary() {
 }
 
 #[test]
-fn what_cannot_be_run_says_why() {
+fn a_program_that_cannot_be_run_has_a_reason() {
     assert!(
         matches!(run(&Command::new("/no/such/agent")).end, End::Missing(t) if t.contains("/no/such/agent"))
     );

@@ -14,7 +14,7 @@ const OFF: i32 = 2;
 const READING: &[&str] =
     &["status", "stat", "monitor", "list", "list-status", "gethosts", "hostlist", "metadata", "validate-all"];
 
-/// Ends the error of a query that was refused. It says nothing about the device.
+/// The end of the error text for a refused query. Such an error implies nothing about the device.
 pub const NOT_RUN: &str = "could switch the machine, so it was not run";
 
 pub struct Query<'a> {
@@ -33,12 +33,12 @@ pub struct Reply {
 }
 
 impl Installed {
-    /// The error may quote the agent, and so the device's secrets.
+    /// Runs a query. The error may quote the agent's output, and so contain the device's secrets.
     pub fn query_fence_device(&self, paths: &Paths, query: Query) -> Result<Reply, String> {
         self.query_fence_device_announced(paths, query, |_| ())
     }
 
-    /// The same; `started` gets the agent's process id.
+    /// Like [`query_fence_device`](Self::query_fence_device), and passes the agent's process id to `started`.
     pub fn query_fence_device_announced(
         &self,
         paths: &Paths,
@@ -70,7 +70,7 @@ impl Installed {
     }
 }
 
-/// `None` if the action could switch the machine.
+/// Builds the agent's stdin. `None` if the action could switch the machine.
 fn input(mut params: BTreeMap<String, String>) -> Option<String> {
     // A line break would begin another parameter, and `option` is the older name of `action`.
     params.retain(|name, value| name != "option" && !name.contains(['\n', '=']) && !value.contains('\n'));

@@ -1,4 +1,4 @@
-//! The agents of this machine: which there are, what they say, whether they accept their options.
+//! Lists the agents on this machine, reads their metadata, and has them validate their options.
 //!
 //! Our own program `rhapsody-agent` provides `ocf:rhapsody:*`, and stands in for
 //! `ocf:heartbeat:IPaddr2` and `Dummy` where resource-agents is not installed.
@@ -12,7 +12,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Ends of the names of systemd's units; one without any is a service.
+/// The suffixes of systemd unit names. A name without one is a service.
 pub const UNIT_KINDS: [&str; 8] =
     [".service", ".socket", ".target", ".timer", ".path", ".mount", ".automount", ".slice"];
 /// "Unit File Load Path" of systemd.unit(5). Generators make units of fstab and of Podman's quadlets.
@@ -31,15 +31,15 @@ const UNIT_PATH: [&str; 13] = [
     "/lib/systemd/system",
     "/run/systemd/generator.late",
 ];
-/// OCF types of ours that stand in for missing ones of provider heartbeat.
+/// Built-in OCF agents that replace missing ones of the provider heartbeat.
 const STAND_INS: &[&str] = &["IPaddr2", "Dummy"];
 /// All OCF types of the provider rhapsody.
 pub const OWN_OCF_AGENTS: &[&str] = &["IPaddr2", "Dummy", "ServiceCheck", "NodeCheck", "Hook"];
 const OWN_FENCE_AGENTS: &[&str] = &["fence_rhapsody_lab", "fence_sbd", "fence_watchdog"];
-/// By the names that cluster-glue had for them: they work, and nobody is offered them.
+/// Built-in fence agents under their cluster-glue names. They work, but are not listed.
 const OLD_FENCE_AGENTS: &[&str] = &["external/ipmi", "external/sbd", "external/stonith-helper", "meatware"];
 const GLUE_PLUGINS: [&str; 2] = ["/usr/lib/stonith/plugins", "/usr/lib64/stonith/plugins"];
-/// Of a fence device's list: more than a hundred thousand machines.
+/// The size limit for the output of a fence device's `list`, enough for more than a hundred thousand machines.
 pub const LIST_BYTES_MAX: usize = 8 << 20;
 const METADATA_TIMEOUT_MS: u64 = 20_000;
 const METADATA_BYTES_MAX: usize = 1 << 20;
@@ -48,22 +48,22 @@ const VALIDATE_TIMEOUT_MS: u64 = 20_000;
 #[derive(Debug, Clone)]
 pub struct Installed {
     ocf_root: PathBuf,
-    fence_folder: PathBuf,
-    init_folder: PathBuf,
-    unit_folders: Vec<PathBuf>,
+    fence_directory: PathBuf,
+    init_directory: PathBuf,
+    unit_directories: Vec<PathBuf>,
     own: Option<PathBuf>,
     cache: Cache,
 }
 
 impl Installed {
-    /// The folders of this system (`OCF_ROOT` is heeded).
+    /// Uses the directories of this system, and `OCF_ROOT` if it is set.
     pub fn system() -> Self {
         let ocf_root = std::env::var_os("OCF_ROOT").filter(|root| !root.is_empty());
         Installed {
             ocf_root: ocf_root.map_or_else(|| PathBuf::from("/usr/lib/ocf"), PathBuf::from),
-            fence_folder: PathBuf::from("/usr/sbin"),
-            init_folder: PathBuf::from(system::INIT_SCRIPTS),
-            unit_folders: UNIT_PATH.map(PathBuf::from).to_vec(),
+            fence_directory: PathBuf::from("/usr/sbin"),
+            init_directory: PathBuf::from(system::INIT_SCRIPTS),
+            unit_directories: UNIT_PATH.map(PathBuf::from).to_vec(),
             own: own_program(),
             cache: Cache::system(),
         }
@@ -77,7 +77,7 @@ impl Installed {
         self.ocf_root.join("resource.d")
     }
 
-    /// The program of an agent and the words that select it; None when it is not there.
+    /// The program of an agent, and the arguments that select the agent. `None` if it is not installed.
     pub fn program(&self, name: &AgentName) -> Option<(PathBuf, Vec<String>)> {
         match (name.standard.as_str(), name.provider.as_deref()) {
             ("ocf", Some(provider)) => {
@@ -91,7 +91,7 @@ impl Installed {
                 Some((own, vec![format!("ocf:rhapsody:{}", name.kind)]))
             }
             ("stonith", None) => {
-                let path = plain(&name.kind).map(|kind| self.fence_folder.join(kind));
+                let path = plain(&name.kind).map(|kind| self.fence_directory.join(kind));
                 match path.filter(|path| is_fence_agent(path)) {
                     Some(path) => Some((path, Vec::new())),
                     None => Some((self.own.clone().filter(|_| is_own(&name.kind))?, vec![name.kind.clone()])),
@@ -103,13 +103,13 @@ impl Installed {
     }
 
     pub(crate) fn script(&self, name: &str) -> Option<PathBuf> {
-        init_script(&self.init_folder, name).filter(|path| is_program(path))
+        init_script(&self.init_directory, name).filter(|path| is_program(path))
     }
 
     /// See [`service_script`].
     pub(crate) fn script_of_service(&self, name: &str) -> Option<PathBuf> {
         if Path::new(system::RUNTIME_UNITS).is_dir() {
-            service_script(&self.init_folder, name)
+            service_script(&self.init_directory, name)
         } else {
             self.script(name)
         }
@@ -121,20 +121,21 @@ impl Installed {
         // An instance `name@instance` has a file of its own, or comes from the template `name@`.
         let template = name.split_once('@').map(|(template, _)| format!("{template}@{kind}"));
         let files = [Some(format!("{}{kind}", plain(name)?)), template].into_iter().flatten();
-        let mut paths = files.flat_map(|file| self.unit_folders.iter().map(move |folder| folder.join(&file)));
+        let mut paths =
+            files.flat_map(|file| self.unit_directories.iter().map(move |directory| directory.join(&file)));
         paths.find(|path| path.exists())
     }
 
-    /// What an agent says of itself, in its own words.
+    /// The agent's metadata, as the XML that it prints.
     pub fn metadata_text(&self, name: &AgentName) -> Result<String, String> {
-        let (program, words) =
+        let (program, args) =
             self.program(name).ok_or_else(|| "there is no such agent on this machine".to_owned())?;
-        self.ask(name, &program, words)
+        self.run_metadata(name, &program, args)
     }
 
-    fn ask(&self, name: &AgentName, program: &Path, words: Vec<String>) -> Result<String, String> {
+    fn run_metadata(&self, name: &AgentName, program: &Path, args: Vec<String>) -> Result<String, String> {
         let mut command = Command::new(program).timeout_ms(METADATA_TIMEOUT_MS);
-        command.args = words;
+        command.args = args;
         if name.is_stonith() {
             ask_fence_agent(&mut command);
         } else {
@@ -151,8 +152,8 @@ impl Installed {
         }
     }
 
-    fn listing(folder: &Path) -> Vec<String> {
-        let Ok(entries) = std::fs::read_dir(folder) else { return Vec::new() };
+    fn listing(directory: &Path) -> Vec<String> {
+        let Ok(entries) = std::fs::read_dir(directory) else { return Vec::new() };
         let mut names: Vec<String> =
             entries.flatten().filter_map(|entry| entry.file_name().into_string().ok()).collect();
         names.sort_by_key(|name| name.to_lowercase());
@@ -161,11 +162,11 @@ impl Installed {
 
     fn ocf_agents(&self) -> BTreeSet<(String, String)> {
         let mut found = BTreeSet::new();
-        let folder = self.resource_d();
-        for provider in Self::listing(&folder) {
-            for kind in Self::listing(&folder.join(&provider)) {
-                // Helpers of agents lie beside them with a dot in front or as plain files.
-                if !kind.starts_with('.') && is_program(&folder.join(&provider).join(&kind)) {
+        let directory = self.resource_d();
+        for provider in Self::listing(&directory) {
+            for kind in Self::listing(&directory.join(&provider)) {
+                // Agents' helper files are in the same directory, but are hidden or not executable.
+                if !kind.starts_with('.') && is_program(&directory.join(&provider).join(&kind)) {
                     found.insert((provider.clone(), kind));
                 }
             }
@@ -180,9 +181,9 @@ impl Installed {
 
     fn services(&self) -> BTreeSet<String> {
         let mut found = BTreeSet::new();
-        for folder in &self.unit_folders {
+        for directory in &self.unit_directories {
             found.extend(
-                Self::listing(folder)
+                Self::listing(directory)
                     .iter()
                     .filter_map(|unit| unit.strip_suffix(".service").map(str::to_owned)),
             );
@@ -193,10 +194,12 @@ impl Installed {
 
 impl Agents for Installed {
     fn installed(&self) -> Vec<AgentName> {
-        let mut agents: Vec<AgentName> = Self::listing(&self.init_folder)
+        let mut agents: Vec<AgentName> = Self::listing(&self.init_directory)
             .iter()
             .filter(|script| {
-                is_program(&self.init_folder.join(script)) && *script != "README" && !script.starts_with('.')
+                is_program(&self.init_directory.join(script))
+                    && *script != "README"
+                    && !script.starts_with('.')
             })
             .map(|script| AgentName::new("lsb", None, script))
             .collect();
@@ -206,9 +209,9 @@ impl Agents for Installed {
                 .map(|(provider, kind)| AgentName::new("ocf", Some(&provider), &kind)),
         );
         agents.extend(self.services().iter().map(|unit| AgentName::new("systemd", None, unit)));
-        let fence = Self::listing(&self.fence_folder);
+        let fence = Self::listing(&self.fence_directory);
         let mut fence: BTreeSet<String> =
-            fence.into_iter().filter(|name| is_fence_agent(&self.fence_folder.join(name))).collect();
+            fence.into_iter().filter(|name| is_fence_agent(&self.fence_directory.join(name))).collect();
         if self.own.is_some() {
             fence.extend(OWN_FENCE_AGENTS.iter().map(|name| (*name).to_owned()));
         }
@@ -234,22 +237,22 @@ impl Agents for Installed {
             Some(false) => return Err(missing("there is no such service on this machine")),
             None => {}
         }
-        let Some((program, words)) = self.program(name) else {
+        let Some((program, args)) = self.program(name) else {
             return Err(missing("there is no such agent on this machine"));
         };
         let key = name.to_string();
         if let Some(metadata) = self.cache.get(&key, &program) {
             return Ok(Arc::new(metadata));
         }
-        let text = self.ask(name, &program, words).map_err(|reason| missing(&reason))?;
+        let text = self.run_metadata(name, &program, args).map_err(|reason| missing(&reason))?;
         let metadata = Metadata::parse(name, &text).map_err(|error| missing(&error.to_string()))?;
         self.cache.put(&key, &program, &metadata);
         Ok(Arc::new(metadata))
     }
 
     fn validate(&self, name: &AgentName, options: &[(String, String)]) -> Validation {
-        let Some((program, words)) = self.program(name) else { return Validation::Unknown };
-        validate_with(name, &program, words, &self.ocf_root, options)
+        let Some((program, args)) = self.program(name) else { return Validation::Unknown };
+        validate_with(name, &program, args, &self.ocf_root, options)
     }
 }
 
@@ -257,7 +260,7 @@ impl Agents for Installed {
 pub fn validate_with(
     name: &AgentName,
     program: &Path,
-    mut words: Vec<String>,
+    mut args: Vec<String>,
     ocf_root: &Path,
     options: &[(String, String)],
 ) -> Validation {
@@ -265,13 +268,13 @@ pub fn validate_with(
         return Validation::Unknown;
     }
     let mut command = Command::new(program).timeout_ms(VALIDATE_TIMEOUT_MS);
-    // Agents of clouds connect to validate, and need their proxy for it.
+    // Cloud agents connect to their API to validate, and may need a proxy for that.
     let variables = crate::environment::load(&rhapsody_host::Paths::from_env());
     command.env.extend(variables.into_iter().filter(|(name, _)| name != "PATH"));
     if name.is_stonith() {
         command.stdin = Some(fence_validation_input(options));
     } else if name.standard == "ocf" {
-        words.push("validate-all".to_owned());
+        args.push("validate-all".to_owned());
         command = ocf_environment(command, name, ocf_root);
         for (option, value) in options.iter().filter(|(_, value)| !value.is_empty()) {
             command = command.env(format!("OCF_RESKEY_{option}"), value.clone());
@@ -279,18 +282,18 @@ pub fn validate_with(
     } else {
         return Validation::Unknown;
     }
-    command.args = words;
+    command.args = args;
     let finished = exec::run(&command);
     match finished.end {
         End::Exited(0) => Validation::Valid,
-        // An agent without the action says so by 3 (unimplemented).
+        // Exit code 3 means that the agent does not implement the action.
         End::Exited(3) => Validation::Unknown,
         End::Exited(_) => {
-            let said = finished
+            let reason = finished
                 .exit_reason()
                 .map(str::to_owned)
                 .unwrap_or_else(|| finished.stderr.trim().to_owned());
-            Validation::Invalid(said)
+            Validation::Invalid(reason)
         }
         _ => Validation::Unknown,
     }
@@ -328,7 +331,7 @@ pub(crate) fn ocf_environment(command: Command, name: &AgentName, ocf_root: &Pat
         .env("LC_ALL", "C")
 }
 
-/// What Pacemaker does with services, which have no metadata of their own.
+/// Builds metadata for a service, which has none of its own, as Pacemaker does.
 fn service_metadata(name: &AgentName) -> Metadata {
     let (timeout, interval, extra) = match name.standard.as_str() {
         "lsb" => ("15", "15", vec!["restart", "force-reload"]),
@@ -352,10 +355,10 @@ fn service_metadata(name: &AgentName) -> Metadata {
     }
 }
 
-/// Makes the call of a fence agent one for its metadata.
+/// Turns the command of a fence agent into a request for its metadata.
 pub fn ask_fence_agent(command: &mut Command) {
     command.args.extend(["-o".to_owned(), "metadata".to_owned()]);
-    // Many a hand-written agent reads nothing else.
+    // Many custom agents read only stdin.
     command.stdin = Some("action=metadata\n".to_owned());
     command.stdout_bytes_max = METADATA_BYTES_MAX;
 }
@@ -374,7 +377,7 @@ fn is_glue_plugin(directory: &Path, name: &str) -> bool {
     }
 }
 
-/// Where the init script `name` would be: a full path, or a file of `directory`.
+/// The path that the init script `name` would have: `name` itself if it is absolute, or else a file in `directory`.
 pub fn init_script(directory: &Path, name: &str) -> Option<PathBuf> {
     if name.starts_with('/') { Some(PathBuf::from(name)) } else { Some(directory.join(plain(name)?)) }
 }
@@ -389,7 +392,8 @@ fn script_before_unit(script: PathBuf, name: &str, root: &Path) -> Option<PathBu
     let exists = |directory: &str, file: &str| {
         plain(name).is_some() && root.join(&directory[1..]).join(format!("{name}.service{file}")).exists()
     };
-    // What was started as a unit stays one until it is stopped: a script would not know its processes.
+    // A service that was started as a unit stays one until it is stopped, because a script would not know its
+    // processes.
     let runs_as_unit = exists(system::RUNTIME_UNITS, &format!(".d/{}", system::DROP_IN));
     // A script that uses the distribution's functions only calls systemctl. Units that systemd derives from scripts
     // do not count: one appears at the next reload, while the script's service runs.
@@ -403,42 +407,44 @@ fn script_before_unit(script: PathBuf, name: &str, root: &Path) -> Option<PathBu
     (!is_unit).then_some(script)
 }
 
-/// A file name that stays in its folder.
+/// Returns `name` if it is a plain file name, which cannot lead out of its directory.
 pub(crate) fn plain(name: &str) -> Option<&str> {
     (!name.is_empty() && !name.contains('/') && !name.contains('\0') && name != "." && name != "..")
         .then_some(name)
 }
 
-/// A file that somebody may execute.
+/// Whether this is a file with an execute permission.
 pub fn is_program(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|found| found.is_file() && found.permissions().mode() & 0o111 != 0)
 }
 
-/// Fence agents lie among all other programs of the system, and are run as root for whoever may name
-/// one: only what is called like one, and what nobody but root can have put there, is one.
+/// Whether a program may be run as a fence agent. Fence agents share their directory with other system programs, and
+/// run as root for any user who may configure one. So the name must begin with `fence_`, and the file must be
+/// writable only by root or this process's user.
 pub fn is_fence_agent(path: &Path) -> bool {
     let named = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"fence_"));
     let ours = |found: std::fs::Metadata| {
         let owner = found.uid();
         (owner == 0 || owner == rustix::process::geteuid().as_raw()) && found.mode() & 0o022 == 0
     };
-    // The distributions ship these without the program that they need; ours stand in then.
+    // Distributions ship these two without the sbd program that they need. The built-in agents are used then.
     let needs_sbd = path.ends_with("fence_sbd") || path.ends_with("fence_watchdog");
     let is_usable = !needs_sbd || is_program(&path.with_file_name("sbd"));
     named && is_usable && is_program(path) && std::fs::metadata(path).is_ok_and(ours)
 }
 
-/// `rhapsody-agent` beside ourselves, else where it is installed.
+/// Finds `rhapsody-agent`: next to the running program, or else in an installed location.
 fn own_program() -> Option<PathBuf> {
-    let beside =
-        std::env::current_exe().ok().and_then(|exe| exe.parent().map(|folder| folder.join("rhapsody-agent")));
+    let sibling = std::env::current_exe()
+        .ok()
+        .and_then(|exe| exe.parent().map(|directory| directory.join("rhapsody-agent")));
     let installed = [
         "/usr/lib/rhapsody/rhapsody-agent",
         "/usr/bin/rhapsody-agent",
         "/usr/sbin/rhapsody-agent",
         "/usr/local/bin/rhapsody-agent",
     ];
-    beside.into_iter().chain(installed.map(PathBuf::from)).find(|path| is_program(path))
+    sibling.into_iter().chain(installed.map(PathBuf::from)).find(|path| is_program(path))
 }
 
 #[cfg(test)]
@@ -446,7 +452,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_stay_in_their_folder() {
+    fn names_stay_in_their_directory() {
         let agents = Installed { cache: Cache::none(), own: None, ..Installed::system() };
         for name in ["ocf:..:x", "ocf:heartbeat:../../../bin/sh", "stonith:../bin/sh"] {
             if let Ok(name) = AgentName::parse(name) {
@@ -457,10 +463,10 @@ mod tests {
 
     #[test]
     fn only_fence_agents_are_run_as_such() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-fence-agents-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
+        let directory = std::env::temp_dir().join(format!("rhapsody-fence-agents-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
         let put = |name: &str, mode: u32| {
-            let path = folder.join(name);
+            let path = directory.join(name);
             std::fs::write(&path, "#!/bin/sh\necho '<resource-agent name=\"x\"/>'\n").unwrap();
             std::fs::set_permissions(&path, PermissionsExt::from_mode(mode)).unwrap();
         };
@@ -476,7 +482,7 @@ mod tests {
         let agents = Installed {
             cache: Cache::none(),
             own: None,
-            fence_folder: folder.clone(),
+            fence_directory: directory.clone(),
             ..Installed::system()
         };
         let found: Vec<String> =
@@ -487,11 +493,11 @@ mod tests {
             let name = AgentName::parse(&format!("stonith:{name}")).unwrap();
             assert!(agents.metadata(&name).is_err() && agents.program(&name).is_none(), "{name}");
         }
-        std::fs::remove_dir_all(folder).unwrap();
+        std::fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
-    fn a_missing_agent_is_told() {
+    fn a_missing_agent_is_reported() {
         let agents = Installed { cache: Cache::none(), own: None, ..Installed::system() };
         let name = AgentName::parse("ocf:nobody:nothing").unwrap();
         assert!(agents.metadata(&name).unwrap_err().agent == "ocf:nobody:nothing");
@@ -503,8 +509,8 @@ mod tests {
         let directory = std::env::temp_dir().join(format!("rhapsody-units-{}", std::process::id()));
         let below = |path: &PathBuf| directory.join(path.strip_prefix("/").unwrap());
         let system = Installed::system();
-        let unit_folders = system.unit_folders.iter().map(below).collect();
-        let agents = Installed { cache: Cache::none(), own: None, unit_folders, ..system };
+        let unit_directories = system.unit_directories.iter().map(below).collect();
+        let agents = Installed { cache: Cache::none(), own: None, unit_directories, ..system };
         let script = directory.join("control").to_string_lossy().into_owned();
         for (file, standard, name) in [
             ("run/systemd/generator/srv.mount", "systemd", "srv.mount"),

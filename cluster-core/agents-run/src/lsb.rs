@@ -6,7 +6,7 @@ const PERM: i32 = 4;
 const INSTALLED: i32 = 5;
 const NOT_RUNNING: i32 = 7;
 
-/// Of the `status` action.
+/// Translates the exit code of the `status` action.
 pub fn status_rc(code: i32) -> i32 {
     match code {
         0 => OK,
@@ -18,10 +18,10 @@ pub fn status_rc(code: i32) -> i32 {
     }
 }
 
-/// Of all other actions.
+/// Translates the exit code of any other action.
 pub fn action_rc(code: i32) -> i32 {
     match code {
-        // The first seven codes of init scripts and of OCF agree.
+        // Codes 0 to 7 mean the same for init scripts and in OCF.
         0..=7 => code,
         150 => INSTALLED,
         151 => PERM,

@@ -1,6 +1,6 @@
-//! Agents' metadata, asked once and remembered by path, time of change and size.
+//! A cache of agents' metadata. An entry is valid while the agent's path, modification time and size are unchanged.
 //!
-//! A cache file that cannot be read or written costs time and nothing else.
+//! If a cache file cannot be read or written, the agent is simply run again.
 
 use rhapsody_agents_catalog::Metadata;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// Entries of another version are asked for again.
+/// Entries of another version are ignored.
 const VERSION: u32 = 1;
 
 #[derive(Serialize, Deserialize)]
@@ -20,10 +20,10 @@ struct Entry {
     metadata: Metadata,
 }
 
-/// Where remembered metadata are.
+/// The directory of cached metadata, if there is one.
 #[derive(Debug, Clone)]
 pub struct Cache {
-    folder: Option<PathBuf>,
+    directory: Option<PathBuf>,
 }
 
 impl Cache {
@@ -35,16 +35,16 @@ impl Cache {
         let home = home.or_else(|| std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cache")));
         let writable = fs::create_dir_all(&system).is_ok()
             && rustix::fs::access(&system, rustix::fs::Access::WRITE_OK).is_ok();
-        let folder = if writable { Some(system) } else { home.map(|home| home.join("rhapsody/agents")) };
-        Cache { folder }
+        let directory = if writable { Some(system) } else { home.map(|home| home.join("rhapsody/agents")) };
+        Cache { directory }
     }
 
     pub fn none() -> Self {
-        Cache { folder: None }
+        Cache { directory: None }
     }
 
-    pub fn at(folder: impl Into<PathBuf>) -> Self {
-        Cache { folder: Some(folder.into()) }
+    pub fn at(directory: impl Into<PathBuf>) -> Self {
+        Cache { directory: Some(directory.into()) }
     }
 
     fn file(&self, name: &str) -> Option<PathBuf> {
@@ -52,10 +52,10 @@ impl Cache {
             .chars()
             .map(|c| if c.is_ascii_alphanumeric() || "._-@:".contains(c) { c } else { '_' })
             .collect();
-        Some(self.folder.as_ref()?.join(format!("{plain}.json")))
+        Some(self.directory.as_ref()?.join(format!("{plain}.json")))
     }
 
-    /// What is remembered of the agent at `path`, if that has not changed.
+    /// The cached metadata of the agent at `path`, unless that file has changed.
     pub fn get(&self, name: &str, path: &Path) -> Option<Metadata> {
         let entry: Entry = serde_json::from_slice(&fs::read(self.file(name)?).ok()?).ok()?;
         let now = fs::metadata(path).ok()?;
@@ -66,7 +66,7 @@ impl Cache {
         same.then_some(entry.metadata)
     }
 
-    /// Remembers; the file appears whole or not at all.
+    /// Stores an agent's metadata. The cache file is written atomically.
     pub fn put(&self, name: &str, path: &Path, metadata: &Metadata) {
         let (Some(file), Ok(now)) = (self.file(name), fs::metadata(path)) else { return };
         let entry = Entry {
@@ -77,7 +77,6 @@ impl Cache {
             metadata: metadata.clone(),
         };
         let Ok(text) = serde_json::to_vec(&entry) else { return };
-        // Without a cache the agent is asked again.
         let _ = rhapsody_host::files::write_volatile(&file, &text, 0o644);
     }
 }
@@ -91,18 +90,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_changed_agent_is_asked_again() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-cache-{}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
-        let agent = folder.join("agent");
+    fn a_changed_agent_invalidates_its_entry() {
+        let directory = std::env::temp_dir().join(format!("rhapsody-cache-{}", std::process::id()));
+        fs::create_dir_all(&directory).unwrap();
+        let agent = directory.join("agent");
         fs::write(&agent, "one").unwrap();
-        let cache = Cache::at(&folder);
+        let cache = Cache::at(&directory);
         let metadata = Metadata::parse_any("<resource-agent name='x'/>").unwrap();
         assert_eq!(cache.get("ocf:a:b", &agent), None);
         cache.put("ocf:a:b", &agent, &metadata);
         assert_eq!(cache.get("ocf:a:b", &agent), Some(metadata));
         fs::write(&agent, "longer").unwrap();
         assert_eq!(cache.get("ocf:a:b", &agent), None);
-        fs::remove_dir_all(&folder).unwrap();
+        fs::remove_dir_all(&directory).unwrap();
     }
 }

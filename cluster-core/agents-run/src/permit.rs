@@ -10,9 +10,9 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
 use std::time::{Duration, Instant};
 
-/// The core refuses a request sooner; this is for one that hangs.
+/// The timeout for a core that hangs. A working core refuses a request sooner.
 const ANSWER_TIME: Duration = Duration::from_secs(65);
-/// A query is begun again for this long, while the cluster keeps ending it.
+/// A query is retried for this long while the cluster keeps revoking its permit.
 const QUERY_RETRY_TIME: Duration = Duration::from_secs(25);
 const QUERY_RETRY_PAUSE: Duration = Duration::from_millis(200);
 
@@ -36,7 +36,7 @@ pub struct Request {
     pub timeout_ms: u64,
 }
 
-/// Dropping it releases it.
+/// A granted permit, which is released when it is dropped.
 pub struct Permit(BufReader<UnixStream>);
 
 impl Permit {

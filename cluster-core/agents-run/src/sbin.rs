@@ -9,7 +9,7 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::Path;
 
-/// Has the state of the source directories when the links were made.
+/// The file that records the state of the source directories when the links were made.
 const STAMP: &str = ".sources";
 
 /// Brings `merged` up to date with `sources`, of which later ones take precedence. It is called before each agent,
@@ -56,7 +56,7 @@ mod tests {
         let install = |directory: &Path, name: &str, text: &str, second: u64| {
             fs::create_dir_all(directory).unwrap();
             fs::write(directory.join(name), text).unwrap();
-            // The clock of the file system is coarser than this test is fast.
+            // The time is set explicitly, because the file system's timestamps are too coarse for this test.
             let time = std::time::UNIX_EPOCH + std::time::Duration::from_secs(second);
             fs::File::open(directory).unwrap().set_modified(time).unwrap();
             merge(&merged, &[&system, &tools]).unwrap();

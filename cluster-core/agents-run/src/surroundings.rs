@@ -1,4 +1,4 @@
-//! What an agent finds around it, whoever runs it: the cluster's tools, folders and variables.
+//! The environment of an agent, whichever program runs it: the cluster's tools, directories and variables.
 
 use crate::exec::Command;
 use crate::installed::is_program;
@@ -9,11 +9,11 @@ use std::path::{Path, PathBuf};
 
 #[derive(Debug, Clone)]
 pub struct Surroundings {
-    /// First in the PATH of agents.
+    /// The directory of the cluster's tools, which comes first in the PATH of agents.
     pub tools: PathBuf,
     /// `HA_SBIN_DIR`: links to the tools and to the system's programs.
     pub sbin: PathBuf,
-    /// What the administrator has set for all agents.
+    /// The variables that the administrator has set for all agents.
     pub environment: BTreeMap<String, String>,
     /// See [`local_secrets`](crate::local_secrets).
     pub secrets: PathBuf,
@@ -26,14 +26,14 @@ pub struct Surroundings {
 }
 
 impl Surroundings {
-    /// Looks around, and makes the folders that agents expect. `run` and `log` are the cluster's
-    /// folders for what must not survive a reboot and for logs.
+    /// Inspects the machine, and creates the directories that agents expect. `run` and `log` are the cluster's
+    /// runtime and log directories.
     pub fn find(run: &Path, log: &Path, temporary: PathBuf, root: Option<&Path>) -> Surroundings {
         let _ = std::fs::DirBuilder::new().recursive(true).mode(0o755).create(&temporary);
-        let beside = beside();
+        let program_directory = program_directory();
         let paths = root.map(Paths::below).unwrap_or_default();
         Surroundings {
-            tools: tools(run, beside.as_deref(), program("rhapsody")),
+            tools: tools(run, program_directory.as_deref(), program("rhapsody")),
             sbin: run.join("sbin"),
             environment: crate::environment::load(&paths),
             secrets: paths.local_secrets(),
@@ -53,21 +53,21 @@ impl Surroundings {
         }
     }
 
-    /// As [`give`](Self::give). With `PCMK_service` fence-agents switch their own short timeouts off, so that the
-    /// cluster's alone counts.
+    /// Like [`give`](Self::give), and sets `PCMK_service`. That makes fence-agents disable their own short timeouts,
+    /// so that only the cluster's applies.
     pub fn give_to_fence_agent(&self, command: &mut Command) {
         self.give(command);
         command.env.insert("PCMK_service".to_owned(), "pacemaker-fenced".to_owned());
     }
 
-    /// Puts what every agent gets into the environment of one.
+    /// Adds the variables that every agent gets to a command.
     pub fn give(&self, command: &mut Command) {
         let path = |path: &Path| path.to_string_lossy().into_owned();
         let usual = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
         let mut set = |name: &str, value: &str| command.env.insert(name.to_owned(), value.to_owned());
         set("LANG", "C");
         set("HOME", "/root");
-        // resource-agents' functions call "$SHELL" with process substitution, which sh may not have
+        // The functions of resource-agents call "$SHELL" with process substitution, which sh may lack.
         set("SHELL", "/bin/bash");
         for name in ["HA_debug", "PCMK_debug"] {
             set(name, "0");
@@ -85,7 +85,7 @@ impl Surroundings {
             set(name, "corosync");
         }
         set("HA_use_logd", "off");
-        // With a full /run the tools matter most.
+        // If the links cannot be made, as on a full /run, the tools alone are the best fallback.
         let merged =
             crate::sbin::merge(&self.sbin, &[Path::new("/sbin"), Path::new("/usr/sbin"), &self.tools]);
         set("HA_SBIN_DIR", &path(if merged.is_ok() { &self.sbin } else { &self.tools }));
@@ -105,38 +105,38 @@ impl Surroundings {
     }
 }
 
-/// The folder of the running program.
-fn beside() -> Option<PathBuf> {
+/// The directory of the running program.
+fn program_directory() -> Option<PathBuf> {
     std::env::current_exe().ok().and_then(|exe| exe.parent().map(Path::to_owned))
 }
 
-/// One of our programs: beside the one that runs, else in an installed place.
+/// Finds one of Rhapsody's programs: next to the running one, or else in an installed location.
 pub fn program(name: &str) -> Option<PathBuf> {
     let installed = ["/usr/lib/rhapsody", "/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin"];
-    let folders = beside().into_iter().chain(installed.map(PathBuf::from));
-    folders.map(|folder| folder.join(name)).find(|program| is_program(program))
+    let directories = program_directory().into_iter().chain(installed.map(PathBuf::from));
+    directories.map(|directory| directory.join(name)).find(|program| is_program(program))
 }
 
-/// The installed folder of tools that belongs to this program, or one made in `run` for a program
-/// that is not installed.
-fn tools(run: &Path, beside: Option<&Path>, cli: Option<PathBuf>) -> PathBuf {
-    let of_prefix = beside.and_then(Path::parent).map(|prefix| prefix.join("lib/rhapsody/tools"));
-    if let Some(folder) = of_prefix.filter(|folder| folder.is_dir()) {
-        return folder;
+/// The installed directory of tools that belongs to this program. For a program that is not installed, one is created
+/// in `run`.
+fn tools(run: &Path, program_directory: Option<&Path>, cli: Option<PathBuf>) -> PathBuf {
+    let of_prefix = program_directory.and_then(Path::parent).map(|prefix| prefix.join("lib/rhapsody/tools"));
+    if let Some(directory) = of_prefix.filter(|directory| directory.is_dir()) {
+        return directory;
     }
     let installed = PathBuf::from("/usr/lib/rhapsody/tools");
-    let Some(cli) = cli.filter(|cli| beside == cli.parent() || !installed.is_dir()) else {
+    let Some(cli) = cli.filter(|cli| program_directory == cli.parent() || !installed.is_dir()) else {
         return installed;
     };
-    let folder = run.join("tools");
-    // The program knows which tools it is.
+    let directory = run.join("tools");
+    // The CLI has the list of its tools, so it creates the links itself.
     let _ = std::process::Command::new(&cli)
         .args(["tools", "--install"])
-        .arg(&folder)
+        .arg(&directory)
         .arg("--program")
         .arg(&cli)
         .output();
-    folder
+    directory
 }
 
 #[cfg(test)]

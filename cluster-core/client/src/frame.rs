@@ -28,7 +28,7 @@ pub fn read_bounded<T: DeserializeOwned>(from: &mut impl Read, bytes_max: usize)
     if length > bytes_max {
         return Err(FrameError::TooLong(length));
     }
-    // Grown as the bytes come, so that a length alone does not cost memory.
+    // The buffer grows as the bytes arrive, so that a large length alone allocates little.
     let mut body = Vec::with_capacity(length.min(64 << 10));
     from.take(length as u64).read_to_end(&mut body)?;
     if body.len() < length {

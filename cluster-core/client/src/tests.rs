@@ -1,17 +1,19 @@
+//! Tests the client against a scripted server.
+
 use super::*;
 use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
 use std::thread;
 
 fn socket(name: &str) -> PathBuf {
-    let folder = std::env::temp_dir().join(format!("rhapsody-client-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    let path = folder.join(name);
+    let directory = std::env::temp_dir().join(format!("rhapsody-client-{}", std::process::id()));
+    std::fs::create_dir_all(&directory).unwrap();
+    let path = directory.join(name);
     let _ = std::fs::remove_file(&path);
     path
 }
 
-fn serve(name: &str, protocol: u32, answers: Vec<Response>) -> (PathBuf, thread::JoinHandle<Vec<Request>>) {
+fn serve(name: &str, protocol: u32, responses: Vec<Response>) -> (PathBuf, thread::JoinHandle<Vec<Request>>) {
     let path = socket(name);
     let listener = UnixListener::bind(&path).unwrap();
     let server = thread::spawn(move || {
@@ -20,24 +22,24 @@ fn serve(name: &str, protocol: u32, answers: Vec<Response>) -> (PathBuf, thread:
         frame::write(&mut &stream, &hello).unwrap();
         let Ok(theirs) = frame::read::<Hello>(&mut &stream) else { return Vec::new() };
         assert_eq!(theirs.name, "test");
-        let mut asked = Vec::new();
-        for response in answers {
-            if !matches!(response, Response::Event(_)) || asked.is_empty() {
+        let mut requests = Vec::new();
+        for response in responses {
+            if !matches!(response, Response::Event(_)) || requests.is_empty() {
                 let request: RequestFrame = frame::read(&mut &stream).unwrap();
-                asked.push(request.request);
+                requests.push(request.request);
             }
-            let id = asked.len() as u64;
-            // A late answer to something else must not be taken for ours.
+            let id = requests.len() as u64;
+            // The client must skip a late response to another request.
             frame::write(&mut &stream, &ResponseFrame { id: 999, response: Response::Done }).unwrap();
             frame::write(&mut &stream, &ResponseFrame { id, response }).unwrap();
         }
-        asked
+        requests
     });
     (path, server)
 }
 
 #[test]
-fn answers_come_to_their_questions() {
+fn responses_are_matched_to_their_requests() {
     let now = rhapsody_protocol::ConfigVersion { admin_epoch: 1, epoch: 9 };
     let (path, server) =
         serve("ask", PROTOCOL, vec![Response::Done, Response::Error(CoreError::Stale { now })]);
@@ -50,7 +52,7 @@ fn answers_come_to_their_questions() {
 }
 
 #[test]
-fn events_stream() {
+fn events_are_streamed() {
     let event = |number| {
         Response::Event(Event {
             number,
@@ -70,13 +72,13 @@ fn events_stream() {
 }
 
 #[test]
-fn nobody_listens() {
+fn a_missing_socket_means_not_running() {
     let error = Client::connect_to(&socket("nobody"), "test").unwrap_err();
     assert!(matches!(error, ClientError::NotRunning { .. }), "{error}");
 }
 
 #[test]
-fn a_far_protocol_is_refused_by_name() {
+fn an_incompatible_protocol_is_refused_with_its_version() {
     let (path, server) = serve("far", PROTOCOL + 2, vec![]);
     let error = Client::connect_to(&path, "test").unwrap_err();
     assert!(matches!(error, ClientError::Version { theirs } if theirs == PROTOCOL + 2), "{error}");

@@ -29,7 +29,8 @@ fn row_of(os_release: &str) -> Option<Row> {
 }
 
 impl Paths {
-    /// Where this distribution has Corosync log. It is a value for corosync.conf, so it is not below the root.
+    /// The directory of Corosync's log on this distribution. It is a value for corosync.conf, so it is not below the
+    /// root.
     pub fn corosync_log_directory(&self) -> &'static str {
         let read = |path| std::fs::read_to_string(self.at(path)).ok();
         let os_release = read("/etc/os-release").or_else(|| read("/usr/lib/os-release"));
@@ -41,7 +42,7 @@ impl Paths {
         format!("{}/corosync.log", self.corosync_log_directory())
     }
 
-    /// Where any distribution has the main file of pcs's own pcsd.
+    /// The main file of pcs's own pcsd, at its path on each distribution.
     pub fn original_pcsd(&self) -> impl Iterator<Item = PathBuf> {
         rows().map(|row| self.at(row.pcsd).join("pcsd.rb"))
     }

@@ -1,6 +1,7 @@
 //! `pcsd/fence-history.json`: up to which time this node hides the fencing history of each target.
 //!
-//! Format 0 recorded every `stonith history cleanup` here. Today only `rhapsody.stonith.history_forget` writes it.
+//! In format 0, every `stonith history cleanup` is recorded here. In later formats, only
+//! `rhapsody.stonith.history_forget` writes it.
 
 use crate::{Paths, files};
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! State files: written whole or not at all, read with a bound.
+//! Writes state files atomically, and reads them with a size limit.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Read, Write};
@@ -6,49 +6,51 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// No file of ours (keys, tokens, corosync.conf, known hosts) is longer.
+/// The size limit for state files, such as keys, tokens, corosync.conf and known hosts.
 pub const FILE_BYTES_MAX: u64 = 64 << 20;
 
-/// Writes beside and renames: a reader sees the old text or the new one, never a part. On failure the
-/// old file is as it was and nothing is left beside it. A missing folder is made. When this returns, the
-/// text is on the disk.
+/// Writes a temporary file and renames it, so that a reader sees either the old or the new content. After a failure
+/// the old file is unchanged, and no temporary file is left. A missing directory is created. The content is on the
+/// disk when this returns.
 pub fn write_whole(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     write(path, bytes, mode, true)
 }
 
-/// The same for /run and caches: it survives the process, not the power.
+/// Like [`write_whole`], but without sync, for /run and caches. The file survives a crash of the process, but not a
+/// power cut.
 pub fn write_volatile(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     write(path, bytes, mode, false)
 }
 
 fn write(path: &Path, bytes: &[u8], mode: u32, durable: bool) -> io::Result<()> {
     static NUMBER: AtomicU64 = AtomicU64::new(0);
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    if !folder.is_dir() {
-        if durable { create_directories(folder, 0o777)? } else { fs::create_dir_all(folder)? }
+    let directory =
+        path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    if !directory.is_dir() {
+        if durable { create_directories(directory, 0o777)? } else { fs::create_dir_all(directory)? }
     }
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-    let beside = folder.join(format!(".{name}.{}-{number}.new", std::process::id()));
-    let whole = || -> io::Result<()> {
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&beside)?;
+    let temporary = directory.join(format!(".{name}.{}-{number}.new", std::process::id()));
+    let write_and_rename = || -> io::Result<()> {
+        let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
         file.set_permissions(Permissions::from_mode(mode))?;
         file.write_all(bytes)?;
         if durable {
             file.sync_all()?;
         }
-        fs::rename(&beside, path)?;
+        fs::rename(&temporary, path)?;
         if durable {
-            File::open(folder)?.sync_all()?;
+            File::open(directory)?.sync_all()?;
         }
         Ok(())
     };
-    whole().inspect_err(|_| {
-        let _ = fs::remove_file(&beside);
+    write_and_rename().inspect_err(|_| {
+        let _ = fs::remove_file(&temporary);
     })
 }
 
-/// The file's bytes; `None` when it is not there.
+/// Reads a file. `None` if it does not exist.
 pub fn read_optional(path: &Path) -> io::Result<Option<Vec<u8>>> {
     let file = match File::open(path) {
         Ok(file) => file,
@@ -63,12 +65,12 @@ pub fn read_optional(path: &Path) -> io::Result<Option<Vec<u8>>> {
     Ok(Some(bytes))
 }
 
-/// Removes a file and syncs its folder; false when it was not there.
+/// Removes a file and syncs its directory. Returns false if it did not exist.
 pub fn remove(path: &Path) -> io::Result<bool> {
     match fs::remove_file(path) {
         Ok(()) => {
-            if let Some(folder) = path.parent() {
-                File::open(folder)?.sync_all()?;
+            if let Some(directory) = path.parent() {
+                File::open(directory)?.sync_all()?;
             }
             Ok(true)
         }
@@ -77,7 +79,7 @@ pub fn remove(path: &Path) -> io::Result<bool> {
     }
 }
 
-/// Moves an unusable file out of the way, keeping it, and says where it is now.
+/// Renames an unusable file to `NAME.bad-TIME`. Returns its new path, or the old one if that fails.
 pub fn set_aside(path: &Path) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(format!(".bad-{}", crate::unix_seconds()));
@@ -85,7 +87,7 @@ pub fn set_aside(path: &Path) -> PathBuf {
     if fs::rename(path, &aside).is_ok() { aside } else { path.to_owned() }
 }
 
-/// Makes a folder (and those above it) that only we can read.
+/// Creates a directory, and any missing parents, without access for other users.
 pub fn private_folder(path: &Path) -> io::Result<()> {
     create_directories(path, 0o750)
 }
@@ -103,7 +105,7 @@ pub fn sync_parent(path: &Path) -> io::Result<()> {
     File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
 }
 
-/// Makes durable what another program has written below `path`. Links are not followed.
+/// Syncs the files that another program has written below `path`. Links are not followed.
 pub fn sync_tree(path: &Path) -> io::Result<()> {
     let sync = || {
         let metadata = path.symlink_metadata()?;
@@ -121,20 +123,20 @@ mod tests {
 
     #[test]
     fn a_file_is_replaced_whole_with_its_mode_or_stays() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-files-{}", std::process::id()));
-        private_folder(&folder).unwrap();
-        let path = folder.join("deep/file");
+        let directory = std::env::temp_dir().join(format!("rhapsody-files-{}", std::process::id()));
+        private_folder(&directory).unwrap();
+        let path = directory.join("deep/file");
         write_whole(&path, b"one", 0o600).unwrap();
         write_volatile(&path, b"two", 0o400).unwrap();
         assert_eq!(read_optional(&path).unwrap().unwrap(), b"two");
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o400);
-        let blocked = folder.join("deep/d");
+        let blocked = directory.join("deep/d");
         fs::create_dir_all(blocked.join("x")).unwrap();
         assert!(write_whole(&blocked, b"text", 0o600).is_err());
-        assert_eq!(fs::read_dir(folder.join("deep")).unwrap().count(), 2, "nothing left beside");
+        assert_eq!(fs::read_dir(directory.join("deep")).unwrap().count(), 2, "no temporary file is left");
         assert!(remove(&path).unwrap());
         assert!(!remove(&path).unwrap());
         assert_eq!(read_optional(&path).unwrap(), None);
-        fs::remove_dir_all(folder).unwrap();
+        fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -1,7 +1,7 @@
-//! `known-hosts`: addresses, tokens and certificate pins of the hosts one may speak to, in pcs's format.
+//! `known-hosts`: the addresses, tokens and certificate pins of authenticated hosts, in pcs's format.
 //!
-//! `cert_sha256` is ours; pcs ignores it, and an entry that pcs sent has none until the first
-//! connection shows the certificate.
+//! `cert_sha256` is an extension that pcs ignores. An entry from pcs has none until the first connection shows the
+//! certificate.
 
 use crate::files;
 use schemars::JsonSchema;
@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::io::{Error, ErrorKind, Result};
 use std::path::Path;
 
-/// The port of pcsd where nothing else was said.
+/// The default port of pcsd.
 pub const DEFAULT_PORT: u16 = 2224;
-/// No cluster is near this size; a file from the network is not trusted to be.
+/// The limit of hosts in a file, which may come from the network. It is far above the size of any cluster.
 pub const HOSTS_MAX: usize = 1024;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -39,7 +39,7 @@ pub struct Host {
     pub cert_sha256: Option<String>,
 }
 
-/// No token ever reaches a log this way.
+/// Omits the token, so that it cannot reach a log.
 impl std::fmt::Debug for Host {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Host")
@@ -50,7 +50,7 @@ impl std::fmt::Debug for Host {
 }
 
 impl Host {
-    /// Where to connect, in order; the host's own name where nothing was given.
+    /// The addresses to try, in order. A missing address defaults to the host's name.
     pub fn destinations(&self, name: &str) -> Vec<Destination> {
         if self.dest_list.is_empty() {
             return vec![Destination { addr: name.to_owned(), port: DEFAULT_PORT }];
@@ -73,7 +73,7 @@ pub struct HostsFile {
     pub data_version: u64,
     #[serde(default)]
     pub known_hosts: BTreeMap<String, Host>,
-    /// What later versions may add.
+    /// Unknown fields from later versions, which are preserved.
     #[serde(flatten)]
     rest: Map<String, Value>,
 }
@@ -85,7 +85,8 @@ impl Default for HostsFile {
 }
 
 impl HostsFile {
-    /// Empty where there is no file; what is no such file is `InvalidData`, a newer format `Unsupported`.
+    /// Returns an empty list if the file does not exist. Fails with `InvalidData` for a malformed file, and with
+    /// `Unsupported` for a newer format.
     pub fn read(path: &Path) -> Result<HostsFile> {
         match files::read_optional(path)? {
             Some(bytes) => HostsFile::parse(&String::from_utf8_lossy(&bytes)),
@@ -106,7 +107,7 @@ impl HostsFile {
         }
     }
 
-    /// Readable by its owner only.
+    /// Writes the file, readable only by its owner.
     pub fn write(&self, path: &Path) -> Result<()> {
         files::write_whole(path, self.text().as_bytes(), 0o600)
     }
@@ -116,7 +117,7 @@ impl HostsFile {
         serde_json::to_string_pretty(self).unwrap_or_default()
     }
 
-    /// By name, else by address (`192.0.2.1`, `192.0.2.1:2224`).
+    /// Finds a host by name, or else by address (`192.0.2.1`, `192.0.2.1:2224`).
     pub fn find(&self, name: &str) -> Option<&Host> {
         let is_at = |at: &Destination| at.addr == name || format!("{}:{}", at.addr, at.port) == name;
         let has_address = |host: &&Host| host.dest_list.iter().any(is_at);
@@ -144,8 +145,8 @@ mod tests {
 
     #[test]
     fn a_host_is_found_by_name_and_by_address_and_survives_a_round_trip() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-known-hosts-{}", std::process::id()));
-        let path = folder.join("known-hosts");
+        let directory = std::env::temp_dir().join(format!("rhapsody-known-hosts-{}", std::process::id()));
+        let path = directory.join("known-hosts");
         let mut file = HostsFile::read(&path).unwrap();
         let n1 = Host {
             dest_list: vec![Destination { addr: "10.0.0.1".into(), port: 2224 }],
@@ -162,6 +163,6 @@ mod tests {
         assert_eq!(again.find("n2"), None);
         std::fs::write(&path, "garbage").unwrap();
         assert_eq!(HostsFile::read(&path).unwrap_err().kind(), ErrorKind::InvalidData);
-        std::fs::remove_dir_all(&folder).unwrap();
+        std::fs::remove_dir_all(&directory).unwrap();
     }
 }

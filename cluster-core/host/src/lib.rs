@@ -1,7 +1,9 @@
-//! What a host has for our programs: where things are, files that are written whole, processes that are
-//! still the same ones, the hosts it may speak to.
+//! The host's files and processes, as all Rhapsody programs use them.
 //!
-//! Nothing here knows what the files mean, and nothing is async.
+//! Start reading at [`Paths`], the table of paths. [`files`] writes files atomically, [`Process`] identifies a
+//! process despite pid reuse, and [`known_hosts`] has the hosts that can be contacted.
+//!
+//! Nothing here knows a protocol, and nothing is async.
 
 mod distribution;
 pub mod fence_marks;

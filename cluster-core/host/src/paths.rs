@@ -1,4 +1,4 @@
-//! Where things are at run time. `RHAPSODY_ROOT=DIR` moves all of them below DIR.
+//! The paths of Rhapsody's files at run time. `RHAPSODY_ROOT=DIR` moves all of them below DIR.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ pub struct Paths {
 }
 
 impl Paths {
-    /// From `RHAPSODY_ROOT`.
+    /// Takes the root from `RHAPSODY_ROOT`.
     pub fn from_env() -> Paths {
         match std::env::var_os("RHAPSODY_ROOT") {
             Some(root) if !root.is_empty() => Paths::below(root),
@@ -21,12 +21,12 @@ impl Paths {
         Paths { root: Some(root.into()) }
     }
 
-    /// The folder everything is moved below, if it is.
+    /// The directory below which all paths are moved, if there is one.
     pub fn root(&self) -> Option<&Path> {
         self.root.as_deref()
     }
 
-    /// Not moved: the files of this machine are the ones that count.
+    /// Whether the paths are the system's own, without another root.
     pub fn is_system(&self) -> bool {
         self.root.is_none()
     }
@@ -45,7 +45,7 @@ impl Paths {
     pub fn corosync_authkey(&self) -> PathBuf {
         self.at("/etc/corosync/authkey")
     }
-    /// Who else may speak to Corosync.
+    /// The files that give other users access to Corosync.
     pub fn corosync_uidgid(&self) -> PathBuf {
         self.at("/etc/corosync/uidgid.d")
     }
@@ -68,14 +68,14 @@ impl Paths {
     pub fn witness_ca(&self) -> PathBuf {
         self.witness().join("ca.pem")
     }
-    /// Its certificate and key.
+    /// The witness's certificate and key.
     pub fn witness_identity(&self) -> PathBuf {
         self.witness().join("server.pem")
     }
     pub fn witness_socket(&self) -> PathBuf {
         self.at("/run/rhapsody-witness/status.sock")
     }
-    /// Its text is `PID START_TIME`.
+    /// Contains `PID START_TIME` of the witness.
     pub fn witness_pid(&self) -> PathBuf {
         self.at("/run/rhapsody-witness/witness.pid")
     }
@@ -85,15 +85,15 @@ impl Paths {
     pub fn booth(&self) -> PathBuf {
         self.at("/etc/booth")
     }
-    /// Where sbd is configured: Red Hat's file, and Debian's.
+    /// The settings of sbd: Red Hat's file, and Debian's.
     pub fn sbd(&self) -> [PathBuf; 2] {
         ["/etc/sysconfig/sbd", "/etc/default/sbd"].map(|path| self.at(path))
     }
-    /// Present: the core arms the watchdog that sbd's configuration names.
+    /// If this file exists, the core arms the watchdog that sbd's configuration names.
     pub fn watchdog_enabled(&self) -> PathBuf {
         self.at("/etc/rhapsody/watchdog-enabled")
     }
-    /// What the node process and the feeder share: `lease`, `state`, and the feeder's `pid`.
+    /// A file that the node process and the feeder share: `lease`, `state`, or the feeder's `pid`.
     pub fn watchdog(&self, name: &str) -> PathBuf {
         self.at("/run/rhapsody/watchdog").join(name)
     }
@@ -119,7 +119,7 @@ impl Paths {
     pub fn pcsd_defaults(&self) -> [PathBuf; 2] {
         ["/etc/sysconfig/pcsd", "/etc/default/pcsd"].map(|path| self.at(path))
     }
-    /// What survives a power cut.
+    /// The directory of the state that survives a reboot.
     pub fn state(&self) -> PathBuf {
         self.at("/var/lib/rhapsody")
     }
@@ -130,19 +130,19 @@ impl Paths {
     pub fn added(&self) -> PathBuf {
         self.cib().join("added")
     }
-    /// corosync.conf as a command has changed it last: one that differs was edited by hand.
+    /// A copy of corosync.conf as a command last changed it. If the real file differs, it was edited manually.
     pub fn corosync_conf_changed(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/corosync.conf")
     }
-    /// The nodes that found each other, where corosync.conf does not list them.
+    /// The discovered nodes, if corosync.conf does not list them.
     pub fn found_nodes(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/nodes.conf")
     }
-    /// What resource agents have said of themselves.
+    /// The core's cache of resource agents' metadata.
     pub fn descriptions(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/agents.json")
     }
-    /// Present: the core is to be started at boot.
+    /// If this file exists, the core is started at boot.
     pub fn enabled_flag(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/enabled")
     }
@@ -162,15 +162,15 @@ impl Paths {
     pub fn journal(&self) -> PathBuf {
         self.at("/var/log/rhapsody/journal.jsonl")
     }
-    /// What must not survive a power-off.
+    /// The directory of the state that must not survive a reboot.
     pub fn run(&self) -> PathBuf {
         self.at("/run/rhapsody")
     }
-    /// By which the core has known this machine last; it need not be the host name.
+    /// The node name that the core last used on this machine. It may differ from the host name.
     pub fn node_name(&self) -> PathBuf {
         self.run().join("node-name")
     }
-    /// The corosync.conf by which the core runs, until it leaves.
+    /// The corosync.conf that the core is using. It is removed when the node shuts down.
     pub fn corosync_conf_in_force(&self) -> PathBuf {
         self.run().join("corosync.conf")
     }
@@ -186,7 +186,7 @@ impl Paths {
     pub fn pcsd_socket(&self) -> PathBuf {
         self.at("/run/rhapsody/pcsd.sock")
     }
-    /// Locked while an executor runs; its text is `PID START_TIME`.
+    /// Contains `PID START_TIME` of the running executor.
     pub fn core_lock(&self) -> PathBuf {
         self.at("/run/rhapsody/core.pid")
     }

@@ -1,5 +1,4 @@
-//! Which process is meant: a pid alone may have been given to another process meanwhile, a pid with
-//! its start time (in clock ticks since boot) may not.
+//! Identifies a process by its pid and its start time, in clock ticks since boot. A pid alone may have been reused.
 
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
@@ -8,7 +7,7 @@ use std::os::fd::OwnedFd;
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
-/// Of the times in /proc, whatever the kernel counts by.
+/// The unit of the times in /proc, which does not depend on the kernel's own tick rate.
 const TICKS_A_SECOND: f64 = 100.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,21 +21,22 @@ impl Process {
         Process::of(std::process::id()).unwrap_or(Process { pid: std::process::id(), started: 0 })
     }
 
-    /// The process that has this pid now, unless it is a zombie (then, for an init, all below it is dead).
+    /// The process that has this pid, unless it is a zombie. If a zombie was the init of a namespace, all its
+    /// processes are dead.
     pub fn of(pid: u32) -> Option<Process> {
-        let (process, zombie) = Process::any(pid)?;
+        let (process, zombie) = Process::read_stat(pid)?;
         (!zombie).then_some(process)
     }
 
-    /// A child that nobody has waited for yet, with a descriptor that becomes readable at its end. It
-    /// may be over already: until it is waited for nobody else gets its pid.
+    /// A child that has not been reaped, with a descriptor that becomes readable when it exits. It may have exited
+    /// already, because its pid is not reused until it is reaped.
     pub fn child(pid: u32) -> Option<(Process, OwnedFd)> {
-        let (process, _) = Process::any(pid)?;
+        let (process, _) = Process::read_stat(pid)?;
         Some((process, process.open()?))
     }
 
-    /// And whether it is a zombie.
-    fn any(pid: u32) -> Option<(Process, bool)> {
+    /// Reads a process from /proc. Also returns whether it is a zombie.
+    fn read_stat(pid: u32) -> Option<(Process, bool)> {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         // The name in parentheses may contain anything, also parentheses.
         let rest = stat.rsplit_once(')')?.1;
@@ -67,14 +67,14 @@ impl Process {
         Duration::try_from_secs_f64((uptime - started).max(0.0)).ok()
     }
 
-    /// A descriptor that becomes readable at its end; `None` if it is over.
+    /// A descriptor that becomes readable when the process exits. `None` if it has exited already.
     pub fn watch(self) -> Option<OwnedFd> {
         let fd = self.open()?;
-        // Only now, with the descriptor at hand, is the comparison worth something.
+        // The check follows the open, because the pid could be reused between an earlier check and the open.
         self.is_alive().then_some(fd)
     }
 
-    /// Signals this process and no successor of its pid.
+    /// Signals this process, and never another one that has reused its pid.
     pub fn signal(self, signal: Signal) {
         if let Some(fd) = self.watch() {
             let _ = pidfd_send_signal(&fd, signal);
@@ -88,7 +88,7 @@ impl Process {
         }
     }
 
-    /// Waits until it is dead; false when it was not within the time.
+    /// Waits for the process to exit. Returns false after the timeout.
     pub fn wait_dead(self, timeout: Duration) -> bool {
         let end = Instant::now() + timeout;
         while self.is_alive() {
@@ -123,7 +123,7 @@ mod tests {
     use std::process::Command;
 
     #[test]
-    fn a_pid_without_its_start_time_is_nobody() {
+    fn a_process_is_identified_by_pid_and_start_time() {
         let me = Process::current();
         assert!(me.is_alive() && me.watch().is_some());
         assert_eq!(me.to_string().parse(), Ok(me));
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stranger_with_the_same_pid_is_not_killed() {
+    fn another_process_with_the_same_pid_is_not_killed() {
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
         let process = Process::of(child.id()).unwrap();
         Process { started: process.started + 1, ..process }.signal(Signal::KILL);
