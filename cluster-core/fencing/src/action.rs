@@ -3,7 +3,7 @@
 use rhapsody_transition::Action;
 use serde::{Deserialize, Serialize};
 
-/// What is done to a node.
+/// The action that a fence device performs on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FenceAction {
     Reboot,
@@ -26,7 +26,7 @@ impl FenceAction {
         }
     }
 
-    /// What a fencing action of a transition does.
+    /// The fence action of a transition's `stonith` action.
     pub fn of(action: &Action) -> FenceAction {
         FenceAction::read(action.meta("stonith_action").unwrap_or("reboot"))
     }

@@ -3,15 +3,15 @@
 use rhapsody_agents_metadata::Metadata;
 use std::collections::BTreeSet;
 
-/// The default, for an agent without metadata, assumes that it has all actions.
+/// The capabilities of a fence agent. The default, for an agent without metadata, assumes that it has all actions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Agent {
     pub reboots: bool,
     pub lists: bool,
     pub has_status: bool,
-    /// It knows its machines by `plug` and no longer by `port`.
+    /// It identifies machines by the parameter `plug`, and has no `port`.
     pub plug: bool,
-    /// Its `on` is for the node where it runs.
+    /// Its `on` action must run on the target node.
     pub on_target: bool,
     /// Pairs of names for one parameter: the deprecated name and its replacement.
     pub aliases: Vec<(String, String)>,

@@ -1,4 +1,4 @@
-//! A member that a location constraint bans from a device is not its delegate.
+//! Decides whether a location constraint bans a member from a fence device. A banned member is not its delegate.
 //!
 //! A rule about an attribute that is not in the configuration bans no member: a useless attempt is better than none.
 
@@ -33,7 +33,7 @@ fn is_about(cib: &Cib, location: Element, id: &str) -> bool {
         || cib.descendants(location).any(|e| cib.name(e) == "resource_ref" && cib.attr(e, "id") == Some(id))
 }
 
-/// What rules can ask about a node, as far as the configuration has it.
+/// The attributes that rules can test on a node, as far as the configuration has them.
 pub(crate) fn attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
     let mut all = cib.nodes().into_iter().flat_map(|all| cib.children_named(all, "node"));
     let own = all.find(|e| cib.attr(*e, "uname") == Some(node));

@@ -6,7 +6,7 @@ use super::bans;
 use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair, sbd};
 use std::collections::BTreeMap;
 
-/// Tries of one action, where `pcmk_ACTION_retries` does not say otherwise.
+/// The default of `pcmk_ACTION_retries`.
 const TRIES: u32 = 2;
 
 /// A stonith resource as far as fencing needs it.
@@ -39,7 +39,7 @@ pub fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
     enabled.map(|e| read(cib, e, &context)).chain(implicit_watchdog(cib, now)).collect()
 }
 
-/// One of them.
+/// Like [`devices`], for the one device with this id.
 pub fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device> {
     let Some(e) = elements(cib).find(|e| cib.attr(*e, "id") == Some(id)) else {
         return implicit_watchdog(cib, now).filter(|device| device.id == id);
@@ -56,7 +56,7 @@ pub fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
         .filter(|e| cib.name(*e) == "primitive" && cib.attr(kind(cib, *e), "class") == Some("stonith"))
 }
 
-/// What names the agent of a resource: its template, or itself.
+/// The element that names a resource's agent: its template, or else the resource itself.
 pub fn kind(cib: &Cib, e: Element) -> Element {
     let template =
         |id| cib.children_named(cib.resources()?, "template").find(|t| cib.attr(*t, "id") == Some(id));
@@ -77,7 +77,7 @@ fn implicit_watchdog(cib: &Cib, now: i64) -> Option<Device> {
     })
 }
 
-/// Its own, then those of its template.
+/// The values in a resource's `blocks`. They override those of its template.
 pub(crate) fn values(cib: &Cib, e: Element, blocks: &str, context: &RuleContext) -> nvpair::Values {
     let mut values = nvpair::resolve(cib, kind(cib, e), blocks, context);
     values.extend(nvpair::resolve(cib, e, blocks, context));
@@ -118,7 +118,7 @@ impl Device {
         self.param(name).and_then(duration::parse_ms).filter(|ms| *ms > 0)
     }
 
-    /// `pcmk_host_map`: the name of a node in the device's words.
+    /// The device's name for a node, from `pcmk_host_map`.
     fn mapped(&self, node: &str) -> Option<String> {
         pairs(self.param("pcmk_host_map")?)
             .into_iter()
@@ -131,7 +131,7 @@ impl Device {
         list.split([' ', ',', ';', '\t', '\n']).any(|name| same(name.trim(), node))
     }
 
-    /// What the device calls this node.
+    /// The device's name for this node.
     pub fn port(&self, node: &str) -> String {
         self.mapped(node).unwrap_or_else(|| node.to_owned())
     }
@@ -151,7 +151,7 @@ impl Device {
         }
     }
 
-    /// The configuration alone shows that it does not fence this node.
+    /// Whether the configuration alone shows that the device does not fence this node.
     pub fn excludes(&self, node: &str) -> bool {
         self.check(node, &Agent::default()) == Check::No
     }
@@ -175,8 +175,8 @@ impl Device {
             .filter(|(name, _)| !matches!(name.as_str(), "provides" | "stonith-timeout"))
             .map(|(k, v)| (k.clone(), v.clone()))
             .collect();
-        let agents_word = self.param(&format!("pcmk_{action}_action")).unwrap_or(action);
-        params.insert("action".to_owned(), agents_word.to_owned());
+        let agent_action = self.param(&format!("pcmk_{action}_action")).unwrap_or(action);
+        params.insert("action".to_owned(), agent_action.to_owned());
         if let Some(node) = target {
             self.add_target(&mut params, node, agent);
         }
@@ -229,8 +229,8 @@ impl Device {
         self.param("pcmk_delay_base").or(self.param("pcmk_delay_max")).is_some()
     }
 
-    /// `pcmk_delay_base`, for all targets or by node (`n1:5s;n2:0`), and as much of what is left to
-    /// `pcmk_delay_max` as `chance` says.
+    /// The delay before fencing a node: `pcmk_delay_base`, for all targets or by node (`n1:5s;n2:0`), plus a random
+    /// part up to `pcmk_delay_max`. `chance` is the random number.
     pub fn delay_ms(&self, node: &str, chance: u64) -> u64 {
         let base = self.param("pcmk_delay_base").unwrap_or("0");
         let base = if base.contains([':', '=']) {
@@ -258,7 +258,7 @@ fn same(a: &str, b: &str) -> bool {
     a.eq_ignore_ascii_case(b)
 }
 
-/// `n1:1;n2=2,3 n3:4\ b`: what stands after a backslash is taken as it is.
+/// Parses a map like `n1:1;n2=2,3 n3:4\ b`. A backslash escapes the next character.
 fn pairs(text: &str) -> Vec<(String, String)> {
     let mut pairs = Vec::new();
     let (mut name, mut word) = (None::<String>, String::new());
@@ -279,9 +279,9 @@ fn pairs(text: &str) -> Vec<(String, String)> {
     }
 }
 
-/// As with Pacemaker, an agent without `reboot` gets `off`.
-pub fn agent_action(word: FenceAction, agent: &Agent) -> &'static str {
-    if word == FenceAction::Reboot && !agent.reboots { FenceAction::Off.as_str() } else { word.as_str() }
+/// The action to send to the agent. As in Pacemaker, an agent without `reboot` gets `off`.
+pub fn agent_action(action: FenceAction, agent: &Agent) -> &'static str {
+    if action == FenceAction::Reboot && !agent.reboots { FenceAction::Off.as_str() } else { action.as_str() }
 }
 
 #[cfg(test)]

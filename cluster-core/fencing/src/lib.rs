@@ -1,6 +1,7 @@
-//! What a CIB says about fencing: which devices fence a node, in which order, from where, and with which parameters.
+//! The fencing rules of a CIB: which devices fence a node, in which order, from where, and with which parameters.
 //!
-//! The core fences by these rules, and `stonith test` checks by the same. Nothing here has state or does I/O.
+//! The core fences by these rules, and `stonith test` checks by the same. Nothing here has state or does I/O. Start
+//! reading at [`devices`], and then [`topology`].
 
 mod action;
 pub mod agents;

@@ -1,7 +1,8 @@
-//! Which devices the power check may ask.
+//! Decides which devices the power check may query.
 //!
-//! A wrong "off" does more than end a wait early. The fencing that follows asks the same `status`, switches nothing off,
-//! and reports success. So by default only agents are asked whose "off" is true of the machine wherever it runs.
+//! A wrong "off" does more than end a wait early. The fencing that follows gets the same `status`, switches nothing
+//! off, and reports success. So by default, an agent is queried only if its "off" means that the machine runs
+//! nowhere.
 
 use crate::FenceAction;
 use crate::devices::{self, Device};
@@ -11,7 +12,7 @@ use rhapsody_cib::{Cib, ClusterOptions, RuleContext, boolean, sbd};
 /// The meta attribute of a device that overrides [`AGENTS`].
 pub const META_ATTRIBUTE: &str = "power-check";
 
-/// Each reason, with its agents. Their names begin with `fence_`.
+/// The agents that are queried by default, grouped by the reason. Their names are given without `fence_`.
 const AGENTS: [(&str, &[&str]); 4] = [
     (
         "a management board is part of the server, and reads its power state",
@@ -59,13 +60,13 @@ const AGENTS: [(&str, &[&str]); 4] = [
     ("the lab's switch reports whether the node's processes exist", &["rhapsody_lab"]),
 ];
 
-/// Why this agent is asked by default; `None` if it is not.
+/// The reason why this agent is queried by default. `None` if it is not.
 pub fn reason(agent: &str) -> Option<&'static str> {
     let name = agent.strip_prefix("fence_")?;
     AGENTS.iter().find(|(_, agents)| agents.contains(&name)).map(|(reason, _)| *reason)
 }
 
-/// In maintenance mode the cluster calls no agent by itself.
+/// Whether the power check is on. It is off in maintenance mode, where the cluster calls no agent by itself.
 pub fn is_enabled(cib: &Cib, now: i64) -> bool {
     let options = ClusterOptions::at(cib, now);
     options.fencing_enabled() && options.flag("fencing-power-check") && !options.maintenance_mode()

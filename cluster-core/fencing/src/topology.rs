@@ -1,4 +1,4 @@
-//! Which devices fence a node, level by level: the fencing topology, or what there is.
+//! Orders the devices that fence a node into levels, from the fencing topology if there is one.
 
 use super::FenceAction;
 use super::devices::Device;
@@ -6,13 +6,13 @@ use regex::RegexBuilder;
 use rhapsody_cib::{Cib, Element, nvpair};
 use std::collections::BTreeMap;
 
-/// Devices that must all succeed; one that is disabled or not there never does.
+/// Devices that must all succeed. A disabled or missing device always fails.
 pub type Level = Vec<Member>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
     pub device: String,
-    /// After a reboot by several devices it is switched on again.
+    /// Whether this device is switched on again after a reboot that uses several devices.
     pub comes_on: bool,
 }
 
@@ -21,40 +21,40 @@ pub fn levels(cib: &Cib, devices: &[Device], node: &str, action: FenceAction) ->
     let member = |id: &str| {
         let device = devices.iter().find(|d| d.id == id);
         // An unfencing device is switched on when the node rejoins.
-        let stays = |d: &Device| d.unfences || d.param("pcmk_reboot_action") == Some("off");
-        Member { device: id.to_owned(), comes_on: !device.is_some_and(stays) }
+        let stays_off = |d: &Device| d.unfences || d.param("pcmk_reboot_action") == Some("off");
+        Member { device: id.to_owned(), comes_on: !device.is_some_and(stays_off) }
     };
-    let may = |d: &&Device| !d.excludes(node);
+    let can_fence = |d: &&Device| !d.excludes(node);
     if action == FenceAction::On {
         // All unfencing devices must succeed.
         let unfencing: Level =
-            devices.iter().filter(|d| d.unfences).filter(may).map(|d| member(&d.id)).collect();
+            devices.iter().filter(|d| d.unfences).filter(can_fence).map(|d| member(&d.id)).collect();
         if !unfencing.is_empty() {
             return vec![unfencing];
         }
     }
     let topology = topology(cib, node);
     if topology.is_empty() {
-        return devices.iter().filter(may).map(|d| vec![member(&d.id)]).collect();
+        return devices.iter().filter(can_fence).map(|d| vec![member(&d.id)]).collect();
     }
     topology.into_values().map(|names| names.into_iter().map(member).collect()).collect()
 }
 
-/// Device names by index. What is said for the node by name counts; else the first pattern or
-/// attribute that means it, with all of its levels.
+/// The device names of a node's levels, by index. Levels that target the node by name take precedence. Otherwise all
+/// levels of the first matching pattern or attribute apply.
 fn topology<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
     let Some(topology) = cib.fencing_topology() else { return BTreeMap::new() };
     let all: Vec<Element> = cib.children_named(topology, "fencing-level").collect();
-    let whom = |e: &Element| {
+    let target_of = |e: &Element| {
         let of = |name| cib.attr(*e, name);
         (of("target"), of("target-pattern"), of("target-attribute"), of("target-value"))
     };
     let by_name = all.iter().find(|e| cib.attr(**e, "target").is_some_and(|t| t.eq_ignore_ascii_case(node)));
-    let Some(first) = by_name.or_else(|| all.iter().find(|e| means(cib, **e, node))) else {
+    let Some(first) = by_name.or_else(|| all.iter().find(|e| matches_node(cib, **e, node))) else {
         return BTreeMap::new();
     };
     let mut levels: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
-    for e in all.iter().filter(|e| whom(e) == whom(first)) {
+    for e in all.iter().filter(|e| target_of(e) == target_of(first)) {
         let index = cib.attr(*e, "index").and_then(|i| i.parse().ok()).unwrap_or(1);
         let names = cib.attr(*e, "devices").unwrap_or_default();
         levels.entry(index).or_default().extend(names.split(',').map(str::trim).filter(|id| !id.is_empty()));
@@ -67,7 +67,7 @@ pub(crate) fn fits(pattern: &str, name: &str) -> bool {
     RegexBuilder::new(pattern).size_limit(MAX_SIZE).build().is_ok_and(|regex| regex.is_match(name))
 }
 
-fn means(cib: &Cib, level: Element, node: &str) -> bool {
+fn matches_node(cib: &Cib, level: Element, node: &str) -> bool {
     if let Some(pattern) = cib.attr(level, "target-pattern") {
         return fits(pattern, node);
     }
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_topology_each_device_will_do() {
+    fn without_a_topology_each_device_is_a_level() {
         assert_eq!(shown(&cib(""), "n1", FenceAction::Reboot), ["a", "b"]);
     }
 
@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn targets_are_named_or_meant() {
+    fn targets_match_by_name_pattern_or_attribute() {
         let cib = cib("<fencing-level id='l1' target-pattern='^n[12]$' index='1' devices='a'/>
              <fencing-level id='l2' target-pattern='^n[12]$' index='2' devices='b'/>
              <fencing-level id='l3' target-attribute='rack' target-value='4' index='1' devices='a,b'/>
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn every_device_that_unfences_has_to() {
+    fn unfencing_uses_the_unfencing_devices_instead_of_the_topology() {
         let mut cib = cib("<fencing-level id='l1' target='n1' index='1' devices='a'/>");
         let b = cib.by_id("b").unwrap();
         let meta = nvpair::block_mut(&mut cib, b, "meta_attributes");

@@ -1,4 +1,5 @@
-//! The core's local socket (`/run/rhapsody/core.sock`, uid 0 only).
+//! The messages of the core's local socket (`/run/rhapsody/core.sock`, for root and `hacluster`), and the events of
+//! the journal. Start reading at [`Request`] and [`EventData`].
 //!
 //! Frames: four bytes big-endian length (at most [`FRAME_BYTES_MAX`]), then one JSON value. The
 //! server speaks first with [`Hello`]; the client answers with its own. After that each
@@ -24,7 +25,7 @@ pub const FRAME_BYTES_MAX: usize = 256 << 20;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Hello {
     pub protocol: u32,
-    /// Version and commit of the program, for people.
+    /// The version and commit of the program, for display.
     pub build: String,
     /// The name of the local node (server) or of the client program (client).
     pub name: String,
@@ -54,34 +55,34 @@ pub struct ConfigVersion {
 pub enum Request {
     /// The whole CIB as this node has it.
     Snapshot,
-    /// Only its version: cheap, so that callers can keep what they made of a snapshot.
+    /// Only the CIB's version. It is cheap, so callers can check whether a snapshot is still current.
     Version,
     /// Change the configuration: a patchset (format 2) made from `base`.
     ///
-    /// The empty text is for who has found nothing to change in `base`. It waits behind the changes under way and is
-    /// refused as they would be; else the answer is `Done` (of an older coordinator: `Invalid`).
+    /// A client that has found nothing to change in `base` sends an empty patch. It waits for the pending changes,
+    /// and is refused as a change would be. Otherwise the response is `Done`, or `Invalid` from an older DC.
     Apply {
         patch: String,
         base: ConfigVersion,
         /// Apply without quorum (journalled).
         #[serde(default)]
         force: bool,
-        /// Who asked, for ACLs, `update-user` and the journal; nobody is root.
+        /// The requesting user, for ACLs, `update-user` and the journal. None means root.
         #[serde(default)]
         user: Option<String>,
-        /// The groups he is in.
+        /// The user's groups.
         #[serde(default)]
         groups: Vec<String>,
     },
     Members,
     Quorum,
-    /// Forget failures (and their history); without `resource`: of all.
+    /// Forget failures and their history; without `resource`, those of all resources.
     Cleanup {
         resource: Option<String>,
         node: Option<String>,
         operation: Option<String>,
         interval_ms: Option<u64>,
-        /// Not also the group or clone that the resource is a part of.
+        /// Do not extend the cleanup to the group or clone that contains the resource.
         #[serde(default)]
         strict: bool,
     },
@@ -101,9 +102,9 @@ pub enum Request {
     ConfirmFenced {
         node: String,
     },
-    /// Which nodes were fenced, and are being; the same on every node.
+    /// The completed and pending fencings, which are the same on every node.
     FenceHistory,
-    /// Forgets fencings that have ended; without `node`: of all.
+    /// Forget completed fencings; without `node`, those of all nodes.
     CleanFenceHistory {
         node: Option<String>,
     },
@@ -112,7 +113,7 @@ pub enum Request {
         node: Option<String>,
         name: String,
         value: Option<String>,
-        /// The CIB gets it when no node's value has changed for so long; with [`PRIVATE`], never.
+        /// The value is written to the CIB when no node's value has changed for this long; with [`PRIVATE`], never.
         #[serde(default)]
         dampen_ms: Option<u64>,
     },
@@ -121,16 +122,16 @@ pub enum Request {
         name: String,
         node: Option<String>,
     },
-    /// Attributes of a ticket (`None` takes one away), or without `values`: forget the ticket.
+    /// Set attributes of a ticket (`None` deletes one). Without `values`, forget the ticket.
     SetTicket {
         ticket: String,
         values: Option<BTreeMap<String, Option<String>>>,
     },
-    /// These are about to be removed or restarted: the cluster stops them, and keeps them stopped for so long.
+    /// Stop these resources, which are about to be removed or restarted, and keep them stopped for `for_ms`.
     KeepStopped {
         resources: Vec<String>,
         for_ms: u64,
-        /// Any number, the same throughout one command: what another one keeps stopped stays so.
+        /// Identifies one command. A resource that another holder keeps stopped stays stopped.
         #[serde(default)]
         holder: u64,
     },
@@ -142,22 +143,22 @@ pub enum Request {
     Events {
         since: u64,
     },
-    /// Orderly leave: move or stop resources, tell the peers, exit.
+    /// Shut down cleanly: move or stop resources, notify the peers, and exit.
     Stop,
     /// Exit and leave the resources running (package upgrade).
     Detach,
-    /// Take this node's corosync.conf, on all members; answered when a view with it is installed.
+    /// Apply this node's corosync.conf on all members. It is answered when a view with that file is installed.
     Reload,
-    /// The votes that are expected from here on, until the file says something else.
+    /// Set the expected votes, until corosync.conf changes them.
     ExpectedVotes {
         votes: u32,
     },
-    /// Do not wait any longer for nodes that were not seen since the boot (`wait_for_all`). As with pcs, whoever
-    /// asks has said that they are down.
+    /// Stop waiting for nodes that were not seen since the boot (`wait_for_all`). As in pcs, the caller thereby
+    /// confirms that they are down.
     CancelWaitForAll,
     /// Counters and link state, for status, tests and metrics.
     Statistics,
-    /// A line for the journal: what a user did.
+    /// Add a line about a user's action to the journal.
     Note {
         user: String,
         text: String,
@@ -178,14 +179,14 @@ pub enum FenceAction {
     On,
 }
 
-/// One act of fencing, as all members know it.
+/// One fencing operation, as all members know it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FenceEvent {
     pub target: String,
     /// `reboot`, `off` or `on`.
     pub action: String,
     pub state: FenceState,
-    /// The program that wanted it, and the node where.
+    /// The program that requested it. `origin` is that program's node.
     pub client: String,
     pub origin: String,
     /// The member that used the device, or "a human".
@@ -218,17 +219,17 @@ impl FenceState {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "is", rename_all = "snake_case")]
 pub enum Response {
-    /// Done; nothing to tell.
+    /// The request has succeeded, and has no result.
     Done,
     Snapshot {
         cib: String,
     },
-    /// Moves with every change of the CIB, status included.
+    /// Changes with every change of the CIB, including its status.
     Version {
         admin_epoch: u64,
         epoch: u64,
         num_updates: u64,
-        /// Moves with what changes the CIB and is no update of it, such as a new view.
+        /// Counts the events that change the CIB without being an update of it, such as a new view.
         #[serde(default)]
         event: u64,
     },
@@ -245,7 +246,7 @@ pub enum Response {
     Attributes {
         values: Vec<AttributeValue>,
     },
-    /// What is under way first, then the newest.
+    /// Pending fencings come first, and then the completed ones, newest first.
     FenceHistory {
         events: Vec<FenceEvent>,
     },
@@ -262,7 +263,7 @@ pub struct Member {
     pub name: String,
     pub addresses: Vec<String>,
     pub online: bool,
-    /// Which life of the core this is; changes at each start.
+    /// The incarnation of the node's core, which changes at each start.
     pub incarnation: u64,
     /// Set while its disk does not take configuration changes.
     #[serde(default)]
@@ -270,12 +271,12 @@ pub struct Member {
     /// Links as this node sees them, one for each address: true is up.
     #[serde(default)]
     pub links: Vec<bool>,
-    /// Their numbers in corosync.conf.
+    /// The numbers of these links in corosync.conf.
     #[serde(default)]
     pub link_numbers: Vec<u8>,
 }
 
-/// What `quorum status` shows.
+/// The data that `quorum status` shows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Quorum {
     pub quorate: bool,
@@ -297,7 +298,7 @@ pub struct QuorumMember {
     pub local: bool,
 }
 
-/// As the delay of an attribute: it is known to all members, and kept out of the CIB.
+/// As the `dampen_ms` of an attribute, this makes it private: all members know it, but it stays out of the CIB.
 pub const PRIVATE: u64 = u64::MAX;
 
 /// Followed by a resource id, the name of a transient attribute that makes its node record a failure of that
@@ -316,7 +317,7 @@ pub struct AttributeValue {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {
     pub number: u64,
-    /// Milliseconds since 1970 (UTC), for people.
+    /// Milliseconds since 1970 (UTC), for display.
     pub wall_ms: u64,
     /// Milliseconds on this machine's monotonic clock, for differences.
     pub mono_ms: u64,
@@ -330,7 +331,7 @@ pub struct Event {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "code", rename_all = "snake_case")]
 pub enum CoreError {
-    /// The configuration has moved on; make the patch again from `now`.
+    /// The configuration has changed. Make the patch again from version `now`.
     Stale {
         now: ConfigVersion,
     },
@@ -357,7 +358,7 @@ pub enum CoreError {
     NotReady {
         text: String,
     },
-    /// It may have been done, or not. Only the node that is asked says so.
+    /// The request may or may not have taken effect. Only the node that received it returns this.
     Uncertain {
         text: String,
     },
@@ -365,17 +366,17 @@ pub enum CoreError {
     Refused {
         text: String,
     },
-    /// The ACLs do not let this user do it.
+    /// The ACLs do not permit this to the user.
     Denied {
         text: String,
     },
 }
 
-// Members pass on what they are asked. Each crate that did this itself would build all of it again.
+// Members forward requests and responses as JSON. These functions keep each crate from compiling that code again.
 
 impl Request {
     pub fn to_json(&self) -> String {
-        // Plain data with names as keys: there is nothing to fail on.
+        // Plain data with names as keys cannot fail to serialize.
         serde_json::to_string(self).unwrap_or_default()
     }
 

@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn what_openssl_issues_is_accepted_or_refused_with_its_reason() {
+    fn certificates_from_openssl_are_accepted_or_refused_with_a_reason() {
         for curve in ["P-256", "P-384", "P-521"] {
             for hash in ["-sha256", "-sha384", "-sha512"] {
                 let Some(outcome) = verify(&format!("ec -pkeyopt ec_paramgen_curve:{curve}"), hash, "")

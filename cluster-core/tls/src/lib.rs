@@ -1,5 +1,6 @@
 //! How the command line and pcsd verify a host. By default the certificate seen at `host auth` is pinned by its
-//! SHA-256, and neither names nor dates count. With a file of [authorities](Authority), those decide instead.
+//! SHA-256, and neither names nor dates count. With a file of [authorities](Authority), those decide instead. Start
+//! reading at [`Trust`].
 
 mod authority;
 mod signatures;
@@ -18,7 +19,7 @@ pub use x509::{public_key, validity};
 const WRONG_PIN: &str = "certificate is not the pinned one";
 const UNTRUSTED: &str = "untrusted: ";
 
-/// The crypto library is named here and nowhere else.
+/// The crypto provider. This is the only place that selects it.
 #[allow(deprecated, reason = "ring has no post-quantum algorithms")]
 pub fn provider() -> Arc<CryptoProvider> {
     static PROVIDER: LazyLock<Arc<CryptoProvider>> =
@@ -94,7 +95,7 @@ fn client_config(trust: Trust) -> Result<(rustls::ClientConfig, Seen), rustls::E
     Ok((config, seen))
 }
 
-/// The cause of a failed request that helps: the innermost (the outer ones repeat the address).
+/// The innermost cause of a failed request. The outer errors only repeat the address.
 pub fn cause(error: &dyn std::error::Error) -> String {
     let mut innermost = error;
     while let Some(source) = innermost.source() {
@@ -103,7 +104,7 @@ pub fn cause(error: &dyn std::error::Error) -> String {
     innermost.to_string()
 }
 
-/// Did the request fail because another certificate was shown than the pinned one?
+/// Whether the request failed because the certificate was not the pinned one.
 pub fn is_wrong_pin(error: &dyn std::error::Error) -> bool {
     cause(error).contains(WRONG_PIN)
 }
@@ -202,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_seen_without_a_pin_can_be_pinned() {
+    fn a_certificate_that_was_seen_without_a_pin_can_be_pinned() {
         let seen = shown(None, b"certificate of n1").unwrap();
         assert_eq!(seen.as_deref(), Some(fingerprint(b"certificate of n1").as_str()));
     }

@@ -29,7 +29,8 @@ static ADDITIONAL: [Ecdsa; 5] = [
     Ecdsa(curve!(ECDSA_P384, p384), SHA512),
     Ecdsa(P521, SHA512),
     Ecdsa(P521, (alg_id::ECDSA_SHA384, |message| Sha384::digest(message).to_vec())),
-    // Zeros in front leave the number the same, and the library may refuse a hash of under half the curve's size.
+    // The hash is padded with leading zeros, which keep its value. The library may refuse one of under half the
+    // curve's size.
     Ecdsa(P521, (alg_id::ECDSA_SHA256, |message| [&[0; 16], &Sha256::digest(message)[..]].concat())),
 ];
 
@@ -48,7 +49,7 @@ impl SignatureVerificationAlgorithm for Ecdsa {
     }
 }
 
-/// All with which a CA may sign.
+/// All algorithms with which a CA may sign.
 pub fn of_authorities() -> Vec<&'static dyn SignatureVerificationAlgorithm> {
     let usual = crate::provider().signature_verification_algorithms.all.iter().copied();
     usual.chain(ADDITIONAL.iter().map(|algorithm| algorithm as _)).collect()

@@ -1,8 +1,8 @@
-//! The transition: what the scheduler decided, in the form in which a node carries it out.
+//! The transition: the scheduler's decisions, in the form in which a node carries them out. Start reading at
+//! [`Transition`].
 //!
-//! It is Pacemaker's transition graph with one action per synapse: an action is fired when all of
-//! its `inputs` are confirmed. This crate only holds the types and their XML form; it decides
-//! nothing and runs nothing.
+//! It is Pacemaker's transition graph with one action per synapse: an action is fired when all of its `inputs` are
+//! confirmed. This crate only holds the types; it decides nothing and runs nothing.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ActionId(pub u32);
 
-/// What kind of work an action is, which says who performs it.
+/// The kind of an action, which determines where it is performed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ActionKind {
@@ -36,7 +36,7 @@ pub struct ActionResource {
     pub agent: String,
 }
 
-/// One action and what must be complete before it.
+/// One action, and the actions that must complete before it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Action {
     pub id: ActionId,
@@ -47,7 +47,7 @@ pub struct Action {
     pub key: String,
     /// The key with the instance number, where `key` has none.
     pub internal_key: Option<String>,
-    /// Where it happens, or whom it is about (the victim of `stonith`). Pseudo actions may have none.
+    /// The node on which it runs, or its target for `stonith`. Pseudo actions may have none.
     pub node: Option<String>,
     /// The id of that node in `<nodes>`.
     pub node_id: Option<String>,
@@ -56,11 +56,11 @@ pub struct Action {
     pub resource: Option<ActionResource>,
     /// The `attributes` of the graph: parameters by their own names, the rest as `CRM_meta_*`.
     pub params: BTreeMap<String, String>,
-    /// Why a node is fenced, for people; no part of the graph.
+    /// The reason for fencing a node, for display. It is not part of the graph.
     pub reason: Option<String>,
     /// Nodes that are down once this action is complete (node ids).
     pub downed: Vec<String>,
-    /// Higher ones are fired first; 0 if nothing was asked.
+    /// Actions with a higher priority are fired first. The default is 0.
     pub priority: i32,
     pub inputs: Vec<ActionId>,
 }
@@ -92,19 +92,19 @@ impl Action {
     }
 }
 
-/// Everything the cluster should do to come from the present status to the wanted one.
+/// All actions that take the cluster from its current status to the desired one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transition {
     /// In synapse order, which is also the order in which ready actions of equal priority fire.
     pub actions: Vec<Action>,
     pub cluster_delay_ms: u64,
     pub fencing_timeout_ms: u64,
-    /// At most so many actions in flight in the whole cluster; 0 is no limit.
+    /// The limit of concurrent actions in the whole cluster. 0 means no limit.
     pub batch_limit: u32,
-    /// At most so many migrations in flight on a node; `None` is no limit.
+    /// The limit of concurrent migrations on a node. `None` means no limit.
     pub migration_limit: Option<u32>,
     /// `failed-start-offset` is INFINITY: a failed start counts as fatal on its node.
     pub start_failure_is_fatal: bool,
-    /// Seconds since 1970 (UTC) when a rule or a failure-timeout changes the answer.
+    /// The time at which a rule or a `failure-timeout` changes the result, in seconds since 1970 (UTC).
     pub recheck_at: Option<i64>,
 }

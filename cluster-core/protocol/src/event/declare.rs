@@ -69,7 +69,7 @@ macro_rules! events {
 }
 pub(super) use events;
 
-/// `None` if it is left out.
+/// A field's name and value, or `None` if it is omitted.
 pub(super) type Field = Option<(&'static str, Value)>;
 
 pub(super) fn has_no_tags_but(fields: &Value, named: &[&str]) -> bool {
@@ -86,7 +86,7 @@ pub(super) fn field(name: &'static str, value: &impl Serialize, keeps_null: bool
     (keeps_null || !value.is_null()).then_some((name, value))
 }
 
-/// Null for a row without braces.
+/// Builds an event's `fields`. The result is null for a row without braces.
 pub(super) fn object(tags: &[(&'static str, Value)], fields: Option<Vec<Field>>) -> Value {
     let Some(fields) = fields else { return Value::Null };
     let all = fields.into_iter().flatten().chain(tags.iter().cloned());

@@ -76,7 +76,7 @@ declare::events! {
             dc: Option<String>, version: Option<u16>,
         };
         Dc "dc" { node: String };
-        /// The node has announced that it leaves.
+        /// The node has announced that it is leaving.
         Left "left" { node: String };
         /// A detached node did not return in time.
         Lost "lost" { node: String };

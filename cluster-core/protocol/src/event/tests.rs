@@ -1,3 +1,5 @@
+//! Tests that stored events survive the conversion to their typed form and back.
+
 use super::*;
 use serde_json::json;
 
@@ -28,7 +30,7 @@ fn the_journals_of_releases_round_trip() {
     assert!(events > 50, "{events}");
 }
 
-/// As the last release wrote them. These share their code with other events, or have nulls.
+/// The fields are as the last release wrote them. These events share their code with others, or have nulls.
 #[test]
 fn events_that_the_fixtures_lack_round_trip() {
     for (code, fields) in [
