@@ -1,4 +1,4 @@
-//! Remembers what agents have answered during one command, so that a batch of many resources reads each
+//! Caches agents' metadata and validation results during one command, so that a batch of many resources reads each
 //! agent's metadata once and validates equal options once.
 
 use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Metadata, Validation};
@@ -31,7 +31,7 @@ impl<A: Agents> Agents for CachedAgents<A> {
         self.agents.standards()
     }
 
-    /// A failure is not remembered: the user of an interactive `crm` may install the agent and try again.
+    /// Failures are not cached, because the user of an interactive `crm` may install the agent and try again.
     fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
         let key = name.to_string();
         if let Some(known) = self.metadata.borrow().get(&key) {

@@ -1,6 +1,7 @@
-//! Agents of a folder with an index (`RHAPSODY_AGENTS_DIR`), for conformance runs and tests.
+//! Recorded agents in a directory with an index (`RHAPSODY_AGENTS_DIR`), for conformance runs and tests.
 //!
-//! `index.json` lists agent name -> metadata XML and, for ocf and stonith, a script to ask.
+//! `index.json` maps each agent's name to its metadata XML and, for ocf and stonith agents, to a script that validates
+//! options.
 
 use crate::settings;
 use rhapsody_agents_catalog::{
@@ -30,24 +31,25 @@ struct Index {
 }
 
 pub struct RecordedAgents {
-    folder: PathBuf,
+    directory: PathBuf,
     index: Index,
 }
 
 impl RecordedAgents {
-    pub fn open(folder: PathBuf) -> Self {
-        let text = fs::read(folder.join("index.json")).unwrap_or_default();
-        RecordedAgents { index: serde_json::from_slice(&text).unwrap_or_default(), folder }
+    pub fn open(directory: PathBuf) -> Self {
+        let text = fs::read(directory.join("index.json")).unwrap_or_default();
+        RecordedAgents { index: serde_json::from_slice(&text).unwrap_or_default(), directory }
     }
 
     pub fn metadata_text(&self, name: &AgentName) -> Result<String, String> {
         let entry = self.index.agents.get(&name.to_string());
         let entry = entry.ok_or_else(|| "there is no such agent on this machine".to_owned())?;
-        fs::read_to_string(self.folder.join(&entry.xml)).map_err(|error| error.to_string())
+        fs::read_to_string(self.directory.join(&entry.xml)).map_err(|error| error.to_string())
     }
 
-    /// Only the replaced `crm_resource` finds fence agents here; the real one looks in the system.
-    fn knows(&self, name: &AgentName) -> bool {
+    /// Fence agents are found here only if the recorded test mocks `crm_resource`, because the real one searches the
+    /// system's directories.
+    fn is_visible(&self, name: &AgentName) -> bool {
         !name.is_stonith() || settings::is_mocked("crm_resource")
     }
 }
@@ -67,10 +69,10 @@ impl Agents for RecordedAgents {
 
     fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
         let missing = |reason: String| AgentUnavailable { agent: name.to_string(), reason };
-        let entry = self.index.agents.get(&name.to_string()).filter(|_| self.knows(name));
+        let entry = self.index.agents.get(&name.to_string()).filter(|_| self.is_visible(name));
         let entry = entry.ok_or_else(|| missing("there is no such agent on this machine".to_owned()))?;
-        let text =
-            fs::read_to_string(self.folder.join(&entry.xml)).map_err(|error| missing(error.to_string()))?;
+        let text = fs::read_to_string(self.directory.join(&entry.xml))
+            .map_err(|error| missing(error.to_string()))?;
         Metadata::parse(name, &text).map(Arc::new).map_err(|error| missing(error.to_string()))
     }
 
@@ -79,7 +81,7 @@ impl Agents for RecordedAgents {
         else {
             return Validation::Unknown;
         };
-        validate_with(name, &self.folder.join(exec), Vec::new(), &self.folder.join("ocf"), options)
+        validate_with(name, &self.directory.join(exec), Vec::new(), &self.directory.join("ocf"), options)
     }
 
     fn described(&self, what: Described) -> Arc<Metadata> {
@@ -88,8 +90,11 @@ impl Agents for RecordedAgents {
             Described::FencingDevice => "fencing-options",
             Described::PrimitiveMeta => "primitive-meta",
         };
-        let text =
-            self.index.pacemaker.get(name).and_then(|path| fs::read_to_string(self.folder.join(path)).ok());
+        let text = self
+            .index
+            .pacemaker
+            .get(name)
+            .and_then(|path| fs::read_to_string(self.directory.join(path)).ok());
         text.and_then(|text| Metadata::parse_any(&text).ok())
             .map_or_else(|| builtin::described(what), Arc::new)
     }

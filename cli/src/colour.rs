@@ -15,7 +15,7 @@ const HEALTHY: Style = AnsiColor::Green.on_default();
 const STOPPED: Style = AnsiColor::Yellow.on_default();
 const FAILED: Style = AnsiColor::Red.on_default().bold();
 
-/// False if standard output is no terminal, or `NO_COLOR` is set.
+/// Returns false if standard output is not a terminal, or if `NO_COLOR` is set.
 pub fn is_wanted() -> bool {
     AutoStream::choice(&std::io::stdout()) != ColorChoice::Never
 }
@@ -27,7 +27,7 @@ pub fn status(context: &mut Context, text: &str) -> Done {
         return Ok(());
     }
     context.flush()?;
-    // A terminal that has gone away is no error of the command.
+    // A closed terminal is not an error of the command.
     let _ = anstream::stdout().write_all(coloured(&rhapsody_text::printable::lines(text)).as_bytes());
     Ok(())
 }
@@ -65,7 +65,7 @@ fn coloured(text: &str) -> String {
     out
 }
 
-/// Where the state of a node, a resource or the partition begins in a line, and its colour.
+/// Returns the offset at which the state of a node, a resource or the partition begins in `line`, and its colour.
 fn state(line: &str) -> Option<(usize, Style)> {
     let item = line.trim_start().strip_prefix("* ")?;
     let state = if let Some((_, state)) = item.split_once("):\t ") {

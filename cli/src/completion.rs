@@ -1,8 +1,8 @@
 //! Shell completion.
 //!
-//! The scripts for bash, zsh and fish ask `rhapsody completion words -- WORDS...`,
-//! the last of which is being typed ([`candidates`]), and treat the answer as text, never as code: names
-//! come from a CIB that others may have written. `completions/` holds copies for the packages.
+//! The scripts for bash, zsh and fish run `rhapsody completion words -- WORDS...`, where the last word is the one being
+//! typed ([`candidates`]). They treat the output as text and never as code, because names come from a CIB that other
+//! users may have written. `completions/` holds copies of the scripts for the packages.
 
 mod arguments;
 mod candidates;
@@ -19,14 +19,14 @@ use rhapsody_rest::state::CibOf;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Nobody waits longer for a completion.
+/// The limit for a request to the cluster. It is short because the user is waiting at the prompt.
 const TIMEOUT: Duration = Duration::from_millis(800);
 
 const BASH: &str = include_str!("completion/rhapsody.bash");
 const ZSH: &str = include_str!("completion/rhapsody.zsh");
 const FISH: &str = include_str!("completion/rhapsody.fish");
 
-/// `rhapsody completion ...`; returns the exit code.
+/// Runs `rhapsody completion ...` and returns the exit code.
 pub fn run(words: &[String]) -> u8 {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     match words.as_slice() {
@@ -63,7 +63,7 @@ fn bash() -> String {
     format!("{BASH}{}", tables::bash())
 }
 
-/// A completion that finds nothing says nothing.
+/// Prints the names of one kind of object. Errors are silent, so that they do not disturb the user's command line.
 fn print_names(kind: &str, file: Option<&str>) -> u8 {
     let Some(cib) = cib(file) else { return 1 };
     for name in names(&cib, kind).iter().filter(|name| is_one_line(name)) {
@@ -77,12 +77,12 @@ fn is_one_line(word: &str) -> bool {
     !word.contains(char::is_control)
 }
 
-/// The CIB of the file after `-f`, or of the live cluster.
+/// Reads the CIB from the file given with `-f`, or else from the live cluster.
 fn cib(file: Option<&str>) -> Option<Cib> {
     Cib::parse(&file.map_or_else(live, |path| rhapsody_host::text_file::read(path.as_ref()).ok())?).ok()
 }
 
-/// The engine is the quickest to ask, but only root may.
+/// Reads the live CIB. The engine's socket is faster than pcsd, but only root may use it.
 fn live() -> Option<String> {
     if crate::live::is_root()
         && let Ok(mut core) = Session::connect("rhapsody completion")
@@ -132,27 +132,30 @@ mod tests {
 
     #[test]
     fn the_checked_in_scripts_are_current() {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../completions");
+        let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/../completions");
         for (name, text) in [("bash", bash().as_str()), ("zsh", ZSH), ("fish", FISH)] {
-            let path = format!("{folder}/rhapsody.{name}");
+            let path = format!("{directory}/rhapsody.{name}");
             if std::env::var_os("UPDATE").is_some() {
                 std::fs::write(&path, text).unwrap();
             }
-            let there = std::fs::read_to_string(&path).unwrap_or_default();
-            assert!(there == text, "completions/rhapsody.{name} is old; write it with: make completions");
+            let checked_in = std::fs::read_to_string(&path).unwrap_or_default();
+            assert!(
+                checked_in == text,
+                "completions/rhapsody.{name} is old; write it with: make completions"
+            );
         }
     }
 
-    /// A stand-in for the program: says what it was asked for, as a candidate.
-    fn stand_in(name: &str) -> std::path::PathBuf {
+    /// Creates a directory with a fake `rhapsody` that prints its arguments as a candidate.
+    fn fake_program(name: &str) -> std::path::PathBuf {
         use std::os::unix::fs::PermissionsExt;
-        let folder = std::env::temp_dir().join(format!("rhapsody-{name}-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).unwrap();
-        let program = folder.join("rhapsody");
+        let directory = std::env::temp_dir().join(format!("rhapsody-{name}-{}", std::process::id()));
+        std::fs::create_dir_all(&directory).unwrap();
+        let program = directory.join("rhapsody");
         std::fs::write(&program, "#!/bin/sh\nshift 3\necho \"asked-$(echo $* | tr ' ' '-')\tall words\"\n")
             .unwrap();
         std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
-        folder
+        directory
     }
 
     #[test]
@@ -164,15 +167,16 @@ mod tests {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/completion/rhapsody.zsh");
         let checked = Command::new("zsh").args(["-n", path]).output().unwrap();
         assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
-        let folder = stand_in("zsh");
-        // compadd and its like work only inside of the line editor: here they print.
+        let directory = fake_program("zsh");
+        // `compadd` and related functions work only inside the line editor, so the script replaces them with stubs that
+        // print.
         let script = format!(
             "path=({} $path); compdef() {{ : }}; _describe() {{ print -l -- \"${{(@P)2}}\" }}; _files() {{ print files }}\n\
              source {path}\nwords=(rhapsody resource upd); CURRENT=3; _rhapsody\n",
-            folder.display()
+            directory.display()
         );
         let out = Command::new("zsh").args(["-f", "-c", &script]).output().unwrap();
-        std::fs::remove_dir_all(&folder).unwrap();
+        std::fs::remove_dir_all(&directory).unwrap();
         let out = String::from_utf8_lossy(&out.stdout).into_owned();
         assert!(out.contains("asked-resource-upd:all words"), "{out}");
     }
@@ -186,20 +190,23 @@ mod tests {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/completion/rhapsody.fish");
         let checked = Command::new("fish").args(["-n", path]).output().unwrap();
         assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
-        let folder = stand_in("fish");
+        let directory = fake_program("fish");
         let script = format!(
             "set -x PATH {} $PATH; source {path}; complete -C 'rhapsody resource asked'",
-            folder.display()
+            directory.display()
         );
-        let out =
-            Command::new("fish").args(["--no-config", "-c", &script]).env("HOME", &folder).output().unwrap();
-        std::fs::remove_dir_all(&folder).unwrap();
+        let out = Command::new("fish")
+            .args(["--no-config", "-c", &script])
+            .env("HOME", &directory)
+            .output()
+            .unwrap();
+        std::fs::remove_dir_all(&directory).unwrap();
         let out = String::from_utf8_lossy(&out.stdout).into_owned();
         assert!(out.contains("asked-resource-asked\tall words"), "{out}");
     }
 
     #[test]
-    fn names_are_those_of_their_kind() {
+    fn names_are_filtered_by_kind() {
         let cib = Cib::parse(
             "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources>
              <primitive id='fence' class='stonith'/><primitive id='vip' class='ocf'/>

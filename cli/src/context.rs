@@ -1,4 +1,4 @@
-//! What a command has at hand: the options, the target, a place for its answer.
+//! The state of one command: its options, its target and its buffered output.
 
 use crate::failure::Failure;
 use crate::options::Options;
@@ -15,11 +15,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::io::Write;
 
-/// What pcsd says of a configuration that is not all there is.
-const LACKS: &[&str] = &["CIB_SEEN_IN_PART", "SECRETS_ARE_HIDDEN"];
+/// The codes with which pcsd reports that it has withheld parts of a configuration.
+const INCOMPLETE_CIB_CODES: &[&str] = &["CIB_SEEN_IN_PART", "SECRETS_ARE_HIDDEN"];
 
-/// `wait` goes along with every change, and is no field of its request.
-pub fn waiting(mut params: Value, wait: Wait) -> Value {
+/// Adds `wait` to the parameters. Every change accepts it, but it is not a field of the request types.
+pub fn with_wait(mut params: Value, wait: Wait) -> Value {
     if let Some(params) = params.as_object_mut().filter(|_| wait != Wait::No) {
         params.insert("wait".to_owned(), serde_json::json!(wait));
     }
@@ -38,9 +38,9 @@ fn make_printable(value: &mut Value) {
 pub struct Context {
     pub options: Options,
     pub(crate) target: Option<Target>,
-    /// Where a copy of the live CIB came from and is given back to; see [`crate::hold`].
+    /// The live cluster that a held copy of the CIB was read from and will be pushed to; see [`crate::hold`].
     pub(crate) origin: Option<LiveTarget>,
-    /// Values to hide in all that is printed from now on.
+    /// Values that are masked in all later output.
     pub(crate) secrets: std::collections::BTreeSet<String>,
     out: String,
 }
@@ -50,7 +50,7 @@ impl Context {
         Context { options, target: None, origin: None, secrets: Default::default(), out: String::new() }
     }
 
-    /// Where this command acts; decided once.
+    /// Returns the command's target, which is chosen on the first call.
     pub fn target(&mut self) -> Result<&mut Target, Failure> {
         if self.target.is_none() {
             self.target = Some(Target::choose(&self.options)?);
@@ -58,7 +58,7 @@ impl Context {
         self.target.as_mut().ok_or_else(|| Failure::message("no target"))
     }
 
-    /// The CIB of a file, to be read; None where the cluster has to be asked.
+    /// Returns the CIB of a file target, or `None` for a live cluster.
     pub fn cib(&mut self) -> Result<Option<&rhapsody_cib::Cib>, Failure> {
         Ok(match self.target()? {
             Target::File(file) => Some(file.cib()),
@@ -66,81 +66,81 @@ impl Context {
         })
     }
 
-    /// Runs one operation, tells its reports and returns its result.
+    /// Runs one operation, prints its reports and returns its result.
     pub fn run<R: Serialize, T: DeserializeOwned>(
         &mut self,
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let answer = self.ask(call, request)?;
-        call.answer(self.told(answer)?).map_err(Failure::Message)
+        let answer = self.run_raw(call, request)?;
+        call.answer(self.finish(answer)?).map_err(Failure::Message)
     }
 
-    /// As [`Context::run`] for a copy that may be kept and given back: what it lacks is said.
+    /// Like [`Context::run`], for a copy that the user may save and push back. Reports about withheld parts become
+    /// warnings.
     pub fn run_for_copy<R: Serialize, T: DeserializeOwned>(
         &mut self,
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let mut answer = self.ask(call, request)?;
+        let mut answer = self.run_raw(call, request)?;
         for report in &mut answer.reports {
-            if LACKS.contains(&report.message.code.as_str()) {
+            if INCOMPLETE_CIB_CODES.contains(&report.message.code.as_str()) {
                 report.severity.level = Level::Warning;
             }
         }
-        call.answer(self.told(answer)?).map_err(Failure::Message)
+        call.answer(self.finish(answer)?).map_err(Failure::Message)
     }
 
-    /// As [`Context::run`] for what belongs to a node, also where a command acts on a file.
+    /// Like [`Context::run`], but always through pcsd, even with `-f`. It is for data that belongs to a node.
     pub fn run_on_node<R: Serialize, T: DeserializeOwned>(
         &mut self,
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let answer = LiveTarget::new(&self.options)?.ask(call, request)?;
-        call.answer(self.told(answer)?).map_err(Failure::Message)
+        let answer = LiveTarget::new(&self.options)?.run_raw(call, request)?;
+        call.answer(self.finish(answer)?).map_err(Failure::Message)
     }
 
-    /// Runs an operation that changes something; what `--wait` asks for goes along.
+    /// Runs an operation that changes the configuration, and passes `--wait` on to it.
     pub fn change<R: Serialize, T: DeserializeOwned>(
         &mut self,
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let answer = self.ask_waiting(call, request)?;
-        call.answer(self.told(answer)?).map_err(Failure::Message)
+        let answer = self.change_raw(call, request)?;
+        call.answer(self.finish(answer)?).map_err(Failure::Message)
     }
 
-    /// The same, with the reports left to the caller.
-    pub fn ask_waiting<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+    /// Like [`Context::change`], but leaves the reports to the caller.
+    pub fn change_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
         let wait = if self.target()?.is_file() { Wait::No } else { self.wait()? };
-        self.send(call.name, waiting(call.params(request), wait))
+        self.send(call.name, with_wait(call.params(request), wait))
     }
 
     /// Runs one operation and leaves the reports to the caller.
-    pub fn ask<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+    pub fn run_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
         self.send(call.name, call.params(request))
     }
 
-    /// Tells the reports; the result, if it is done.
-    pub(crate) fn told(&self, mut answer: Answer) -> Result<Value, Failure> {
+    /// Prints the reports, and returns the result if the operation succeeded.
+    pub(crate) fn finish(&self, mut answer: Answer) -> Result<Value, Failure> {
         if self.options.force() {
-            answer.reports.iter_mut().for_each(reports::was_forced);
+            answer.reports.iter_mut().for_each(reports::drop_force_hint);
         }
-        reports::tell(&answer.reports, self.options.has("--debug"));
+        reports::print(&answer.reports, self.options.has("--debug"));
         if answer.done { Ok(answer.result) } else { Err(Failure::Reported) }
     }
 
-    /// Knows no types, so that it is built once and not for each command.
+    /// Runs an operation by name. It is not generic, so that it is compiled once instead of once for each command.
     pub(crate) fn send(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
-        if let Some(answer) = self.ask_beyond_copy(name, &params) {
+        if let Some(answer) = self.forward_to_cluster(name, &params) {
             return answer;
         }
         self.target()?.run_command(name, params)
     }
 
-    /// Runs an operation that needs only the agents of this machine, not a cluster; with `--host` it
-    /// is asked there.
+    /// Runs an operation that needs only this machine's agents and no cluster. With `--host` it runs on that host.
     pub fn run_local<R: Serialize, T: DeserializeOwned>(
         &mut self,
         operation: Call<R, T>,
@@ -152,7 +152,7 @@ impl Context {
         self.run(operation, request)
     }
 
-    /// `["FORCE"]` with `--force`, as pcs's commands take it.
+    /// Converts `--force`, `--skip-offline` and `--no-stop` to the flags that pcs's API uses.
     pub fn force_flags(&self) -> ForceFlags {
         let mut flags = Vec::new();
         if self.options.force() {
@@ -178,8 +178,8 @@ impl Context {
         self.out.push('\n');
     }
 
-    /// Configuration as the output format needs it. For text, control characters in its values are escaped,
-    /// so that each value stays on its line; the other formats quote values themselves.
+    /// Prepares configuration for the output format. For text, control characters in values are escaped, so that each
+    /// value stays on its line. The other formats quote values themselves.
     pub fn for_display<T: Serialize + DeserializeOwned>(&self, found: T) -> T {
         let is_text = self.options.value("--output-format").is_none_or(|format| format == "text");
         let has_controls = |json: String| json.contains(|c| c == '\\' || printable::is_unprintable(c));
@@ -200,7 +200,7 @@ impl Context {
         self.run(call, request).map(|found| self.for_display(found))
     }
 
-    /// The lines that `print` would have added to stdout.
+    /// Runs `print` and returns its lines instead of adding them to stdout.
     pub fn captured(
         &mut self,
         print: impl FnOnce(&mut Context) -> crate::Done,
@@ -211,20 +211,20 @@ impl Context {
         done.map(|()| printed.lines().map(str::to_owned).collect())
     }
 
-    /// Adds commands, one after the other, to stdout; nothing when there are none.
+    /// Adds the commands to stdout. An empty list adds no line.
     pub fn commands(&mut self, commands: &[Vec<String>]) {
         if !commands.is_empty() {
             self.line(crate::output::cmd::join_commands(commands));
         }
     }
 
-    /// Takes what has gathered.
+    /// Takes the buffered output.
     #[cfg(test)]
     pub fn take_out(&mut self) -> String {
         std::mem::take(&mut self.out)
     }
 
-    /// Writes what has gathered; a reader that has gone away is nobody's error.
+    /// Writes the buffered output. A closed pipe is not an error.
     pub fn flush(&mut self) -> Result<(), Failure> {
         let mut stdout = std::io::stdout();
         let written = stdout.write_all(self.out.as_bytes()).and_then(|()| stdout.flush());
@@ -237,23 +237,23 @@ impl Context {
         }
     }
 
-    /// What `--wait` asks for, in seconds; 0 is "as long as it takes".
+    /// Returns the value of `--wait` in seconds. 0 means no limit.
     pub fn wait_seconds(&self) -> Result<Option<u64>, Failure> {
         self.options.wait_seconds().map_err(Failure::Message)
     }
 
-    /// The same as pcsd takes it.
+    /// Returns `--wait` in the form that pcsd accepts.
     pub fn wait(&self) -> Result<Wait, Failure> {
         Ok(self.wait_seconds()?.map_or(Wait::No, Wait::seconds))
     }
 
-    /// `text` unless `--output-format` says otherwise.
+    /// Returns the value of `--output-format`, which must be in `allowed`. The default is `text`.
     pub fn format(&self, allowed: &[&'static str]) -> Result<&'static str, Failure> {
-        let Some(asked) = self.options.value("--output-format") else { return Ok("text") };
-        allowed.iter().copied().find(|known| *known == asked).ok_or_else(|| {
+        let Some(requested) = self.options.value("--output-format") else { return Ok("text") };
+        allowed.iter().copied().find(|known| *known == requested).ok_or_else(|| {
             let known: Vec<String> = allowed.iter().map(|format| format!("'{format}'")).collect();
             Failure::Message(format!(
-                "Unknown value '{asked}' for '--output-format' option. Supported values are: {}",
+                "Unknown value '{requested}' for '--output-format' option. Supported values are: {}",
                 known.join(", ")
             ))
         })

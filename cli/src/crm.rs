@@ -1,4 +1,5 @@
-//! `crm`: crmsh's language, on the same configuration and by the same commands as everything else.
+//! `crm`: connects the `rhapsody_crm` crate, which implements crmsh's language, to the CIB and to this program's
+//! commands.
 
 mod secrets;
 
@@ -36,14 +37,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-/// Runs crm's command line; `file` stands for the cluster, as `CIB_file` does.
+/// Runs crm's command line. If `file` is given, it replaces the live cluster, as `CIB_file` does.
 pub fn run(file: Option<&str>, words: &[String]) -> u8 {
     let file = file.map(PathBuf::from).or_else(cib_file);
-    let mut host = Here { file: file.clone(), live: file, agents: target_file::agents() };
+    let mut host = LocalHost { file: file.clone(), live: file, agents: target_file::agents() };
     rhapsody_crm::run(words, &mut host)
 }
 
-/// The same by the name `crm`.
+/// The entry point when the program is called as `crm`.
 pub fn tool(words: &[String]) -> Outcome {
     match run(None, words) {
         0 => Ok(Exit::Ok),
@@ -55,18 +56,18 @@ fn cib_file() -> Option<PathBuf> {
     std::env::var_os("CIB_file").filter(|file| !file.is_empty()).map(PathBuf::from)
 }
 
-/// pcsd gives up earlier.
-const PATIENCE: Duration = Duration::from_secs(2 * 60 * 60);
-const QUESTION: Duration = Duration::from_secs(60);
+/// The limit for stopping resources. pcsd's own timeout is shorter.
+const STOP_TIMEOUT: Duration = Duration::from_secs(2 * 60 * 60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-struct Here {
+struct LocalHost {
     file: Option<PathBuf>,
-    /// What the cluster is when no copy is used: the cluster itself, or a file that stands for it.
+    /// The file that replaces the live cluster while no shadow copy is in use. `None` means the real cluster.
     live: Option<PathBuf>,
     agents: Box<dyn Agents>,
 }
 
-impl Here {
+impl LocalHost {
     fn store(&self) -> Result<Store, String> {
         match &self.file {
             Some(file) => Ok(Store::File(file.clone())),
@@ -74,35 +75,36 @@ impl Here {
         }
     }
 
-    /// Has pcsd run a command, and tells its reports.
-    fn ask<R: Serialize, T: DeserializeOwned>(
+    /// Runs a command in the local pcsd and prints its reports.
+    fn run_on_cluster<R: Serialize, T: DeserializeOwned>(
         &self,
         call: Call<R, T>,
         request: &R,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<T, String> {
         if let Some(file) = &self.live {
             return Err(format!("{} is a CIB file; this command needs a live cluster", file.display()));
         }
-        told(&Live::local().map_err(|error| error.to_string())?, call, request, patience)
+        run_in_pcsd(&Live::local().map_err(|error| error.to_string())?, call, request, timeout)
     }
 
-    /// Gives the secrets of renamed resources their new names too. Returns the old ones that can go after the change.
+    /// Copies the secrets of renamed resources to their new names. Returns the old names that can be deleted after the
+    /// change.
     fn copy_secrets(&self, before: &Cib, after: &Cib) -> Result<Vec<SecretName>, String> {
         let mut unused = Vec::new();
         for (old, SecretName { resource, parameter }) in secrets::renamed(before, after) {
             let failed =
                 |error| format!("cannot move the secret '{}' of '{}': {error}", old.parameter, old.resource);
-            let value = self.ask(rest::SECRET_GET, &old, QUESTION).map_err(failed)?;
+            let value = self.run_on_cluster(rest::SECRET_GET, &old, REQUEST_TIMEOUT).map_err(failed)?;
             let copy = SetSecret { resource, parameter, value, files_only: true };
-            self.ask(rest::SECRET_SET, &copy, QUESTION).map_err(failed)?;
+            self.run_on_cluster(rest::SECRET_SET, &copy, REQUEST_TIMEOUT).map_err(failed)?;
             unused.extend((!secrets::is_in_use(before, &old)).then_some(old));
         }
         Ok(unused)
     }
 
-    /// This program once more, for what looks at `CIB_file` by itself.
-    fn again(&self, words: &[&str], stdout: Stdio) -> u8 {
+    /// Runs this program as a child process with `CIB_file` set, for tools that read that variable themselves.
+    fn run_child(&self, words: &[&str], stdout: Stdio) -> u8 {
         let program = std::env::current_exe().unwrap_or_else(|_| PathBuf::from("rhapsody"));
         let file = self.file.as_deref().unwrap_or(Path::new(""));
         match Command::new(&program).args(words).env("CIB_file", file).stdout(stdout).status() {
@@ -115,14 +117,14 @@ impl Here {
     }
 }
 
-/// What a command answers; its reports are told.
-fn told<R: Serialize, T: DeserializeOwned>(
+/// Runs a command in pcsd, prints its reports and returns its result.
+fn run_in_pcsd<R: Serialize, T: DeserializeOwned>(
     live: &Live,
     call: Call<R, T>,
     request: &R,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<T, String> {
-    let task = live.run_for(call, request, patience).map_err(|error| error.to_string())?;
+    let task = live.run_for(call, request, timeout).map_err(|error| error.to_string())?;
     call.answer(result_of(call.name, task)?)
 }
 
@@ -142,16 +144,16 @@ fn result_of(command: &str, task: TaskResult) -> Result<Value, String> {
     }
 }
 
-impl rhapsody_crm::Host for Here {
+impl rhapsody_crm::Host for LocalHost {
     fn sbd(&mut self) -> Result<Sbd, String> {
-        let states = self.ask(rest::SBD_STATUS, &Nothing {}, QUESTION)?;
+        let states = self.run_on_cluster(rest::SBD_STATUS, &Nothing {}, REQUEST_TIMEOUT)?;
         if states.values().all(|state| state.enabled != Some(true)) {
             return Err("sbd is not enabled; 'rhapsody stonith sbd enable' sets it up".to_owned());
         }
         let mut sbd =
             Sbd { in_use: states.values().any(|state| state.running != Some(false)), ..Sbd::default() };
         for (index, (node, text)) in
-            self.ask(rest::SBD_CONFIG, &Nothing {}, QUESTION)?.into_iter().enumerate()
+            self.run_on_cluster(rest::SBD_CONFIG, &Nothing {}, REQUEST_TIMEOUT)?.into_iter().enumerate()
         {
             let settings =
                 sbd_settings(&text.ok_or_else(|| format!("cannot read the sbd configuration of {node}"))?);
@@ -191,7 +193,7 @@ impl rhapsody_crm::Host for Here {
     }
 
     fn write(&mut self, change: &dyn Fn(&Cib) -> Result<Cib, String>) -> Result<(), String> {
-        // Of a running cluster the store warns.
+        // For a live cluster, `Store::change` itself warns of a risky quorum policy.
         let is_file = self.file.is_some();
         let unused_secrets = std::cell::RefCell::new(Vec::new());
         let change = |now: &mut Cib| {
@@ -211,7 +213,7 @@ impl rhapsody_crm::Host for Here {
         }
         for SecretName { resource, parameter } in unused_secrets.take() {
             let request = DeleteSecret { resource, parameter, files_only: true };
-            if let Err(error) = self.ask(rest::SECRET_DELETE, &request, QUESTION) {
+            if let Err(error) = self.run_on_cluster(rest::SECRET_DELETE, &request, REQUEST_TIMEOUT) {
                 rhapsody_crm::say::warning(format!(
                     "a secret of '{}' is left behind: {error}",
                     request.resource
@@ -223,11 +225,11 @@ impl rhapsody_crm::Host for Here {
 
     fn stop(&mut self, resources: &[&str]) -> Result<(), String> {
         let ids = resources.iter().map(|id| (*id).to_owned()).collect();
-        self.ask(rest::RESOURCE_STOP_BEFORE_REMOVAL, &Removed { ids }, PATIENCE)
+        self.run_on_cluster(rest::RESOURCE_STOP_BEFORE_REMOVAL, &Removed { ids }, STOP_TIMEOUT)
     }
 
     fn inputs(&mut self) -> Result<Vec<Input>, String> {
-        let found = self.ask(rest::TRANSITIONS, &Nothing {}, QUESTION)?;
+        let found = self.run_on_cluster(rest::TRANSITIONS, &Nothing {}, REQUEST_TIMEOUT)?;
         let mut inputs = Vec::new();
         for (node, names) in found {
             for (name, at_ms) in names {
@@ -238,8 +240,8 @@ impl rhapsody_crm::Host for Here {
     }
 
     fn input(&mut self, input: &Input) -> Result<String, String> {
-        let asked = InputOf { node: Some(input.node.clone()), name: input.name.clone() };
-        self.ask(rest::TRANSITION_INPUT, &asked, QUESTION)
+        let request = InputOf { node: Some(input.node.clone()), name: input.name.clone() };
+        self.run_on_cluster(rest::TRANSITION_INPUT, &request, REQUEST_TIMEOUT)
     }
 
     fn unpack(&self, file: &Path) -> Result<String, String> {
@@ -254,7 +256,7 @@ impl rhapsody_crm::Host for Here {
         let conf = conf.ok_or("this host is in no cluster: there is no corosync.conf")?;
         let node = |node: rhapsody_conf::Node| {
             let addresses: Vec<String> = node.addresses.into_iter().map(|(_, address)| address).collect();
-            // Only an address of this machine can be listened at.
+            // A socket can be bound only to an address of this machine.
             let is_here = addresses.iter().any(|address| UdpSocket::bind((address.as_str(), 0)).is_ok());
             Node { name: node.name, addresses, is_here }
         };
@@ -274,18 +276,18 @@ impl rhapsody_crm::Host for Here {
         let mut random = [0u8; 32];
         getrandom::fill(&mut random).map_err(|error| format!("there are no random numbers: {error}"))?;
         let token = rhapsody_tls::hex(&random);
-        let here = Live::local().map_err(|error| text(&error))?;
-        told(&here, rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token: token.clone() }, QUESTION)?;
-        let there = at.map_or_else(Live::local, Live::host).map_err(|error| text(&error))?;
+        let local = Live::local().map_err(|error| text(&error))?;
+        run_in_pcsd(&local, rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token: token.clone() }, REQUEST_TIMEOUT)?;
+        let peer = at.map_or_else(Live::local, Live::host).map_err(|error| text(&error))?;
         let dest_list = addresses.iter().map(|addr| Destination { addr: addr.clone(), port: PORT }).collect();
         let cert_sha256 = Some(rhapsody_tls::fingerprint(&certificate));
         let host = Host { dest_list, token, cert_sha256 };
         let change = Change { hosts_to_add: [(name.to_owned(), host)].into(), ..Change::default() };
-        told(&there, rest::AUTH_KNOWN_HOSTS_CHANGE, &change, QUESTION)
+        run_in_pcsd(&peer, rest::AUTH_KNOWN_HOSTS_CHANGE, &change, REQUEST_TIMEOUT)
     }
 
     fn corosync_conf(&mut self, node: &str) -> Result<String, String> {
-        self.ask(rest::CLUSTER_COROSYNC, &ConfOf { node: Some(node.to_owned()) }, QUESTION)
+        self.run_on_cluster(rest::CLUSTER_COROSYNC, &ConfOf { node: Some(node.to_owned()) }, REQUEST_TIMEOUT)
     }
 
     fn agents(&self) -> &dyn Agents {
@@ -302,14 +304,14 @@ impl rhapsody_crm::Host for Here {
 
     fn tool(&mut self, name: &str, words: &[&str]) -> u8 {
         if self.file != cib_file() {
-            return self.again(&[&["tools", name], words].concat(), Stdio::inherit());
+            return self.run_child(&[&["tools", name], words].concat(), Stdio::inherit());
         }
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
         compat::run(name, &words).unwrap_or(1)
     }
 
     fn quietly(&mut self, name: &str, words: &[&str]) -> u8 {
-        self.again(&[&["tools", name], words].concat(), Stdio::null())
+        self.run_child(&[&["tools", name], words].concat(), Stdio::null())
     }
 
     fn file(&self) -> Option<PathBuf> {

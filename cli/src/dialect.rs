@@ -10,10 +10,10 @@ mod resource;
 
 use line::Line;
 
-/// What was written, and what to write instead.
+/// The old form and the current form, as the deprecation warning shows them.
 type Change = (&'static str, &'static str);
 
-/// Commands that only have another name now; their arguments are the same.
+/// Commands whose current form differs only in its name, and takes the same arguments.
 const RENAMED: &[Change] = &[
     ("acl show", "acl config"),
     ("acl target create", "acl user create"),
@@ -53,7 +53,8 @@ const RENAMED: &[Change] = &[
     ("stonith level rm", "stonith level delete"),
 ];
 
-/// Each changes the line if it is in the form that the rule knows. They run in this order.
+/// The rewrite rules, in the order in which they run. Each changes the line only if it has the form that the rule
+/// matches.
 const RULES: &[fn(&mut Line) -> Option<Change>] = &[
     renamed,
     resource::show,
@@ -93,7 +94,7 @@ const RULES: &[fn(&mut Line) -> Option<Change>] = &[
 ];
 
 /// Returns the command line, options included, in the current syntax.
-pub fn today(words: Vec<String>) -> Vec<String> {
+pub fn modernize(words: Vec<String>) -> Vec<String> {
     let (words, changes) = rewrite(words);
     for (old, new) in changes {
         deprecated!("'{old}' is the old spelling, please use '{new}' instead");
@@ -140,7 +141,7 @@ mod tests {
             assert_eq!(plain, expected, "{old}");
             assert_eq!(format!("{options:?}"), format!("{expected_options:?}"), "{old}");
             let verb = find(&plain).unwrap_or_else(|| panic!("{current} is no command"));
-            assert_eq!(options.beyond(verb.options).next(), None, "{old}");
+            assert_eq!(options.unsupported(verb.options).next(), None, "{old}");
             assert_eq!(rewrite(words(current)).1, [], "{current}");
         }
     }

@@ -1,5 +1,5 @@
-//! `--dry-run`: a command on a copy of the CIB, then what it would have changed, and what the
-//! scheduler would have done about it. An action has no copy to run on, so pcsd previews it.
+//! `--dry-run`: runs a command on a copy of the CIB, then shows the difference and the scheduler's resulting actions. A
+//! command that acts on the cluster instead of the CIB cannot run on a copy, so pcsd previews it.
 
 use crate::Done;
 use crate::commands::Verb;
@@ -21,7 +21,7 @@ pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     context.verify_held().map_err(|_| crate::failure::Failure::Reported)?;
     context.warn_of_held();
     if context.options.value("--output-format") == Some("json") {
-        // Its answer has all of it.
+        // The command's JSON output already contains the changes and the moves.
         return Ok(());
     }
     for line in consequences(context) {
@@ -52,7 +52,7 @@ pub fn run_or_preview<R: Serialize, T: DeserializeOwned>(
     Ok(())
 }
 
-/// The difference between the copy and what it was made from, and the scheduler's moves.
+/// Returns the difference between the copy and the original CIB, followed by the scheduler's moves.
 pub fn consequences(context: &Context) -> Vec<String> {
     let Some((before, after)) = context.held().filter(|_| context.has_changed()) else {
         return vec!["Nothing would change.".to_owned()];
@@ -61,7 +61,7 @@ pub fn consequences(context: &Context) -> Vec<String> {
     lines.extend(cib_diff::lines(before, after));
     lines.push(String::new());
     lines.push("Transition Summary:".to_owned());
-    // In a file nothing is stopped before.
+    // On a live cluster, removed resources are stopped before the change. In a file they are not.
     match context
         .origin
         .as_ref()

@@ -1,8 +1,7 @@
-//! Every code that a report can have: what happened, why, what to do.
+//! The explanation of every report code: what happened, why, and what to do.
 //!
-//! The texts are files beside this one: blocks of four lines, the code first. A test reads the
-//! source of the workspace and holds them against it: a code that is used and not explained fails
-//! it, and so does one that is explained and not used.
+//! The texts are in `explain/*.txt`, as blocks of four lines that begin with the code. A test scans the workspace's
+//! source, and fails if a code is used but not explained, or explained but not used.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Explanation {
@@ -28,7 +27,7 @@ const TEXTS: &[&str] = &[
     include_str!("explain/words.txt"),
 ];
 
-/// All of them, as the files have them.
+/// Returns all explanations in the order of the files.
 pub fn all() -> impl Iterator<Item = Explanation> {
     TEXTS.iter().flat_map(|text| text.split("\n\n")).filter_map(|block| {
         let mut lines = block.lines().filter(|line| !line.is_empty());
@@ -49,8 +48,8 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
-    /// Words in capitals that are no codes: variables, and what kinds of things are called.
-    const NO_CODES: &[&str] = &[
+    /// Prefixes of upper-case strings that are not report codes, such as environment variables and enum values.
+    const NOT_CODES: &[&str] = &[
         "AGREE_",
         "CARGO_",
         "CRM_",
@@ -83,8 +82,8 @@ mod tests {
                                  SBD_MOVE_TO_ROOT_CGROUP SBD_SYNC_RESOURCE_STARTUP \
                                  SBD_TIMEOUT_ACTION SBD_WATCHDOG_DEV SBD_WATCHDOG_TIMEOUT";
 
-    fn sources(folder: &Path, found: &mut Vec<String>) {
-        for entry in fs::read_dir(folder).unwrap() {
+    fn sources(directory: &Path, found: &mut Vec<String>) {
+        for entry in fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
                 sources(&path, found);
@@ -101,20 +100,20 @@ mod tests {
             sources(&root.join(crate_).join("src"), &mut found);
         }
         for entry in fs::read_dir(root.join("cluster-core")).unwrap() {
-            let folder = entry.unwrap().path().join("src");
-            if folder.is_dir() {
-                sources(&folder, &mut found);
+            let directory = entry.unwrap().path().join("src");
+            if directory.is_dir() {
+                sources(&directory, &mut found);
             }
         }
         let code = regex::Regex::new(r#""([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)""#).unwrap();
         let words = found.iter().flat_map(|text| code.captures_iter(text)).map(|word| word[1].to_owned());
         let words = words.filter(|word| !SBD_VARIABLES.split(' ').any(|name| name == word));
         let declared = rhapsody_api::code::ALL.iter().map(|(code, _)| (*code).to_owned());
-        words.filter(|word| !NO_CODES.iter().any(|other| word.starts_with(other))).chain(declared).collect()
+        words.filter(|word| !NOT_CODES.iter().any(|other| word.starts_with(other))).chain(declared).collect()
     }
 
     #[test]
-    fn every_code_is_explained_and_every_explanation_is_of_a_code() {
+    fn used_codes_and_explained_codes_are_the_same() {
         let used = used();
         assert!(used.len() > 150, "the source of the workspace is not where it was");
         let explained: Vec<&str> = all().map(|found| found.code).collect();

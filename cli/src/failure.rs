@@ -1,15 +1,15 @@
-//! How a command ends when it does not end well.
+//! The error type of all commands.
 
-/// Why a command stopped; [`Failure::tell`] is the only place that prints it.
+/// The reason why a command stopped. Only [`Failure::report`] prints it.
 #[derive(Debug)]
 pub enum Failure {
-    /// The words make no command: the usage is shown, after the problem if there is one to name.
+    /// The arguments are invalid. The problem, if there is one, is printed before the usage.
     Usage { problem: Option<String>, usage: String },
-    /// One sentence without `Error: ` in front.
+    /// One sentence, without the prefix `Error: `.
     Message(String),
-    /// The reports have said it all.
+    /// The error has already been printed as reports.
     Reported,
-    /// Not an error: an answer given as an exit code.
+    /// Not an error: the command returns its result as an exit code.
     Code(u8),
 }
 
@@ -18,8 +18,8 @@ impl Failure {
         Failure::Message(text.into())
     }
 
-    /// Prints what is still to be said and returns the exit code.
-    pub fn tell(self) -> u8 {
+    /// Prints the failure and returns the exit code.
+    pub fn report(self) -> u8 {
         match self {
             Failure::Usage { problem, usage } => {
                 if let Some(problem) = problem {

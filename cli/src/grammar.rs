@@ -1,11 +1,11 @@
-//! The word grammar: `name=value` groups and keyword groups.
+//! Parsers for the arguments of commands: `name=value` pairs, and groups of words that follow a keyword.
 
 use crate::failure::Failure;
 use indexmap::IndexMap;
 
 pub type Pairs = IndexMap<String, String>;
 
-/// `name=value name=value ...`; a repeated name must repeat its value.
+/// Parses `name=value name=value ...`. A name may be repeated only with the same value.
 pub fn pairs(words: &[String]) -> Result<Pairs, Failure> {
     let mut pairs = Pairs::new();
     for word in words {
@@ -30,7 +30,7 @@ fn pair(word: &str) -> Result<(&str, &str), Failure> {
     }
 }
 
-/// Words up to the first keyword, then the words after each keyword, occurrence by occurrence.
+/// Arguments split at keywords: the words before the first keyword, and the words after each occurrence of a keyword.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Groups {
     pub head: Vec<String>,
@@ -67,7 +67,7 @@ impl Groups {
         self.groups.iter().filter(move |(name, _)| name == keyword).map(|(_, words)| words.as_slice())
     }
 
-    /// Refuses keywords that must not occur more than once and do.
+    /// Fails if one of `keywords` occurs more than once.
     pub fn once(&self, keywords: &[&str]) -> Result<(), Failure> {
         match keywords.iter().find(|keyword| self.each(keyword).count() > 1) {
             Some(keyword) => Err(Failure::Message(format!("'{keyword}' cannot be used more than once"))),
@@ -76,7 +76,7 @@ impl Groups {
     }
 }
 
-/// Operations as written after `op`: `monitor interval=10s start timeout=60s` are two.
+/// Parses the words after `op`. For example, `monitor interval=10s start timeout=60s` gives two operations.
 pub fn operations(occurrences: &[&[String]]) -> Result<Vec<Pairs>, Failure> {
     let mut operations = Vec::new();
     for words in occurrences {

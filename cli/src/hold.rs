@@ -1,9 +1,9 @@
-//! Changes kept in memory: several commands, or a dry run, on one copy of the CIB.
+//! Runs a batch of commands, or a dry run, on one in-memory copy of the CIB.
 //!
-//! [`Context::hold`] turns the target into a copy (of the file, or of the live CIB); commands run on
-//! it as ever. [`Context::commit`] writes the whole difference at once, or nothing is written.
+//! [`Context::hold`] replaces the target with a copy of the file or of the live CIB, and commands run on it unchanged.
+//! [`Context::commit`] writes all their changes at once. Without that call nothing is written.
 
-use crate::context::{Context, waiting};
+use crate::context::{Context, with_wait};
 use crate::failure::Failure;
 use crate::target::{Answer, Target};
 use crate::target_file::FileTarget;
@@ -20,10 +20,10 @@ use rhapsody_rest::{self as rest, Effect};
 use serde_json::Value;
 
 impl Context {
-    /// From here on nothing is written until [`Context::commit`].
+    /// Switches to an in-memory copy. Nothing is written until [`Context::commit`].
     pub fn hold(&mut self) -> Result<(), Failure> {
         if let Target::File(file) = self.target()? {
-            file.keep();
+            file.hold();
             return Ok(());
         }
         let text = self.run(rest::CLUSTER_CIB, &CibOf::default())?;
@@ -35,8 +35,13 @@ impl Context {
         Ok(())
     }
 
-    /// Sends to the cluster the reads that a copy of its CIB cannot answer, and refuses its other commands.
-    pub(crate) fn ask_beyond_copy(&mut self, name: &str, params: &Value) -> Option<Result<Answer, Failure>> {
+    /// Forwards to the cluster the read requests that a copy of its CIB cannot answer, and refuses pcsd's other
+    /// commands. Returns `None` if the command runs on the target as usual.
+    pub(crate) fn forward_to_cluster(
+        &mut self,
+        name: &str,
+        params: &Value,
+    ) -> Option<Result<Answer, Failure>> {
         let Some(Target::File(copy)) = &self.target else { return None };
         if rhapsody_ops::declaration(name).is_some() || !copy.is_copy_of_live() {
             return None;
@@ -50,7 +55,7 @@ impl Context {
         Some(self.origin.as_mut()?.run_command(name, params.clone()))
     }
 
-    /// What there was when [`Context::hold`] was called, and what there is now.
+    /// Returns the CIB at the time of [`Context::hold`], and the copy with its changes.
     pub fn held(&self) -> Option<(&Cib, &Cib)> {
         match &self.target {
             Some(Target::File(file)) => Some((file.batch.as_ref()?.base(), file.cib())),
@@ -71,7 +76,7 @@ impl Context {
     pub fn verify_held(&self) -> Result<(), usize> {
         let Some(Target::File(file)) = &self.target else { return Ok(()) };
         file.verify().map_err(|invalid| {
-            crate::output::reports::tell(&invalid.reports, false);
+            crate::output::reports::print(&invalid.reports, false);
             invalid.change
         })
     }
@@ -79,13 +84,13 @@ impl Context {
     /// Warns of what the held changes add, for a command that does not write them.
     pub fn warn_of_held(&self) {
         let Some((before, after)) = self.held() else { return };
-        crate::output::reports::tell(&rhapsody_ops::misread_since(before, after), false);
+        crate::output::reports::print(&rhapsody_ops::misread_since(before, after), false);
         if self.origin.is_some() && !self.options.has("--host") {
             crate::output::reports::warn_of_addresses(before, after);
         }
     }
 
-    /// Anything but the version is different.
+    /// Returns whether the copy differs from the original in more than its version.
     pub fn has_changed(&self) -> bool {
         self.held().is_some_and(|(before, after)| {
             let mut after = after.clone();
@@ -94,7 +99,7 @@ impl Context {
         })
     }
 
-    /// Writes all changes at once; in a dry run nothing. True when there was something to write.
+    /// Writes all changes at once, except in a dry run. Returns whether there were changes.
     pub fn commit(&mut self) -> Result<bool, Failure> {
         if !self.has_changed() {
             return Ok(false);
@@ -106,19 +111,19 @@ impl Context {
         let wait = self.wait()?;
         let force_flags = self.force_flags();
         let Some((before, after)) = self.held() else { return Ok(false) };
-        crate::output::reports::tell(&rhapsody_ops::misread_since(before, after), false);
+        crate::output::reports::print(&rhapsody_ops::misread_since(before, after), false);
         let primitives = tree::primitives(before).into_iter().map(|primitive| tree::id(before, primitive));
         let ids: Vec<String> = primitives.filter(|id| tree::find(after, id).is_none()).collect();
         let must_stop = !ids.is_empty() && !force_flags.force();
         let (before, after) = (before.to_xml(), after.to_xml());
         if let Some(mut live) = self.origin.take() {
-            // Only the difference is pushed, so concurrent changes stay.
+            // Only the difference is pushed, so concurrent changes are preserved.
             let request =
                 cib_push::Request { cib: after, scope: None, diff_against: Some(before), force_flags };
             let answer = self.push(&mut live, &request, must_stop.then_some(Removed { ids }), wait);
             self.origin = Some(live);
             let answer = answer?;
-            crate::output::reports::tell(&answer.reports, self.options.has("--debug"));
+            crate::output::reports::print(&answer.reports, self.options.has("--debug"));
             return if answer.done { Ok(true) } else { Err(Failure::Reported) };
         }
         match self.target()? {
@@ -135,8 +140,8 @@ impl Context {
         }
         let wait_value = self.wait()?;
         let Some(live) = self.origin.as_mut().filter(|_| wait_value != Wait::No) else { return Ok(()) };
-        let answer = live.ask(rest::CONFIG_WAIT, &rest::wait::Idle { wait_value })?;
-        self.told(answer).map(drop)
+        let answer = live.run_raw(rest::CONFIG_WAIT, &rest::wait::Idle { wait_value })?;
+        self.finish(answer).map(drop)
     }
 
     /// Stops the removed resources first, as `resource delete` does, but only if the push would be accepted.
@@ -155,8 +160,8 @@ impl Context {
             if !answer.done {
                 return Ok(answer);
             }
-            self.told(live.ask(rest::RESOURCE_STOP_BEFORE_REMOVAL, &removed)?)?;
+            self.finish(live.run_raw(rest::RESOURCE_STOP_BEFORE_REMOVAL, &removed)?)?;
         }
-        live.run_command(push.name, waiting(push.params(request), wait))
+        live.run_command(push.name, with_wait(push.params(request), wait))
     }
 }

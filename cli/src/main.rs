@@ -1,15 +1,18 @@
-//! `rhapsody`: words -> operation -> text.
+//! The `rhapsody` command line program, which also provides `crm` and Pacemaker's low-level tools.
 //!
-//! The words are pcs's. This crate knows how a command is written and how an answer reads; what a
-//! command means is in `rhapsody_ops` (configuration) and behind pcsd (the live cluster).
+//! The syntax is that of pcs. This crate parses a command line into a request and formats the result. The commands'
+//! logic is in `rhapsody_ops` (configuration) and in pcsd (the live cluster).
 //!
-//! - [`options`]: the global options, found anywhere on the command line
-//! - [`commands`]: one table of nouns, a folder for each, a file for each verb
+//! Start reading at [`commands::dispatch`] and [`context`]. `commands/tag/mod.rs` is a short, typical command.
+//!
+//! - [`options`]: the global options, which may appear anywhere on the command line
+//! - [`commands`]: the table of nouns, with a module for each noun
 //! - [`help`]: `--help`, manual pages and the command reference, from the texts in `cli/help`
-//! - [`target`]: where a command acts: a file (`-f`), the local pcsd, another host
-//! - [`hold`]: changes kept in memory until all have succeeded: dry runs, batches, plans
-//! - [`grammar`]: `name=value` groups and keyword groups
-//! - [`output`]: reports and typed answers as text, JSON or commands
+//! - [`target`]: the target of a command: a file (`-f`), the local pcsd or another host
+//! - [`hold`]: changes held in memory until all have succeeded, for dry runs, batches and plans
+//! - [`grammar`]: parsers for `name=value` pairs and keyword groups
+//! - [`output`]: formats reports and results as text, JSON or commands
+//! - [`compat`]: `crm_mon`, `cibadmin` and the other tools of Pacemaker and Corosync
 
 #[macro_use]
 mod say;
@@ -62,7 +65,7 @@ fn main() -> ExitCode {
     };
     for word in &words {
         if let Some(found) = rhapsody_text::typography::in_argument(word) {
-            // Only the name: the value may be a password.
+            // Only the name is printed, because the value may be a password.
             let name = word.split('=').next().unwrap_or_default();
             eprintln!(
                 "Warning: the argument '{name}' has {found}, which is not read as its ASCII look-alike"
@@ -78,9 +81,9 @@ fn main() -> ExitCode {
     ExitCode::from(run(words))
 }
 
-/// Runs one command line and says how the process should end.
+/// Runs one command line and returns the exit code.
 fn run(words: Vec<String>) -> u8 {
-    // These take their own options, which are not pcs's.
+    // These commands parse their own options, which differ from pcs's.
     if let [option, file, noun, rest @ ..] = &words[..]
         && (option.as_str(), noun.as_str()) == ("-f", "crm")
     {
@@ -93,7 +96,7 @@ fn run(words: Vec<String>) -> u8 {
         Some("man") => return help::man::run(&words[1..]),
         _ => {}
     }
-    let (options, words) = match Options::parse(dialect::today(words)) {
+    let (options, words) = match Options::parse(dialect::modernize(words)) {
         Ok(parsed) => parsed,
         Err(problem) => {
             eprintln!("Error: {problem}\nHint: 'rhapsody --help' shows the options there are");
@@ -105,9 +108,9 @@ fn run(words: Vec<String>) -> u8 {
     let printed = context.flush();
     match result.and(printed) {
         Ok(()) => 0,
-        Err(failure) => failure.tell(),
+        Err(failure) => failure.report(),
     }
 }
 
-/// The way out of every command.
+/// The result of every command.
 type Done = Result<(), Failure>;

@@ -1,8 +1,7 @@
-//! The global options: one table, found anywhere before `--`.
+//! The table of global options, and the parser that finds them anywhere before `--`.
 //!
-//! Words that look like a negative number or score (`-INFINITY`, `-100`) are arguments. After `--`
-//! everything is an argument, except that pcs scripts write `-- -INFINITY` in the middle of a
-//! line, so the rest of the line goes to the command as it stands.
+//! Words that look like a negative number or score (`-INFINITY`, `-100`) are arguments. Everything after `--` is passed
+//! to the command as arguments, because pcs scripts write `-- -INFINITY` in the middle of a line.
 
 use crate::suggest;
 use std::collections::BTreeMap;
@@ -12,13 +11,13 @@ use std::collections::BTreeMap;
 pub enum Takes {
     Nothing,
     Value,
-    /// `--wait` or `--wait=n`.
+    /// The value is optional and must follow `=`, as in `--wait` and `--wait=n`.
     Maybe,
 }
 
 use Takes::{Maybe, Nothing, Value};
 
-/// Every option: name, one-letter form, value. `cli/help/common.txt` says what each does.
+/// Each option's name, one-letter form and kind of value. `cli/help/common.txt` describes the options.
 pub const OPTIONS: &[(&str, Option<char>, Takes)] = &[
     ("--help", Some('h'), Nothing),
     ("--version", None, Nothing),
@@ -96,7 +95,7 @@ pub const OPTIONS: &[(&str, Option<char>, Takes)] = &[
 pub const LETTERS: &[(char, Takes)] =
     &[('f', Value), ('u', Value), ('p', Value), ('h', Nothing), ('V', Nothing)];
 
-/// What was given. Names keep their dashes, as users and messages write them.
+/// The options on a command line. Names keep their dashes, as in users' input and in messages.
 #[derive(Debug, Default, Clone)]
 pub struct Options {
     given: BTreeMap<&'static str, Option<String>>,
@@ -179,7 +178,7 @@ impl Options {
         self.given.contains_key(name)
     }
 
-    /// Gives an option as if it had been on the command line.
+    /// Sets an option as if it had been on the command line.
     pub fn set(&mut self, name: &'static str, value: Option<&str>) {
         self.given.insert(name, value.map(str::to_owned));
     }
@@ -192,13 +191,13 @@ impl Options {
         self.has("--force")
     }
 
-    /// Names of the options given that are in none of the lists.
-    pub fn beyond<'a>(&'a self, allowed: &'a [&'a str]) -> impl Iterator<Item = &'static str> + 'a {
+    /// Returns the given options that are neither in `allowed` nor accepted by every command.
+    pub fn unsupported<'a>(&'a self, allowed: &'a [&'a str]) -> impl Iterator<Item = &'static str> + 'a {
         const EVERYWHERE: &[&str] = &["--help", "--debug", "--host", "--request-timeout", "--version"];
         self.given.keys().copied().filter(|name| !allowed.contains(name) && !EVERYWHERE.contains(name))
     }
 
-    /// How many seconds each request to another node may take.
+    /// Returns the timeout, in seconds, for each request to another node.
     pub fn request_timeout(&self) -> Result<Option<u64>, String> {
         const DAY: u64 = 86_400;
         let Some(text) = self.value("--request-timeout") else { return Ok(None) };
@@ -210,7 +209,7 @@ impl Options {
         }
     }
 
-    /// `--wait` (0) or `--wait=seconds`.
+    /// Returns the value of `--wait` in seconds, or 0 if the option has no value.
     pub fn wait_seconds(&self) -> Result<Option<u64>, String> {
         match self.given.get("--wait") {
             None => Ok(None),
@@ -249,7 +248,7 @@ fn find_long(name: &str) -> Result<(&'static str, Takes), String> {
     })
 }
 
-/// `-5`, `-12.3`, `-INFINITY`: numbers, not options.
+/// Recognizes negative numbers such as `-5`, `-12.3` and `-INFINITY`, which are not options.
 fn is_negative(word: &str) -> bool {
     let rest = &word[1..];
     rest.starts_with(|first: char| first.is_ascii_digit())

@@ -1,9 +1,9 @@
-//! Programs of others on this host: booth, systemctl.
+//! Runs external programs on this host, such as booth and systemctl.
 
 use std::io::ErrorKind;
 use std::process::Command;
 
-/// What a program said, or why it failed.
+/// Runs a program and returns its stdout, or the reason why it failed.
 pub fn run(program: &str, words: &[&str]) -> Result<String, String> {
     let output = Command::new(program).args(words).output().map_err(|error| match error.kind() {
         ErrorKind::NotFound => format!("the program '{program}' is not installed on this host"),
@@ -12,8 +12,8 @@ pub fn run(program: &str, words: &[&str]) -> Result<String, String> {
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
-    let told = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-    Err(if told.is_empty() { format!("'{program}' ended with {}", output.status) } else { told })
+    let stderr = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    Err(if stderr.is_empty() { format!("'{program}' ended with {}", output.status) } else { stderr })
 }
 
 #[cfg(test)]
@@ -21,7 +21,7 @@ mod tests {
     use super::run;
 
     #[test]
-    fn a_program_tells_what_it_said_or_why_it_failed() {
+    fn run_returns_stdout_or_the_reason_for_the_failure() {
         assert_eq!(run("/bin/sh", &["-c", "echo yes"]).unwrap(), "yes\n");
         assert_eq!(run("/bin/sh", &["-c", "echo no >&2; exit 3"]).unwrap_err(), "no");
         assert!(run("/bin/sh", &["-c", "exit 3"]).unwrap_err().contains("exit status: 3"));

@@ -21,7 +21,7 @@ use std::time::Duration;
 /// Most commands end before this, and then show no spinner.
 const SPINNER_INTERVAL: Duration = Duration::from_millis(400);
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
-/// The command's own answer is shown only after a status request under way has ended.
+/// This is short, because the command's result is shown only after a pending status request has ended.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub enum Awaited {
 }
 
 impl Awaited {
-    /// What a command is declared to wait for; None if this request returns at once.
+    /// Returns what the command waits for according to its declaration, or `None` if this request returns at once.
     pub fn declared(waits: Waits, params: &Value) -> Option<Awaited> {
         let is_requested = Wait::parse(&params["wait"]).is_some_and(|wait| wait != Wait::No);
         let start = || Awaited::Start(serde_json::from_value(params["nodes"].clone()).unwrap_or_default());
@@ -73,7 +73,7 @@ impl Awaited {
     }
 }
 
-/// Runs a request, and meanwhile shows what it waits for on the cluster of `host` (None: this one).
+/// Runs a request and shows its progress on the cluster of `host`, or on the local cluster for `None`.
 pub fn during<T>(awaited: Option<Awaited>, host: Option<&str>, request: impl FnOnce() -> T) -> T {
     let Some(awaited) = awaited else { return request() };
     let terminal =
@@ -124,7 +124,7 @@ fn print_lines(awaited: &Awaited, host: Option<&str>, ended: &Receiver<()>) {
     }
 }
 
-/// None if the cluster does not answer: the command itself reports what is wrong.
+/// Returns `None` if the cluster does not respond. The command itself reports the error.
 fn status(host: Option<&str>) -> Option<Status> {
     let live = host.map_or_else(Live::local, Live::host).ok()?;
     let answer = live.run_for(rest::CLUSTER_CIB, &CibOf::default(), STATUS_TIMEOUT).ok()?;
@@ -145,7 +145,7 @@ fn awaited_units(awaited: &Awaited, host: Option<&str>) -> Vec<String> {
     waiting.map(|(node, units)| format!("{node}: waiting for {}", units.join(", "))).collect()
 }
 
-/// The fencings and operations that are under way.
+/// Lists the fence actions and resource operations in progress.
 fn pending(status: &Status) -> Vec<String> {
     let unclean =
         status.nodes.iter().filter(|node| node.unclean).map(|node| format!("fencing {}", node.name));

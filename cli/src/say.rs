@@ -1,6 +1,5 @@
-//! Printing to whoever may have gone: `crm_mon | grep -q` closes the pipe early, and that is
-//! nobody's error (`println!` would panic). Control characters are escaped on the way; see
-//! [`rhapsody_text::printable`].
+//! Print macros that ignore write errors. `crm_mon | grep -q` closes the pipe early, and `println!` would then panic.
+//! They also escape control characters; see [`rhapsody_text::printable`].
 
 use rhapsody_text::printable;
 use std::io::Write;
@@ -18,7 +17,7 @@ macro_rules! say {
     ($($arg:tt)*) => { $crate::say::to_stdout(&(format!($($arg)*) + "\n")) };
 }
 
-/// Without the end of line.
+/// Like `say!`, without the newline.
 macro_rules! say_part {
     ($($arg:tt)*) => { $crate::say::to_stdout(&format!($($arg)*)) };
 }
@@ -32,13 +31,13 @@ macro_rules! deprecated {
     };
 }
 
-/// In place of std's in the whole program: that one panics when nobody can be told.
+/// Shadows std's macro in the whole program, because that one panics if stderr cannot be written.
 macro_rules! eprintln {
     () => { $crate::say::to_stderr("\n") };
     ($($arg:tt)*) => { $crate::say::to_stderr(&(format!($($arg)*) + "\n")) };
 }
 
-/// Without the end of line.
+/// Like `eprintln!`, without the newline.
 macro_rules! eprint {
     ($($arg:tt)*) => { $crate::say::to_stderr(&format!($($arg)*)) };
 }

@@ -1,55 +1,57 @@
-//! Paths and switches that tests and conformance runs move, for file targets only.
+//! Paths and switches that tests and conformance runs override. They apply only to file targets.
 //!
-//! `RHAPSODY_SETTING_*`, `RHAPSODY_AGENTS_DIR` and `RHAPSODY_TEST_MOCKS` are read here and nowhere
-//! else; pcsd and the core never look at them.
+//! `RHAPSODY_SETTING_*`, `RHAPSODY_AGENTS_DIR` and `RHAPSODY_TEST_MOCKS` are read only here. pcsd and the core ignore
+//! them.
 
 use rhapsody_host::Paths;
 use std::path::PathBuf;
 
-/// `RHAPSODY_SETTING_<name>`; an empty value means "there is none" and is returned as such.
+/// Reads `RHAPSODY_SETTING_<name>`. An empty value means that the file or program does not exist, and is returned as it
+/// is.
 pub fn setting(name: &str) -> Option<String> {
     std::env::var(format!("RHAPSODY_SETTING_{name}")).ok()
 }
 
-/// A path of this machine, or what a test says instead; `None` when it says that there is none.
-fn place(name: &str, usual: impl Fn(&Paths) -> PathBuf) -> Option<PathBuf> {
+/// Returns the default path or a test's override of it. An empty override gives `None`.
+fn path_setting(name: &str, default: impl Fn(&Paths) -> PathBuf) -> Option<PathBuf> {
     match setting(name) {
         Some(path) if path.is_empty() => None,
         Some(path) => Some(PathBuf::from(path)),
-        None => Some(usual(&Paths::from_env())),
+        None => Some(default(&Paths::from_env())),
     }
 }
 
 pub fn corosync_conf() -> Option<PathBuf> {
-    place("corosync_conf_file", Paths::corosync_conf)
+    path_setting("corosync_conf_file", Paths::corosync_conf)
 }
 
 pub fn corosync_uidgid() -> Option<PathBuf> {
-    place("corosync_uidgid_dir", Paths::corosync_uidgid)
+    path_setting("corosync_uidgid_dir", Paths::corosync_uidgid)
 }
 
 pub fn known_hosts() -> Option<PathBuf> {
-    place("pcsd_known_hosts_location", Paths::known_hosts)
+    path_setting("pcsd_known_hosts_location", Paths::known_hosts)
 }
 
-/// Is this program of Pacemaker replaced in the run that is repeated? All are when nothing is said.
+/// Returns whether the replayed test mocks this Pacemaker program. If the variable is unset, all programs count as
+/// mocked.
 pub fn is_mocked(program: &str) -> bool {
     std::env::var("RHAPSODY_TEST_MOCKS").map_or(true, |mocks| mocks.split(',').any(|mock| mock == program))
 }
 
-/// Can rules be evaluated? pcs needs a program of Pacemaker for that, and a test may take it away.
+/// Returns whether rules can be evaluated, and warns if not. pcs needs `crm_rule` for that, and a test may remove it.
 pub fn rules_are_evaluated() -> bool {
-    let there = setting("crm_rule_exec").is_none_or(|program| std::path::Path::new(&program).exists());
-    if !there {
+    let is_available = setting("crm_rule_exec").is_none_or(|program| std::path::Path::new(&program).exists());
+    if !is_available {
         eprintln!(
             "Warning: crm_rule is not available, therefore expired parts of configuration may not be detected. \
              Consider upgrading pacemaker."
         );
     }
-    there
+    is_available
 }
 
-/// Where agents are looked up instead of the system's folders.
+/// Returns the directory that replaces the system's agent directories, if one is set.
 pub fn agents_dir() -> Option<PathBuf> {
     std::env::var_os("RHAPSODY_AGENTS_DIR").filter(|dir| !dir.is_empty()).map(PathBuf::from)
 }

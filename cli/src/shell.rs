@@ -1,10 +1,10 @@
-//! Lines as a shell reads them: words, quotes, comments, lines that go on.
+//! Splits text into commands and words as a shell does, with quotes, comments and continuation lines.
 
 use rhapsody_text::typography::{self, Finding};
 use std::iter::Peekable;
 use std::str::CharIndices;
 
-type Letters<'a> = Peekable<CharIndices<'a>>;
+type Chars<'a> = Peekable<CharIndices<'a>>;
 
 /// One command and the number of the line that it begins on.
 #[derive(Debug, PartialEq, Eq)]
@@ -13,10 +13,10 @@ pub struct Line {
     pub words: Vec<String>,
 }
 
-/// Splits a text into commands: a line, or more when it ends in `\` or inside quotes. `;` ends a
-/// command too; `#` at the beginning of a word begins a comment. An error names its line.
+/// Splits a text into commands. A command ends at `;` or at the end of a line, unless that is inside quotes or follows
+/// `\`. A `#` at the beginning of a word starts a comment. An error includes its line number.
 pub fn commands(text: &str) -> Result<Vec<Line>, (usize, String)> {
-    let mut reader = Reader { commands: Vec::new(), words: Vec::new(), word: None, begun: 0, number: 1 };
+    let mut reader = Reader { commands: Vec::new(), words: Vec::new(), word: None, first_line: 0, number: 1 };
     reader.read(text)?;
     Ok(reader.commands)
 }
@@ -25,59 +25,59 @@ struct Reader {
     commands: Vec<Line>,
     words: Vec<String>,
     word: Option<String>,
-    /// The line on which the command begins that is being read.
-    begun: usize,
+    /// The line on which the current command begins.
+    first_line: usize,
     number: usize,
 }
 
 impl Reader {
     fn read(&mut self, text: &str) -> Result<(), (usize, String)> {
-        let mut letters = text.char_indices().peekable();
+        let mut chars = text.char_indices().peekable();
         let column = |at: usize| 1 + text[..at].chars().rev().take_while(|c| *c != '\n').count();
-        while let Some((at, letter)) = letters.next() {
+        while let Some((at, ch)) = chars.next() {
             let from = self.number;
             let unclosed = |quote: &str| {
                 let start = text[..at].rfind('\n').map_or(0, |end| end + 1);
                 let hint = typography::hint(text[start..].lines().next().unwrap_or_default());
                 (from, format!("the quote {quote} is never closed{hint}"))
             };
-            match letter {
+            match ch {
                 '\n' | ';' => {
                     self.end_command();
-                    self.number += usize::from(letter == '\n');
+                    self.number += usize::from(ch == '\n');
                 }
                 '#' if self.word.is_none() => {
-                    // The end of the line is left: it ends the command.
-                    while letters.next_if(|(_, next)| *next != '\n').is_some() {}
+                    // The newline is not consumed, because it ends the command.
+                    while chars.next_if(|(_, next)| *next != '\n').is_some() {}
                 }
-                letter if letter.is_whitespace() => self.end_word(),
+                ch if ch.is_whitespace() => self.end_word(),
                 '\\' => {
-                    // Text copied from a page often has blanks behind the backslash that continues a line.
+                    // Text copied from a page often has spaces after the backslash that continues a line.
                     let rest = text[at + 1..].trim_start_matches(|c: char| c.is_whitespace() && c != '\n');
                     if rest.starts_with('\n') {
                         if !text[at + 1..].starts_with(['\n', '\r']) {
                             self.end_word();
                         }
-                        letters.find(|(_, next)| *next == '\n');
+                        chars.find(|(_, next)| *next == '\n');
                         self.number += 1;
                         continue;
                     }
                     let (_, next) =
-                        letters.next().ok_or((from, "a backslash with nothing behind it".to_owned()))?;
+                        chars.next().ok_or((from, "a backslash with nothing behind it".to_owned()))?;
                     self.word().push(next);
                 }
-                '$' if letters.next_if(|(_, next)| *next == '\'').is_some() => {
-                    let part = escaped(&mut letters).map_err(|problem| (from, problem))?;
+                '$' if chars.next_if(|(_, next)| *next == '\'').is_some() => {
+                    let part = escaped(&mut chars).map_err(|problem| (from, problem))?;
                     self.word().push_str(&part);
-                    let end = letters.peek().map_or(text.len(), |(end, _)| *end);
+                    let end = chars.peek().map_or(text.len(), |(end, _)| *end);
                     self.number += text[at..end].matches('\n').count();
                 }
                 '\'' | '"' => {
                     self.word();
-                    self.quoted(letter, &mut letters).ok_or_else(|| unclosed(&text[at..=at]))?;
+                    self.quoted(ch, &mut chars).ok_or_else(|| unclosed(&text[at..=at]))?;
                 }
-                letter => {
-                    match typography::in_word(self.word(), letter) {
+                ch => {
+                    match typography::in_word(self.word(), ch) {
                         Some(Finding::Error(problem)) => {
                             return Err((from, format!("column {}: {problem}", column(at))));
                         }
@@ -86,7 +86,7 @@ impl Reader {
                         }
                         None => {}
                     }
-                    self.word().push(letter);
+                    self.word().push(ch);
                 }
             }
         }
@@ -94,22 +94,22 @@ impl Reader {
         Ok(())
     }
 
-    /// The rest of a quoted part; None when it does not end.
-    fn quoted(&mut self, quote: char, letters: &mut Letters<'_>) -> Option<()> {
+    /// Reads the rest of a quoted string. Returns `None` if the quote is not closed.
+    fn quoted(&mut self, quote: char, chars: &mut Chars<'_>) -> Option<()> {
         loop {
-            match letters.next()?.1 {
-                letter if letter == quote => return Some(()),
-                '\\' if quote == '"' => match letters.next()?.1 {
+            match chars.next()?.1 {
+                ch if ch == quote => return Some(()),
+                '\\' if quote == '"' => match chars.next()?.1 {
                     '\n' => self.number += 1,
-                    letter @ ('"' | '\\' | '$' | '`') => self.word().push(letter),
-                    letter => {
+                    ch @ ('"' | '\\' | '$' | '`') => self.word().push(ch),
+                    ch => {
                         self.word().push('\\');
-                        self.word().push(letter);
+                        self.word().push(ch);
                     }
                 },
-                letter => {
-                    self.number += usize::from(letter == '\n');
-                    self.word().push(letter);
+                ch => {
+                    self.number += usize::from(ch == '\n');
+                    self.word().push(ch);
                 }
             }
         }
@@ -117,7 +117,7 @@ impl Reader {
 
     fn word(&mut self) -> &mut String {
         if self.words.is_empty() && self.word.is_none() {
-            self.begun = self.number;
+            self.first_line = self.number;
         }
         self.word.get_or_insert_default()
     }
@@ -129,17 +129,17 @@ impl Reader {
     fn end_command(&mut self) {
         self.end_word();
         if !self.words.is_empty() {
-            self.commands.push(Line { number: self.begun, words: std::mem::take(&mut self.words) });
+            self.commands.push(Line { number: self.first_line, words: std::mem::take(&mut self.words) });
         }
     }
 }
 
-/// The rest of `$'...'`, in which exports write control characters.
-fn escaped(letters: &mut Letters<'_>) -> Result<String, String> {
-    let mut next = || letters.next().map(|(_, letter)| letter).ok_or("the quote $' is never closed");
+/// Reads the rest of a `$'...'` string. Exports use that form for control characters.
+fn escaped(chars: &mut Chars<'_>) -> Result<String, String> {
+    let mut next = || chars.next().map(|(_, ch)| ch).ok_or("the quote $' is never closed");
     let mut bytes = Vec::new();
     loop {
-        let letter = match next()? {
+        let ch = match next()? {
             '\'' => {
                 return String::from_utf8(bytes).map_err(|_| "the text in $'...' is not UTF-8".to_owned());
             }
@@ -147,7 +147,7 @@ fn escaped(letters: &mut Letters<'_>) -> Result<String, String> {
                 'n' => '\n',
                 'r' => '\r',
                 't' => '\t',
-                letter @ ('\\' | '\'' | '"') => letter,
+                ch @ ('\\' | '\'' | '"') => ch,
                 'x' => {
                     let digits = String::from_iter([next()?, next()?]);
                     bytes.push(
@@ -155,11 +155,11 @@ fn escaped(letters: &mut Letters<'_>) -> Result<String, String> {
                     );
                     continue;
                 }
-                letter => return Err(format!("the escape \\{letter} is not supported in $'...'")),
+                ch => return Err(format!("the escape \\{ch} is not supported in $'...'")),
             },
-            letter => letter,
+            ch => ch,
         };
-        bytes.extend(letter.encode_utf8(&mut [0; 4]).bytes());
+        bytes.extend(ch.encode_utf8(&mut [0; 4]).bytes());
     }
 }
 
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn pasted_text_is_understood_or_named() {
+    fn typographic_characters_are_accepted_or_reported() {
         assert_eq!(read("a\u{a0}b \\ \n c '“d”'"), "1:a|b|c|“d”");
         assert!(read("a\nb c=“d”").starts_with("line 2: column 5: the typographic quote “ (U+201C)"));
         assert!(read("a –force").starts_with("line 1: column 3: the typographic dash"));
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_end_is_told_with_its_line() {
+    fn unterminated_input_is_reported_with_its_line() {
         assert_eq!(read("a\nb 'c\nd"), "line 2: the quote ' is never closed");
         assert_eq!(read("a\nb \\"), "line 2: a backslash with nothing behind it");
     }

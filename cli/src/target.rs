@@ -1,6 +1,6 @@
-//! Where a command acts: a CIB file (`-f`), or a live cluster through pcsd.
+//! The target of a command: a CIB file (`-f`), or a live cluster through pcsd.
 //!
-//! Both answer [`Target::run_command`] in the same way, so a command only builds its request.
+//! [`Target::run_command`] behaves the same for both, so a command only has to build its request.
 
 use crate::failure::Failure;
 use crate::options::Options;
@@ -8,7 +8,7 @@ use crate::target_live::LiveTarget;
 use rhapsody_api::Report;
 use serde_json::Value;
 
-/// What an operation answered.
+/// The outcome of an operation.
 pub struct Answer {
     /// False when the operation was refused; the reports say why.
     pub done: bool,
@@ -29,7 +29,7 @@ impl Target {
         })
     }
 
-    /// An empty CIB that is written nowhere: for questions about this machine's agents.
+    /// An empty CIB that is never written, for requests about this machine's agents.
     pub fn nowhere() -> Target {
         Target::File(Box::new(crate::target_file::FileTarget::nowhere()))
     }

@@ -1,4 +1,4 @@
-//! corosync.conf as a target: a file (`--corosync_conf`), or the one of the cluster through pcsd.
+//! Runs operations on corosync.conf: on a file (`--corosync_conf`), or on the cluster's configuration through pcsd.
 
 use crate::context::Context;
 use crate::failure::Failure;
@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::net::ToSocketAddrs;
 use std::path::Path;
 
-/// Runs an operation of `rhapsody_ops::conf`, tells its reports and returns its result.
+/// Runs an operation of `rhapsody_ops::conf`, prints its reports and returns its result.
 pub fn run<R: Serialize, T: DeserializeOwned>(
     context: &mut Context,
     call: Call<R, T>,
@@ -35,8 +35,8 @@ fn run_named(context: &mut Context, name: &str, params: Value) -> Result<Value, 
     on_file(context, name, params, &path, conf, |_| {})
 }
 
-/// Questions are answered from the cluster's file as it is, and so is what a change would do; the
-/// change itself is pcsd's, because it takes all nodes.
+/// Reads and dry runs are evaluated locally on the cluster's current file. A real change is sent to pcsd, because it
+/// involves all nodes.
 fn on_cluster(context: &mut Context, name: &str, mut params: Value) -> Result<Value, Failure> {
     let reads = rhapsody_ops::conf::permission(name) == Some(Permission::Read);
     if !reads && !context.options.has("--dry-run") {
@@ -44,7 +44,7 @@ fn on_cluster(context: &mut Context, name: &str, mut params: Value) -> Result<Va
             params.insert("skip_offline".to_owned(), Value::Bool(true));
         }
         let answer = context.send(name, params)?;
-        return context.told(answer);
+        return context.finish(answer);
     }
     let text = of_cluster(context)?;
     let mut conf = Conf::parse(&text).map_err(|error| {
@@ -57,7 +57,7 @@ fn on_cluster(context: &mut Context, name: &str, mut params: Value) -> Result<Va
     Ok(outcome.result)
 }
 
-/// The file as it is written.
+/// Returns the unparsed text of corosync.conf.
 pub fn text_of(context: &mut Context) -> Result<String, Failure> {
     match context.options.value("--corosync_conf").map(str::to_owned) {
         Some(path) => text(&path),
@@ -69,7 +69,7 @@ fn of_cluster(context: &mut Context) -> Result<String, Failure> {
     context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})
 }
 
-/// What a dry run would have written.
+/// Prints the difference that a dry run would have written.
 fn show_change(context: &mut Context, before: &str, outcome: &Outcome, conf: &Conf) {
     if !outcome.changed {
         context.line("Nothing would change.");
@@ -81,7 +81,7 @@ fn show_change(context: &mut Context, before: &str, outcome: &Outcome, conf: &Co
     }
 }
 
-/// As [`run`] for a file that need not be there yet.
+/// Like [`run`], but starts from an empty configuration, so the file need not exist.
 pub fn run_new<R: Serialize>(
     context: &mut Context,
     call: Call<R, ()>,
@@ -92,7 +92,7 @@ pub fn run_new<R: Serialize>(
     on_file(context, call.name, call.params(request), path, Conf::new(), adapt).map(drop)
 }
 
-/// Only tells what there is to tell about a new file.
+/// Validates the request for a new file and prints its reports, without writing anything.
 pub fn check_new<R: Serialize>(context: &mut Context, call: Call<R, ()>, request: &R) -> Result<(), Failure> {
     operate(context, call.name, call.params(request), &mut Conf::new()).map(drop)
 }
@@ -120,7 +120,7 @@ fn on_file(
 fn operate(context: &mut Context, name: &str, params: Value, conf: &mut Conf) -> Result<Outcome, Failure> {
     let env = Env { known_hosts: known_hosts(), resolves: &resolves, uuid: uuid()? };
     let outcome = rhapsody_ops::conf::run(name, params, conf, &env);
-    reports::tell(&outcome.reports, context.options.has("--debug"));
+    reports::print(&outcome.reports, context.options.has("--debug"));
     if outcome.done { Ok(outcome) } else { Err(Failure::Reported) }
 }
 
@@ -130,7 +130,7 @@ pub struct Membership {
     pub nodes: Vec<String>,
 }
 
-/// Of the file that is named, or of this host's; None where there is none.
+/// Reads the names from the `--corosync_conf` file, or else from this host's file. Returns `None` if there is no file.
 pub fn membership(context: &Context) -> Result<Option<Membership>, Failure> {
     let conf = match context.options.value("--corosync_conf") {
         Some(path) => read(path)?,
@@ -149,12 +149,12 @@ pub fn membership(context: &Context) -> Result<Option<Membership>, Failure> {
     }))
 }
 
-/// The file of this host as it is in force, with the nodes that were found where it lists none; `None`
-/// where there is no file.
+/// Returns this host's effective corosync.conf, or `None` if there is no file. If the file lists no nodes, the
+/// discovered nodes are added.
 pub fn of_this_host() -> Result<Option<Conf>, Failure> {
     let Some(path) = settings::corosync_conf().filter(|path| path.exists()) else { return Ok(None) };
     let path = path.display().to_string();
-    // Who may not read what was found sees what was written.
+    // A user who cannot read the list of discovered nodes gets the file as it is written.
     let found = text_file::read(&Paths::from_env().found_nodes()).ok();
     parse(&path, &rhapsody_conf::in_force(text(&path)?, found.as_deref())).map(Some)
 }
@@ -178,14 +178,14 @@ fn resolves(name: &str) -> bool {
     (name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some())
 }
 
-/// The first address of each known host; nobody is known where the file cannot be read.
+/// Returns the first address of each known host. The map is empty if the file cannot be read.
 fn known_hosts() -> BTreeMap<String, String> {
     let file = settings::known_hosts().and_then(|path| HostsFile::read(&path).ok()).unwrap_or_default();
     let first = |(name, host): (String, Host)| Some((name, host.dest_list.into_iter().next()?.addr));
     file.known_hosts.into_iter().filter_map(first).collect()
 }
 
-/// A random one (version 4), in the 32 digits that corosync.conf shows.
+/// Generates a random (version 4) UUID as the 32 hexadecimal digits that corosync.conf uses.
 fn uuid() -> Result<String, Failure> {
     let mut bytes = [0u8; 16];
     getrandom::fill(&mut bytes)

@@ -1,4 +1,4 @@
-//! A CIB in a file: operations run in this process, the file is replaced when they succeed.
+//! A CIB file as a target. Operations run in this process, and the file is replaced when they succeed.
 
 use crate::agents_cache::CachedAgents;
 use crate::agents_dir::RecordedAgents;
@@ -21,19 +21,19 @@ use std::path::{Path, PathBuf};
 pub struct FileTarget {
     path: PathBuf,
     cib: Cib,
-    /// What was read; None where there was no file.
-    seen: Option<String>,
+    /// The file's text when it was last read or written, or `None` if it did not exist.
+    last_text: Option<String>,
     agents: Box<dyn Agents>,
-    /// The changes that are kept in memory; see [`crate::hold`].
+    /// The changes that are held in memory; see [`crate::hold`].
     pub(crate) batch: Option<Batch>,
-    /// This is a copy of the live CIB.
+    /// Whether this is a copy of the live CIB.
     live: bool,
     /// The nodes of corosync.conf, read once for all commands of a batch.
     nodes: OnceCell<Vec<NodeNames>>,
 }
 
-/// What a new file begins with: a schema that every Pacemaker since 2.0 knows.
-const NEW: &str = r#"<cib admin_epoch="0" epoch="1" num_updates="0" validate-with="pacemaker-3.1">
+/// The content of a new file. Every Pacemaker since 2.0 supports its schema.
+const NEW_CIB: &str = r#"<cib admin_epoch="0" epoch="1" num_updates="0" validate-with="pacemaker-3.1">
   <configuration>
     <crm_config/>
     <nodes/>
@@ -44,26 +44,34 @@ const NEW: &str = r#"<cib admin_epoch="0" epoch="1" num_updates="0" validate-wit
 </cib>
 "#;
 
-fn has_folder(path: &Path) -> bool {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-    path.file_name().is_some() && folder.is_none_or(Path::is_dir)
+fn parent_exists(path: &Path) -> bool {
+    let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
+    path.file_name().is_some() && directory.is_none_or(Path::is_dir)
 }
 
 impl FileTarget {
     pub fn open(path: &str) -> Result<Self, Failure> {
         let path = PathBuf::from(path);
         let shown = path.display().to_string();
-        let seen = match text_file::read(&path) {
+        let last_text = match text_file::read(&path) {
             Ok(text) => Some(text),
-            // A file that is not there yet is one to begin.
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound && has_folder(&path) => {
+            // A missing file is created by the first change.
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound && parent_exists(&path) => {
                 eprintln!("The CIB file '{shown}' does not exist, starting with an empty CIB");
                 None
             }
             Err(error) => return Err(unreadable(&path, &error)),
         };
-        let cib = parse(&path, seen.as_deref())?;
-        Ok(FileTarget { path, cib, seen, agents: agents(), batch: None, live: false, nodes: OnceCell::new() })
+        let cib = parse(&path, last_text.as_deref())?;
+        Ok(FileTarget {
+            path,
+            cib,
+            last_text,
+            agents: agents(),
+            batch: None,
+            live: false,
+            nodes: OnceCell::new(),
+        })
     }
 
     /// A copy of the live CIB, which is never written to a file.
@@ -74,7 +82,7 @@ impl FileTarget {
         Ok(FileTarget {
             path: PathBuf::new(),
             cib,
-            seen: None,
+            last_text: None,
             agents: agents(),
             batch,
             live: true,
@@ -82,12 +90,12 @@ impl FileTarget {
         })
     }
 
-    /// A CIB that is only shown.
+    /// A target for commands that only display `cib`.
     pub fn to_be_read(cib: Cib) -> Self {
         FileTarget {
             path: PathBuf::new(),
             cib,
-            seen: None,
+            last_text: None,
             agents: agents(),
             batch: None,
             live: false,
@@ -95,14 +103,14 @@ impl FileTarget {
         }
     }
 
-    /// A CIB that is written nowhere.
+    /// A target whose changes are never written.
     #[cfg(test)]
     pub fn in_memory(cib: Cib, agents: Box<dyn Agents>) -> Self {
         let batch = Some(Batch::new(&cib));
         FileTarget {
             path: PathBuf::new(),
             cib,
-            seen: None,
+            last_text: None,
             agents,
             batch,
             live: false,
@@ -110,12 +118,12 @@ impl FileTarget {
         }
     }
 
-    /// Changes stay in memory from now on.
-    pub fn keep(&mut self) {
+    /// Holds all later changes in memory.
+    pub fn hold(&mut self) {
         self.batch.get_or_insert_with(|| Batch::new(&self.cib));
     }
 
-    /// Validates the changes that are kept in memory.
+    /// Validates the changes that are held in memory.
     pub fn verify(&self) -> Result<(), Invalid> {
         self.batch.as_ref().map_or(Ok(()), |batch| batch.verify(&self.cib, &self.env()))
     }
@@ -145,7 +153,7 @@ impl FileTarget {
         self.live
     }
 
-    /// Knows the agents and nothing else.
+    /// A target with an empty CIB, for requests about agents.
     pub fn nowhere() -> Self {
         Self::to_be_read(Cib::empty())
     }
@@ -164,21 +172,21 @@ impl FileTarget {
         if outcome.changed && self.batch.is_none() {
             let _lock = Lock::of(&self.path);
             if let Some(now) = self.changed_meanwhile()? {
-                // As on a live cluster: once more, on what somebody else has made of it.
+                // Another process has changed the file. As on a live cluster, run the operation again on the new CIB.
                 self.cib = parse(&self.path, Some(&now))?;
-                self.seen = Some(now);
+                self.last_text = Some(now);
                 outcome = rhapsody_ops::run(name, params, &mut self.cib, &env);
             }
             if outcome.changed {
                 let text = self.cib.to_xml();
                 self.put(&text)?;
-                self.seen = Some(text);
+                self.last_text = Some(text);
             }
         }
         Ok(Answer { done: outcome.done, reports: outcome.reports, result: outcome.result })
     }
 
-    /// Replaces the file whole; what was there stays when anything goes wrong.
+    /// Replaces the whole file. On any error the old content remains.
     pub fn write(&self, text: &str) -> Result<(), Failure> {
         let _lock = Lock::of(&self.path);
         if self.changed_meanwhile()?.is_some() {
@@ -192,15 +200,15 @@ impl FileTarget {
         self.put(text)
     }
 
-    /// The text of the file, if it is not the one that was read. What is read once only, as a pipe,
-    /// does not change.
+    /// Returns the file's text if it has changed since it was read. Anything but a regular file, such as a pipe, counts
+    /// as unchanged.
     fn changed_meanwhile(&self) -> Result<Option<String>, Failure> {
         match fs::metadata(&self.path) {
             Ok(file) if file.is_file() => {}
             _ => return Ok(None),
         }
         let now = text_file::read(&self.path).map_err(|error| unreadable(&self.path, &error))?;
-        Ok(Some(now).filter(|now| Some(now) != self.seen.as_ref()))
+        Ok(Some(now).filter(|now| Some(now) != self.last_text.as_ref()))
     }
 
     fn put(&self, text: &str) -> Result<(), Failure> {
@@ -214,17 +222,17 @@ fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
     Failure::Message(format!("unable to read the CIB file '{}': {error}", path.display()))
 }
 
-/// A new CIB where there is no text.
+/// Parses `text`, or returns a new CIB if there is none.
 fn parse(path: &Path, text: Option<&str>) -> Result<Cib, Failure> {
-    Cib::parse(text.unwrap_or(NEW)).map_err(|error| {
+    Cib::parse(text.unwrap_or(NEW_CIB)).map_err(|error| {
         Failure::Message(format!("unable to parse the CIB file '{}': {error}", path.display()))
     })
 }
 
-/// The agents of this machine, or those of a recorded folder.
+/// Returns this machine's agents, or the recorded ones of `RHAPSODY_AGENTS_DIR`.
 pub fn agents() -> Box<dyn Agents> {
     match settings::agents_dir() {
-        Some(folder) => Box::new(RecordedAgents::open(folder)),
+        Some(directory) => Box::new(RecordedAgents::open(directory)),
         None => Box::new(CachedAgents::new(Installed::system())),
     }
 }
@@ -234,7 +242,7 @@ pub fn now() -> i64 {
     rhapsody_host::unix_seconds() as i64
 }
 
-/// Nodes of the local corosync.conf, when there is one: their names and addresses are taken.
+/// Returns the nodes of the local corosync.conf, if there is one. Their names and addresses count as already in use.
 fn nodes() -> Vec<NodeNames> {
     let Ok(Some(conf)) = crate::target_conf::of_this_host() else { return Vec::new() };
     let names = |node: &rhapsody_conf::Section| NodeNames {

@@ -11,23 +11,23 @@ use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
 
-/// Commands end by themselves; this only bounds the wait for a pcsd that hangs.
+/// pcsd limits the duration of commands itself. This timeout only applies if pcsd hangs.
 const TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
 pub struct LiveTarget {
-    /// `--host`, if another cluster is meant.
+    /// The value of `--host`, which selects another cluster.
     host: Option<String>,
-    /// How long to wait for the answer of a command.
+    /// The timeout for the response to a command.
     timeout: Duration,
-    /// `--request-timeout`: for the requests that pcsd makes.
+    /// The value of `--request-timeout`, which applies to the requests that pcsd makes.
     request_timeout: Option<u64>,
     live: Option<Live>,
 }
 
 impl LiveTarget {
-    /// Opens nothing yet: a command that is refused for its words must not need a daemon.
+    /// Does not connect yet, so that invalid arguments are reported even if no daemon runs.
     pub fn new(options: &Options) -> Result<Self, Failure> {
-        // `--wait=n` may ask for a longer time.
+        // `--wait=n` extends the timeout.
         let wait = options.wait_seconds().map_err(Failure::Message)?.unwrap_or(0);
         let timeout = TIMEOUT + Duration::from_secs(wait.min(24 * 3600));
         let request_timeout = options.request_timeout().map_err(Failure::Message)?;
@@ -46,7 +46,7 @@ impl LiveTarget {
         self.live.as_ref().ok_or_else(|| Failure::message("no target"))
     }
 
-    pub fn ask<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+    pub fn run_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
         self.run_command(call.name, call.params(request))
     }
 
@@ -63,7 +63,7 @@ impl LiveTarget {
         let task = task.map_err(|e| Failure::Message(e.to_string()))?;
         let done = task.task_finish_type == TaskFinish::Success;
         if !done && task.reports.iter().all(|report| !report.is_error()) {
-            // pcsd ended without saying why: that must not look like success.
+            // A failed task without an error report must still print an error.
             return Err(Failure::Message(format!(
                 "'{name}' did not finish: {}",
                 task.kill_reason.as_deref().unwrap_or("rhapsody-pcsd gave no reason, its log has more")

@@ -1,4 +1,4 @@
-//! `--version`. Automation chooses its syntax and its parsers by what `pcs` answers.
+//! `--version`. Automation chooses its syntax and its parsers by the version that `pcs` prints.
 
 use crate::context::Context;
 use rhapsody_rest::capabilities;

@@ -1,11 +1,11 @@
-//! CIB files as nobody should write them: a clear answer, never a panic, and a file that could not
-//! be read is left as it was, byte for byte.
+//! Runs commands on malformed CIB files. Each must give a clear error and never panic, and must leave an unreadable
+//! file unchanged.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-/// Reading and changing commands; each gets a file of its own.
+/// Commands that read or change the CIB. Each runs on a fresh copy of the file.
 const COMMANDS: &[&str] = &[
     "resource config",
     "resource status",
@@ -25,10 +25,10 @@ const COMMANDS: &[&str] = &[
     "resource delete a",
 ];
 
-fn folder(name: &str) -> PathBuf {
-    let folder = std::env::temp_dir().join(format!("rhapsody-bad-cibs-{}-{name}", std::process::id()));
-    fs::create_dir_all(&folder).unwrap();
-    folder
+fn directory(name: &str) -> PathBuf {
+    let directory = std::env::temp_dir().join(format!("rhapsody-bad-cibs-{}-{name}", std::process::id()));
+    fs::create_dir_all(&directory).unwrap();
+    directory
 }
 
 fn rhapsody(file: &Path, line: &str) -> Output {
@@ -42,10 +42,10 @@ fn rhapsody(file: &Path, line: &str) -> Output {
         .unwrap()
 }
 
-/// Runs every command on the bytes; `check` judges each answer.
+/// Runs every command on a file with these bytes, and passes each result to `check`.
 fn each(name: &str, bytes: &[u8], check: impl Fn(&str, &Output, bool)) {
-    let folder = folder(name);
-    let file = folder.join("cib.xml");
+    let directory = directory(name);
+    let file = directory.join("cib.xml");
     for line in COMMANDS {
         fs::write(&file, bytes).unwrap();
         let output = rhapsody(&file, line);
@@ -59,11 +59,11 @@ fn each(name: &str, bytes: &[u8], check: impl Fn(&str, &Output, bool)) {
         }
         check(line, &output, unchanged);
     }
-    fs::remove_dir_all(&folder).unwrap();
+    fs::remove_dir_all(&directory).unwrap();
 }
 
-/// Nobody can read this: every command says so.
-fn unreadable(name: &str, bytes: &[u8]) {
+/// Asserts that every command refuses the file.
+fn assert_refused(name: &str, bytes: &[u8]) {
     each(name, bytes, |line, output, unchanged| {
         assert_eq!(output.status.code(), Some(1), "{name}: {line}");
         assert!(unchanged && output.stdout.is_empty(), "{name}: {line}");
@@ -71,20 +71,20 @@ fn unreadable(name: &str, bytes: &[u8]) {
 }
 
 #[test]
-fn what_is_no_cib_is_refused() {
-    unreadable("empty", b"");
-    unreadable("text", b"hello");
-    unreadable("html", b"<html><body/></html>");
-    unreadable("cut", b"<cib epoch='1'><configuration><resources>");
-    unreadable("twice", b"<cib/><cib/>");
-    unreadable("not-utf8", b"<cib><configuration>\xff\xfe</configuration></cib>");
-    unreadable("nul", b"<cib><configuration>\0</configuration></cib>");
-    unreadable("attribute-twice", b"<cib epoch='1' epoch='2'/>");
+fn files_that_are_not_cibs_are_refused() {
+    assert_refused("empty", b"");
+    assert_refused("text", b"hello");
+    assert_refused("html", b"<html><body/></html>");
+    assert_refused("cut", b"<cib epoch='1'><configuration><resources>");
+    assert_refused("twice", b"<cib/><cib/>");
+    assert_refused("not-utf8", b"<cib><configuration>\xff\xfe</configuration></cib>");
+    assert_refused("nul", b"<cib><configuration>\0</configuration></cib>");
+    assert_refused("attribute-twice", b"<cib epoch='1' epoch='2'/>");
 }
 
 #[test]
 fn entities_are_not_expanded() {
-    unreadable(
+    assert_refused(
         "outside",
         b"<!DOCTYPE cib [<!ENTITY x SYSTEM 'file:///etc/passwd'>]><cib epoch='1'><configuration>&x;</configuration></cib>",
     );
@@ -93,7 +93,7 @@ fn entities_are_not_expanded() {
         bomb.push_str(&format!("<!ENTITY a{n} '{}'>", format!("&a{};", n - 1).repeat(10)));
     }
     bomb.push_str("]><cib epoch='1'><configuration>&a11;</configuration></cib>");
-    unreadable("laughs", bomb.as_bytes());
+    assert_refused("laughs", bomb.as_bytes());
 }
 
 fn with(resources: &str, constraints: &str) -> String {
@@ -107,55 +107,59 @@ fn with(resources: &str, constraints: &str) -> String {
 const A: &str = "<primitive id=\"a\" class=\"systemd\" type=\"daemon\"/>";
 const B: &str = "<primitive id=\"b\" class=\"systemd\" type=\"daemon\"/>";
 
-/// It can be read; a command succeeds or says why not.
-fn survived(name: &str, resources: &str, constraints: &str) {
+/// Asserts that every command on this well-formed CIB succeeds or prints an error.
+fn assert_no_crash(name: &str, resources: &str, constraints: &str) {
     each(name, with(resources, constraints).as_bytes(), |_, _, _| {});
 }
 
 #[test]
-fn mistakes_inside_of_a_cib_are_survived() {
-    survived("twice", &format!("{A}{A}{B}"), "");
-    survived("no-id", "<primitive class=\"ocf\"/><group/><clone/><bundle/>", "");
-    survived("empty-group", &format!("<group id=\"g\"/><clone id=\"c\"/><bundle id=\"u\"/>{A}{B}"), "");
-    survived(
+fn invalid_content_causes_no_crash() {
+    assert_no_crash("twice", &format!("{A}{A}{B}"), "");
+    assert_no_crash("no-id", "<primitive class=\"ocf\"/><group/><clone/><bundle/>", "");
+    assert_no_crash(
+        "empty-group",
+        &format!("<group id=\"g\"/><clone id=\"c\"/><bundle id=\"u\"/>{A}{B}"),
+        "",
+    );
+    assert_no_crash(
         "dangling",
         A,
         "<rsc_location id=\"l\" rsc=\"ghost\" node=\"nowhere\" score=\"x\"/><rsc_order/><rsc_colocation/>",
     );
-    survived(
+    assert_no_crash(
         "ring",
         &format!("{A}{B}"),
         "<rsc_order id=\"1\" first=\"a\" then=\"b\"/><rsc_order id=\"2\" first=\"b\" then=\"a\"/>\
          <rsc_colocation id=\"3\" rsc=\"a\" with-rsc=\"b\"/><rsc_colocation id=\"4\" rsc=\"b\" with-rsc=\"a\"/>",
     );
-    survived(
+    assert_no_crash(
         "itself",
         A,
         "<rsc_order id=\"1\" first=\"a\" then=\"a\"/><rsc_colocation id=\"2\" rsc=\"a\" with-rsc=\"a\"/>",
     );
-    survived(
+    assert_no_crash(
         "no-value",
         "<primitive id=\"a\" class=\"systemd\" type=\"daemon\"><meta_attributes><nvpair name=\"priority\"/><nvpair/></meta_attributes>\
          <operations><op/><op name=\"monitor\" interval=\"often\"/></operations></primitive>",
         "",
     );
-    survived(
+    assert_no_crash(
         "rules",
         A,
         "<rsc_location id=\"l\" rsc=\"a\"><rule/><rule id=\"r\" boolean-op=\"perhaps\"><rule><rule><expression/></rule></rule>\
          <date_expression operation=\"in_range\"/><date_expression operation=\"date_spec\"/></rule></rsc_location>",
     );
-    survived(
+    assert_no_crash(
         "roles",
         A,
         "<rsc_location id=\"l\" rsc=\"a\" role=\"Emperor\" node=\"n1\" score=\"99999999999999999999\"/>",
     );
-    survived(
+    assert_no_crash(
         "odd-xml",
         "<!-- a comment --><?target data?><x:y xmlns:x=\"urn:x\"/><primitive id=\"a\" class=\"systemd\" type=\"daemon\"><![CDATA[ <not> ]]></primitive>",
         "",
     );
-    survived(
+    assert_no_crash(
         "inside-out",
         &format!("<group id=\"g\"><clone id=\"c\"><group id=\"h\">{A}</group></clone></group>{B}"),
         "",
@@ -163,32 +167,32 @@ fn mistakes_inside_of_a_cib_are_survived() {
 }
 
 #[test]
-fn great_sizes_are_survived() {
+fn huge_content_causes_no_crash() {
     let long = "x".repeat(200_000);
-    survived(
+    assert_no_crash(
         "long",
         &format!("<primitive id=\"a\" class=\"systemd\" type=\"daemon\" description=\"{long}\"/>{B}"),
         "",
     );
     let many: String =
         (0..3000).map(|n| format!("<primitive id=\"r{n}\" class=\"systemd\" type=\"daemon\"/>")).collect();
-    survived("many", &format!("{A}{B}{many}"), "");
-    // Deep enough to end a parser that calls itself.
+    assert_no_crash("many", &format!("{A}{B}{many}"), "");
+    // This depth would overflow the stack of a recursive parser.
     let deep = format!("{}{}", "<x>".repeat(100_000), "</x>".repeat(100_000));
-    survived("deep", &deep, "");
+    assert_no_crash("deep", &deep, "");
 }
 
 #[test]
-fn a_file_that_is_not_there_is_begun_where_it_can_be() {
-    let folder = folder("begun");
-    let file = folder.join("new.xml");
-    let asked = rhapsody(&file, "resource config");
-    assert_eq!((asked.status.code(), asked.stdout.len(), file.exists()), (Some(0), 0, false));
-    assert!(String::from_utf8_lossy(&asked.stderr).contains("does not exist"));
+fn a_missing_file_is_created_if_its_directory_exists() {
+    let directory = directory("begun");
+    let file = directory.join("new.xml");
+    let output = rhapsody(&file, "resource config");
+    assert_eq!((output.status.code(), output.stdout.len(), file.exists()), (Some(0), 0, false));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("does not exist"));
     assert_eq!(rhapsody(&file, "resource create a systemd:daemon").status.code(), Some(0));
     assert!(fs::read_to_string(&file).unwrap().contains("<primitive id=\"a\""));
-    let nowhere = folder.join("no/such/folder.xml");
+    let nowhere = directory.join("no/such/folder.xml");
     assert_eq!(rhapsody(&nowhere, "resource config").status.code(), Some(1));
-    assert_eq!(rhapsody(&folder, "resource config").status.code(), Some(1));
-    fs::remove_dir_all(&folder).unwrap();
+    assert_eq!(rhapsody(&directory, "resource config").status.code(), Some(1));
+    fs::remove_dir_all(&directory).unwrap();
 }

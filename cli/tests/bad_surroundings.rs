@@ -1,6 +1,5 @@
-//! What the world around a command may do to it: streams that are closed, files and folders that
-//! cannot be written, a disk that is full, others who write the same file. A clear answer, exit 1,
-//! and the file as it was or as it should be.
+//! Runs commands in a hostile environment: closed streams, unwritable files and directories, a full disk, and
+//! concurrent writers. A command must either succeed, or exit with 1 and a clear error and leave the file unchanged.
 
 #[path = "files/mod.rs"]
 mod files;
@@ -25,15 +24,15 @@ const CIB: &str = r#"<?xml version='1.0'?>
   <status/>
 </cib>"#;
 
-struct Place(PathBuf);
+struct TestDir(PathBuf);
 
-impl Place {
-    fn new(name: &str) -> Place {
-        let folder =
+impl TestDir {
+    fn new(name: &str) -> TestDir {
+        let directory =
             std::env::temp_dir().join(format!("rhapsody-bad-surroundings-{}-{name}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
-        fs::write(folder.join("cib.xml"), CIB).unwrap();
-        Place(folder)
+        fs::create_dir_all(&directory).unwrap();
+        fs::write(directory.join("cib.xml"), CIB).unwrap();
+        TestDir(directory)
     }
 
     fn file(&self) -> PathBuf {
@@ -44,12 +43,12 @@ impl Place {
         fs::read_to_string(self.file()).unwrap()
     }
 
-    fn is_alone(&self) -> bool {
+    fn has_no_other_files(&self) -> bool {
         fs::read_dir(&self.0).unwrap().count() == 1
     }
 }
 
-impl Drop for Place {
+impl Drop for TestDir {
     fn drop(&mut self) {
         let _ = fs::set_permissions(&self.0, fs::Permissions::from_mode(0o755));
         let _ = fs::remove_dir_all(&self.0);
@@ -65,16 +64,16 @@ fn rhapsody(file: &Path, line: &str) -> Command {
 
 const CHANGE: &str = "resource meta a priority=1";
 
-fn told(output: &Output) -> String {
+fn stderr_of(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// Exit 1, one clear sentence.
-fn refused(output: &Output, why: &str) {
-    let told = told(output);
-    assert_eq!(output.status.code(), Some(1), "{told}");
-    assert!(told.starts_with("Error: ") && told.contains(why), "{told}");
-    assert!(!told.contains("panicked"), "{told}");
+/// Asserts exit code 1, and an error that contains `why`.
+fn assert_refused(output: &Output, why: &str) {
+    let message = stderr_of(output);
+    assert_eq!(output.status.code(), Some(1), "{message}");
+    assert!(message.starts_with("Error: ") && message.contains(why), "{message}");
+    assert!(!message.contains("panicked"), "{message}");
 }
 
 /// Runs a command line as an unprivileged user, who may have no access to the checkout.
@@ -93,8 +92,8 @@ fn is_root() -> bool {
 }
 
 #[test]
-fn closed_and_full_streams() {
-    let place = Place::new("streams");
+fn closed_and_full_streams_cause_no_panic() {
+    let dir = TestDir::new("streams");
     for (shell, code) in [
         ("resource config <&-", 0),
         ("resource config >&-", 0),
@@ -105,119 +104,123 @@ fn closed_and_full_streams() {
         ("resource config | true", 0),
         ("resource delete ghost 2>&1 | true", 0),
     ] {
-        let line = format!("'{}' -f '{}' {shell}", env!("CARGO_BIN_EXE_rhapsody"), place.file().display());
+        let line = format!("'{}' -f '{}' {shell}", env!("CARGO_BIN_EXE_rhapsody"), dir.file().display());
         let output = Command::new("sh").arg("-c").arg(&line).output().unwrap();
         assert_eq!(output.status.code(), Some(code), "{shell}: {output:?}");
-        assert!(!told(&output).contains("panicked"), "{shell}: {output:?}");
+        assert!(!stderr_of(&output).contains("panicked"), "{shell}: {output:?}");
     }
     let (reader, writer) = std::os::unix::net::UnixStream::pair().unwrap();
     drop(reader);
-    let output = rhapsody(&place.file(), CHANGE).stdout(std::os::fd::OwnedFd::from(writer)).output().unwrap();
-    assert!(output.status.success() && place.text() != CIB, "{output:?}");
+    let output = rhapsody(&dir.file(), CHANGE).stdout(std::os::fd::OwnedFd::from(writer)).output().unwrap();
+    assert!(output.status.success() && dir.text() != CIB, "{output:?}");
 }
 
 #[test]
-fn a_file_that_may_not_be_read_or_written() {
-    let place = Place::new("rights");
-    let (file, mode) = (place.file(), |mode| fs::Permissions::from_mode(mode));
+fn missing_permissions_are_reported() {
+    let dir = TestDir::new("rights");
+    let (file, mode) = (dir.file(), |mode| fs::Permissions::from_mode(mode));
     let program = PublicCopy::of(Path::new(env!("CARGO_BIN_EXE_rhapsody")));
     fs::set_permissions(&file, mode(0o000)).unwrap();
-    refused(&as_nobody(&program, &file, "resource config"), "Permission denied");
+    assert_refused(&as_nobody(&program, &file, "resource config"), "Permission denied");
     fs::set_permissions(&file, mode(0o444)).unwrap();
-    fs::set_permissions(&place.0, mode(0o555)).unwrap();
+    fs::set_permissions(&dir.0, mode(0o555)).unwrap();
     let output = as_nobody(&program, &file, CHANGE);
-    refused(&output, "Permission denied");
-    assert!(place.text() == CIB && place.is_alone());
-    // The file may be written, its folder not: it is written where it is.
+    assert_refused(&output, "Permission denied");
+    assert!(dir.text() == CIB && dir.has_no_other_files());
+    // The file is writable but its directory is not, so it is overwritten in place.
     fs::set_permissions(&file, mode(0o666)).unwrap();
     let output = as_nobody(&program, &file, CHANGE);
     assert!(output.status.success(), "{output:?}");
-    assert!(place.text() != CIB && place.is_alone());
+    assert!(dir.text() != CIB && dir.has_no_other_files());
 }
 
 #[test]
-fn somebody_elses_file_stays_theirs() {
+fn the_owner_of_the_file_is_preserved() {
     if !is_root() {
         rhapsody_needs::missing("a file of somebody else needs root");
         return;
     }
-    let place = Place::new("owner");
-    std::os::unix::fs::chown(place.file(), Some(65534), Some(65534)).unwrap();
-    assert!(rhapsody(&place.file(), CHANGE).status().unwrap().success());
-    let owner = fs::metadata(place.file()).unwrap();
+    let dir = TestDir::new("owner");
+    std::os::unix::fs::chown(dir.file(), Some(65534), Some(65534)).unwrap();
+    assert!(rhapsody(&dir.file(), CHANGE).status().unwrap().success());
+    let owner = fs::metadata(dir.file()).unwrap();
     assert_eq!(std::os::unix::fs::MetadataExt::uid(&owner), 65534);
 }
 
 #[test]
-fn a_folder_a_device_and_what_is_no_text() {
-    let place = Place::new("no-file");
+fn directories_devices_and_binary_input_are_refused() {
+    let dir = TestDir::new("no-file");
     for line in ["resource config", CHANGE] {
-        refused(&rhapsody(&place.0, line).output().unwrap(), "directory");
-        refused(&rhapsody(Path::new("/dev/zero"), line).output().unwrap(), "it is no text");
-        refused(&rhapsody(Path::new("/dev/null"), line).output().unwrap(), "no element at all");
+        assert_refused(&rhapsody(&dir.0, line).output().unwrap(), "directory");
+        assert_refused(&rhapsody(Path::new("/dev/zero"), line).output().unwrap(), "it is no text");
+        assert_refused(&rhapsody(Path::new("/dev/null"), line).output().unwrap(), "no element at all");
     }
-    fs::write(place.file(), b"<cib><configuration>\xff</configuration></cib>").unwrap();
-    refused(&rhapsody(&place.file(), CHANGE).output().unwrap(), "it is not UTF-8");
+    fs::write(dir.file(), b"<cib><configuration>\xff</configuration></cib>").unwrap();
+    assert_refused(&rhapsody(&dir.file(), CHANGE).output().unwrap(), "it is not UTF-8");
     let word = std::os::unix::ffi::OsStringExt::from_vec(b"a\xff".to_vec());
     let word: std::ffi::OsString = word;
-    let output = rhapsody(&place.file(), "resource meta").arg(word).output().unwrap();
-    refused(&output, "is not UTF-8");
+    let output = rhapsody(&dir.file(), "resource meta").arg(word).output().unwrap();
+    assert_refused(&output, "is not UTF-8");
 }
 
 #[test]
-fn a_disk_without_room() {
-    let place = Place::new("full");
+fn a_full_disk_leaves_the_file_unchanged() {
+    let dir = TestDir::new("full");
     let long = format!("resource meta a x={}", "y".repeat(8000));
-    // A limit of the size of files is met as a full disk is: in the middle of writing.
+    // A file size limit fails in the middle of a write, as a full disk does.
     for in_place in [false, true] {
         if in_place {
-            fs::hard_link(place.file(), place.0.join("second-name")).unwrap();
+            fs::hard_link(dir.file(), dir.0.join("second-name")).unwrap();
         }
         let line = format!(
             "trap '' XFSZ; ulimit -f 8; exec '{}' -f '{}' {long}",
             env!("CARGO_BIN_EXE_rhapsody"),
-            place.file().display()
+            dir.file().display()
         );
         let output = Command::new("sh").arg("-c").arg(&line).output().unwrap();
-        refused(&output, "unable to write the CIB file");
-        assert!(place.text() == CIB && (in_place || place.is_alone()), "in place: {in_place}");
+        assert_refused(&output, "unable to write the CIB file");
+        assert!(dir.text() == CIB && (in_place || dir.has_no_other_files()), "in place: {in_place}");
     }
 }
 
 #[test]
 fn links_are_followed_and_kept() {
-    let place = Place::new("links");
-    let elsewhere = Place::new("links-target");
-    fs::remove_file(place.file()).unwrap();
-    std::os::unix::fs::symlink(elsewhere.file(), place.file()).unwrap();
-    assert!(rhapsody(&place.file(), CHANGE).status().unwrap().success());
-    assert!(fs::symlink_metadata(place.file()).unwrap().is_symlink());
-    assert!(elsewhere.text().contains("name=\"priority\"") && elsewhere.is_alone() && place.is_alone());
-    fs::remove_file(place.file()).unwrap();
-    std::os::unix::fs::symlink("cib.xml", place.file()).unwrap();
-    refused(&rhapsody(&place.file(), CHANGE).output().unwrap(), "symbolic links");
+    let dir = TestDir::new("links");
+    let elsewhere = TestDir::new("links-target");
+    fs::remove_file(dir.file()).unwrap();
+    std::os::unix::fs::symlink(elsewhere.file(), dir.file()).unwrap();
+    assert!(rhapsody(&dir.file(), CHANGE).status().unwrap().success());
+    assert!(fs::symlink_metadata(dir.file()).unwrap().is_symlink());
+    assert!(
+        elsewhere.text().contains("name=\"priority\"")
+            && elsewhere.has_no_other_files()
+            && dir.has_no_other_files()
+    );
+    fs::remove_file(dir.file()).unwrap();
+    std::os::unix::fs::symlink("cib.xml", dir.file()).unwrap();
+    assert_refused(&rhapsody(&dir.file(), CHANGE).output().unwrap(), "symbolic links");
 }
 
 #[test]
 fn many_writers_of_one_file_lose_nothing() {
-    let place = Place::new("writers");
+    let dir = TestDir::new("writers");
     let writers: Vec<_> = (0..8)
-        .map(|n| rhapsody(&place.file(), &format!("resource create r{n} systemd:daemon")).spawn().unwrap())
+        .map(|n| rhapsody(&dir.file(), &format!("resource create r{n} systemd:daemon")).spawn().unwrap())
         .collect();
     for mut writer in writers {
         assert!(writer.wait().unwrap().success());
     }
     for n in 0..8 {
-        assert!(place.text().contains(&format!("id=\"r{n}\"")), "r{n} is lost:\n{}", place.text());
+        assert!(dir.text().contains(&format!("id=\"r{n}\"")), "r{n} is lost:\n{}", dir.text());
     }
-    assert!(place.is_alone());
+    assert!(dir.has_no_other_files());
 }
 
 #[test]
-fn only_the_place_of_the_change_is_another_one() {
-    let place = Place::new("untouched");
+fn a_change_leaves_the_rest_of_the_file_untouched() {
+    let dir = TestDir::new("untouched");
     assert!(
-        rhapsody(&place.file(), "resource create b systemd:daemon --no-default-ops")
+        rhapsody(&dir.file(), "resource create b systemd:daemon --no-default-ops")
             .status()
             .unwrap()
             .success()
@@ -231,5 +234,5 @@ fn only_the_place_of_the_change_is_another_one() {
     </resources>"#;
     let root = CIB.lines().nth(1).unwrap();
     let raised = root.replace("epoch=\"1\"", "epoch=\"2\"");
-    assert_eq!(place.text(), CIB.replace("\n    </resources>", new).replace(root, &raised));
+    assert_eq!(dir.text(), CIB.replace("\n    </resources>", new).replace(root, &raised));
 }

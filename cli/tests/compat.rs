@@ -1,10 +1,10 @@
-//! The low-level tools on a CIB file: what is recorded in `compat/transcript.txt` must be what ours
-//! print, and, where Pacemaker is installed, what the real ones print.
+//! Runs the low-level tools on a CIB file, and compares their output with `compat/transcript.txt`. If Pacemaker is
+//! installed, its tools must print the same.
 //!
-//! A line `# FILE` says which CIB of `compat/` the cases after it run on. A case is a line `$ COMMAND`, what it prints on stdout, `+ TAG` for each start tag that it adds
-//! to the file, `- TAG` for each that it removes, and `= EXIT CODE`. With `>` instead of `$` it is answered
-//! otherwise by Pacemaker before 3.0, or in our own words. `UPDATE=1` writes the
-//! transcript anew from ours.
+//! In the transcript, a line `# FILE` selects the CIB in `compat/` for the cases after it. A case consists of a line
+//! `$ COMMAND`, its stdout, `+ TAG` for each start tag that it adds to the file, `- TAG` for each that it removes, and
+//! `= EXIT CODE`. `>` instead of `$` marks a case in which Pacemaker before 3.0 prints something else, or in which we
+//! use our own wording. `UPDATE=1` regenerates the transcript from our tools.
 
 #[path = "compat/agent_calls.rs"]
 mod agent_calls;
@@ -16,8 +16,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const TRANSCRIPT: &str = include_str!("compat/transcript.txt");
-/// A cluster at work, one in trouble (lost, standby and maintained nodes, failures of all kinds), and one
-/// of several sites.
+/// A healthy cluster, one with lost, standby and maintenance nodes and all kinds of failures, and a multi-site cluster.
 const CIBS: &[(&str, &str)] = &[
     ("cib.xml", include_str!("compat/cib.xml")),
     ("troubled.xml", include_str!("compat/troubled.xml")),
@@ -27,7 +26,7 @@ const CIBS: &[(&str, &str)] = &[
 struct Case {
     cib: &'static (&'static str, &'static str),
     command: String,
-    /// `$`, or `>` for what the installed Pacemaker answers differently.
+    /// `$`, or `>` if the installed Pacemaker's output differs.
     sign: char,
     answer: String,
 }
@@ -59,7 +58,7 @@ fn tags(text: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// Words are separated by blanks; single quotes keep blanks in.
+/// Splits a line at spaces, except inside single quotes.
 fn words(line: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut quoted = false;
@@ -74,9 +73,9 @@ fn words(line: &str) -> Vec<String> {
 }
 
 /// Runs a tool (ours, or the real one) on a fresh copy of the CIB.
-fn answer(case: &Case, real: bool, folder: &Path) -> String {
+fn answer(case: &Case, real: bool, directory: &Path) -> String {
     let (command, cib) = (&case.command, case.cib.1);
-    let file = folder.join("cib.xml");
+    let file = directory.join("cib.xml");
     std::fs::write(&file, cib).unwrap();
     let words = words(command);
     let mut process = if real {
@@ -95,11 +94,11 @@ fn answer(case: &Case, real: bool, folder: &Path) -> String {
         .output()
         .unwrap();
     let mut text = String::from_utf8_lossy(&out.stdout).into_owned();
-    // The moment at which it ran is not part of what it knows.
+    // Drop the lines that contain the current time.
     text = text
         .lines()
         .filter(|line| !line.contains("Last updated:") && !line.contains("<last_update"))
-        // Newer versions of the real one say "maintenance" where older ones say "unmanaged", too.
+        // Newer versions of Pacemaker print "maintenance" where older ones print "unmanaged".
         .map(|line| line.replace("(maintenance", "(unmanaged"))
         .map(|line| format!("{line}\n"))
         .collect();
@@ -114,15 +113,15 @@ fn answer(case: &Case, real: bool, folder: &Path) -> String {
     text
 }
 
-fn folder(name: &str) -> PathBuf {
-    let folder = std::env::temp_dir().join(format!("rhapsody-compat-{name}-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    folder
+fn directory(name: &str) -> PathBuf {
+    let directory = std::env::temp_dir().join(format!("rhapsody-compat-{name}-{}", std::process::id()));
+    std::fs::create_dir_all(&directory).unwrap();
+    directory
 }
 
 #[test]
 fn ours_answer_as_recorded() {
-    let folder = folder("ours");
+    let directory = directory("ours");
     let mut all = String::new();
     let mut wrong = Vec::new();
     let mut cib = "";
@@ -131,13 +130,13 @@ fn ours_answer_as_recorded() {
             cib = case.cib.0;
             all.push_str(&format!("# {cib}\n"));
         }
-        let ours = answer(&case, false, &folder);
+        let ours = answer(&case, false, &directory);
         all.push_str(&format!("{} {}\n{ours}", case.sign, case.command));
         if ours != case.answer {
             wrong.push(format!("$ {}\nrecorded:\n{}ours:\n{ours}", case.command, case.answer));
         }
     }
-    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
     if std::env::var_os("UPDATE").is_some() {
         std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat/transcript.txt"), all).unwrap();
         return;
@@ -145,9 +144,9 @@ fn ours_answer_as_recorded() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// What Pacemaker 2.1 and 3.0 say alike. Ours speak as 3.0, which has other words for results of
-/// operations and tells more in XML; the real tools here may be of any version.
-fn of_all_versions(text: &str) -> String {
+/// Removes the differences between Pacemaker 2.1 and 3.0, because any version may be installed. Our tools follow 3.0,
+/// which words operation results differently and has more XML attributes.
+fn normalize_version(text: &str) -> String {
     const NEW: [&str; 5] = [
         " removed=\"",
         " maintenance=\"",
@@ -176,27 +175,28 @@ fn of_all_versions(text: &str) -> String {
 
 #[test]
 fn the_real_tools_answer_as_recorded() {
-    let there = Command::new("crm_attribute").arg("--version").output().is_ok_and(|out| out.status.success());
-    if !there {
+    let is_installed =
+        Command::new("crm_attribute").arg("--version").output().is_ok_and(|out| out.status.success());
+    if !is_installed {
         rhapsody_needs::missing("Pacemaker is not installed");
         return;
     }
-    let folder = folder("real");
+    let directory = directory("real");
     let mut wrong = Vec::new();
     for case in cases().into_iter().filter(|case| case.sign == '$') {
-        let real = answer(&case, true, &folder);
-        if of_all_versions(&real) != of_all_versions(&case.answer) {
+        let real = answer(&case, true, &directory);
+        if normalize_version(&real) != normalize_version(&case.answer) {
             wrong.push(format!("$ {}\nrecorded:\n{}real:\n{real}", case.command, case.answer));
         }
     }
-    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]
-fn a_reader_that_has_gone_is_no_error() {
-    let folder = folder("gone");
-    let file = folder.join("cib.xml");
+fn a_closed_pipe_is_not_an_error() {
+    let directory = directory("gone");
+    let file = directory.join("cib.xml");
     std::fs::write(&file, CIBS[0].1).unwrap();
     let (reader, writer) = std::os::unix::net::UnixStream::pair().unwrap();
     drop(reader);
@@ -206,7 +206,7 @@ fn a_reader_that_has_gone_is_no_error() {
         .stdout(std::os::fd::OwnedFd::from(writer))
         .output()
         .unwrap();
-    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
     assert!(out.status.success(), "{out:?}");
     assert_eq!(String::from_utf8_lossy(&out.stderr), "");
 }

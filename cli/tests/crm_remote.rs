@@ -1,4 +1,4 @@
-//! `crm cluster run`, `copy` and `diff` with an ssh that plays the other nodes: one is there, one is not.
+//! Tests `crm cluster run`, `copy` and `diff` with a fake ssh that simulates one reachable and one unreachable node.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -10,7 +10,7 @@ const CONF: &str = "totem {\n version: 2\n}\nnodelist {\n\
     node {\n name: there.invalid\n nodeid: 2\n ring0_addr: 198.51.100.2\n }\n\
     node {\n name: gone.invalid\n nodeid: 3\n ring0_addr: 198.51.100.3\n }\n}\n";
 
-/// Has the files of the other node in the folder `there`.
+/// The fake ssh. It keeps the reachable node's files in the directory `there`.
 const SSH: &str = r#"#!/bin/sh
 while [ "$1" != -- ]; do shift; done
 case $2 in
@@ -31,17 +31,17 @@ struct Nodes(PathBuf);
 
 impl Nodes {
     fn new() -> Nodes {
-        let folder = std::env::temp_dir().join(format!("rhapsody-crm-remote-{}", std::process::id()));
-        fs::create_dir_all(folder.join("there")).unwrap();
-        fs::write(folder.join("corosync.conf"), CONF).unwrap();
+        let directory = std::env::temp_dir().join(format!("rhapsody-crm-remote-{}", std::process::id()));
+        fs::create_dir_all(directory.join("there")).unwrap();
+        fs::write(directory.join("corosync.conf"), CONF).unwrap();
         for (name, text) in [("ssh", SSH), ("scp", SCP)] {
-            fs::write(folder.join(name), text).unwrap();
-            fs::set_permissions(folder.join(name), fs::Permissions::from_mode(0o755)).unwrap();
+            fs::write(directory.join(name), text).unwrap();
+            fs::set_permissions(directory.join(name), fs::Permissions::from_mode(0o755)).unwrap();
         }
-        Nodes(folder)
+        Nodes(directory)
     }
 
-    /// Exit code, stdout and stderr.
+    /// Runs `crm cluster`, and returns its exit code, stdout and stderr.
     fn crm(&self, path: &str, words: &[&str]) -> (i32, String, String) {
         let output = Command::new(env!("CARGO_BIN_EXE_rhapsody"))
             .args(["crm", "cluster"])

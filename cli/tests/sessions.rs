@@ -1,10 +1,16 @@
-//! Command line sessions in files: what was typed, and what came back.
+//! Replays the command line sessions in `tests/sessions/`, and compares the output with the recorded one.
 //!
-//! A session starts with an empty CIB, or with `cib: NAME` of the folder `cibs`, and goes on with
-//! `$ command` (`% command`: without `-f`; `EDITOR=program $ command`: with an editor), `< ` before each line of its standard input, then what
-//! goes to stdout, `! ` before each line of stderr, `? code` when the exit code is not 0, and `> `
-//! before lines that the file holds afterwards (somewhere, in this order). `= file` shows another file
-//! as it is by then. `as: NAME` runs the following commands under that name. `UPDATE=1` writes what came back; the files are then read by people.
+//! A session starts with an empty CIB. Its lines are:
+//!
+//! - `cib: NAME`: continue with that CIB from the directory `cibs`
+//! - `as: NAME`: run the following commands under that program name
+//! - `$ command`: run a command with `-f`, or without it for `% command`; `EDITOR=program` may precede either
+//! - `< text`: a line of the command's standard input
+//! - the command's stdout, then `! text` for each line of stderr, then `? code` if the exit code is not 0
+//! - `> text`: a line that the CIB file must contain afterwards
+//! - `= file`: the current content of another file follows
+//!
+//! `UPDATE=1` rewrites the files with the actual output. Review the differences afterwards.
 
 #[path = "help/completion.rs"]
 mod completion;
@@ -32,7 +38,7 @@ const EMPTY: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.
 </cib>
 "#;
 
-/// Words of a command line: blanks separate, single quotes keep together.
+/// Splits a command line at spaces, except inside single quotes.
 fn words(line: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut quoted = false;
@@ -61,7 +67,7 @@ fn words(line: &str) -> Vec<String> {
     words
 }
 
-/// Copies for an editor have names that nobody can guess.
+/// Masks the random part in the names of the editor's temporary files.
 fn without_random_names(text: &str) -> String {
     for name in ["FOLDER/cib-", "FOLDER/corosync-"] {
         if let Some((before, after)) = text.split_once(name) {
@@ -78,8 +84,8 @@ fn sessions() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/sessions")
 }
 
-fn play(name: &str, text: &str, folder: &Path) -> String {
-    let cib = folder.join("cib.xml");
+fn play(name: &str, text: &str, directory: &Path) -> String {
+    let cib = directory.join("cib.xml");
     fs::write(&cib, EMPTY).unwrap();
     let agents = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/agents");
     let (mut played, mut program) = (String::new(), "rhapsody");
@@ -100,7 +106,7 @@ fn play(name: &str, text: &str, folder: &Path) -> String {
             continue;
         }
         if let Some(wanted) = line.strip_prefix("> ") {
-            // What the file must hold is said by people, and only checked.
+            // These lines are expectations, so they are only checked and never regenerated.
             let found = fs::read_to_string(&cib).unwrap();
             let wanted = wanted.trim();
             assert!(
@@ -111,11 +117,11 @@ fn play(name: &str, text: &str, folder: &Path) -> String {
             continue;
         }
         let shown = |bytes: &[u8]| {
-            let text = String::from_utf8_lossy(bytes).replace(&*folder.to_string_lossy(), "FOLDER");
+            let text = String::from_utf8_lossy(bytes).replace(&*directory.to_string_lossy(), "FOLDER");
             without_random_names(&text)
         };
         if let Some(file) = line.strip_prefix("= ") {
-            let found = fs::read(folder.join(file));
+            let found = fs::read(directory.join(file));
             let _ = writeln!(played, "{line}");
             played.push_str(&found.map_or("there is no such file\n".to_owned(), |text| shown(&text)));
             continue;
@@ -140,22 +146,22 @@ fn play(name: &str, text: &str, folder: &Path) -> String {
             .arg0(program)
             .args(on_file.then_some(["-f".as_ref(), cib.as_os_str()]).into_iter().flatten())
             .args(words(command))
-            .current_dir(folder)
+            .current_dir(directory)
             .env_clear()
             .env("PATH", "/usr/bin:/bin")
             .envs(variable.map(|value| ("EDITOR", value)))
-            .env("TMPDIR", folder)
-            .env("CIB_shadow_dir", folder)
+            .env("TMPDIR", directory)
+            .env("CIB_shadow_dir", directory)
             .env("RHAPSODY_AGENTS_DIR", &agents)
             .env("RHAPSODY_SETTING_corosync_conf_file", "")
-            .env("RHAPSODY_SETTING_corosync_uidgid_dir", folder)
+            .env("RHAPSODY_SETTING_corosync_uidgid_dir", directory)
             .env("RHAPSODY_SETTING_pcsd_known_hosts_location", "")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
-        // A command that does not read it may be gone already.
+        // A command that does not read its input may have exited already.
         let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
         let output = child.wait_with_output().unwrap();
         let _ = writeln!(played, "{line}");
@@ -179,7 +185,7 @@ fn play(name: &str, text: &str, folder: &Path) -> String {
 #[test]
 fn sessions_play_as_written() {
     let sessions = sessions();
-    let folder = std::env::temp_dir().join(format!("rhapsody-sessions-{}", std::process::id()));
+    let directory = std::env::temp_dir().join(format!("rhapsody-sessions-{}", std::process::id()));
     let mut files: Vec<_> = fs::read_dir(&sessions)
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -191,9 +197,9 @@ fn sessions_play_as_written() {
     for path in files {
         let text = fs::read_to_string(&path).unwrap();
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
-        fs::create_dir_all(&folder).unwrap();
-        let played = play(&name, &text, &folder);
-        fs::remove_dir_all(&folder).unwrap();
+        fs::create_dir_all(&directory).unwrap();
+        let played = play(&name, &text, &directory);
+        fs::remove_dir_all(&directory).unwrap();
         if played != text {
             if std::env::var_os("UPDATE").is_some() {
                 fs::write(&path, &played).unwrap();

@@ -1,4 +1,4 @@
-//! `rhapsody simulate`: where the CIB comes from, what is kept, what is refused, what bad input does.
+//! Tests the input sources, output files and errors of `rhapsody simulate`.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -17,13 +17,13 @@ fn vip() -> String {
     cib(&format!(r#"<primitive id="vip" {PRIMITIVE}/>"#), "")
 }
 
-struct Folder(PathBuf);
+struct TestDir(PathBuf);
 
-impl Folder {
-    fn new(name: &str) -> Folder {
+impl TestDir {
+    fn new(name: &str) -> TestDir {
         let path = std::env::temp_dir().join(format!("rhapsody-simulate-{name}-{}", std::process::id()));
         std::fs::create_dir_all(&path).unwrap();
-        Folder(path)
+        TestDir(path)
     }
 
     fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
@@ -35,34 +35,34 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for TestDir {
     fn drop(&mut self) {
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
-struct Said {
+struct Outcome {
     code: Option<i32>,
     out: String,
     err: String,
 }
 
-/// Runs `rhapsody simulate LINE` in a folder; words are separated by blanks.
-fn simulate(folder: &Path, line: &str, input: &str) -> Said {
+/// Runs `rhapsody simulate LINE` in a directory. The line is split at spaces.
+fn simulate(directory: &Path, line: &str, input: &str) -> Outcome {
     let mut child = Command::new(env!("CARGO_BIN_EXE_rhapsody"))
         .arg("simulate")
         .args(line.split_whitespace())
-        .current_dir(folder)
-        .env("RHAPSODY_ROOT", folder)
+        .current_dir(directory)
+        .env("RHAPSODY_ROOT", directory)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    // A program that does not read its input may be gone already.
+    // A program that does not read its input may have exited already.
     let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
     let done = child.wait_with_output().unwrap();
-    Said {
+    Outcome {
         code: done.status.code(),
         out: String::from_utf8(done.stdout).unwrap(),
         err: String::from_utf8(done.stderr).unwrap(),
@@ -71,51 +71,51 @@ fn simulate(folder: &Path, line: &str, input: &str) -> Said {
 
 #[test]
 fn a_cib_comes_from_a_file_a_pipe_or_a_compressed_input() {
-    let folder = Folder::new("sources");
-    folder.write("a.xml", vip());
+    let directory = TestDir::new("sources");
+    directory.write("a.xml", vip());
     let mut packed = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
     packed.write_all(vip().as_bytes()).unwrap();
-    folder.write("pe-input-1.bz2", packed.finish().unwrap());
-    let plain = simulate(&folder.0, "-x a.xml -S", "");
+    directory.write("pe-input-1.bz2", packed.finish().unwrap());
+    let plain = simulate(&directory.0, "-x a.xml -S", "");
     assert_eq!(plain.code, Some(0));
     assert!(plain.out.contains("  * Start      vip     (    n1 )"), "{}", plain.out);
     for (line, input) in [("-p -S", vip()), ("-x - -S", vip()), ("-Sx pe-input-1.bz2", String::new())] {
-        assert_eq!(simulate(&folder.0, line, &input).out, plain.out, "{line}");
+        assert_eq!(simulate(&directory.0, line, &input).out, plain.out, "{line}");
     }
-    // A copy that is in use is the cluster.
-    folder.write("shadow.draft", vip());
+    // An active shadow copy replaces the live cluster.
+    directory.write("shadow.draft", vip());
     let copy = Command::new(env!("CARGO_BIN_EXE_rhapsody"))
         .args(["simulate", "-LS"])
-        .envs([("CIB_shadow_dir", folder.0.as_os_str()), ("CIB_shadow", "draft".as_ref())])
+        .envs([("CIB_shadow_dir", directory.0.as_os_str()), ("CIB_shadow", "draft".as_ref())])
         .output()
         .unwrap();
     assert_eq!(String::from_utf8_lossy(&copy.stdout), plain.out);
 }
 
 #[test]
-fn what_is_asked_for_is_kept() {
-    let folder = Folder::new("kept");
-    folder.write("a.xml", vip());
+fn requested_output_files_are_written() {
+    let directory = TestDir::new("kept");
+    directory.write("a.xml", vip());
     let line = "-x a.xml -S -d n1 -I in.xml -O out.xml -G graph.xml -D graph.dot --output-to text";
-    let done = simulate(&folder.0, line, "");
+    let done = simulate(&directory.0, line, "");
     assert_eq!((done.code, done.out.as_str(), done.err.as_str()), (Some(0), "", ""));
-    assert!(folder.read("text").contains("  * Taking node n1 offline\n"));
-    assert!(folder.read("in.xml").contains(r#"in_ccm="false" crmd="offline""#));
-    assert!(folder.read("out.xml").contains(r#"operation_key="vip_start_0""#));
-    assert!(folder.read("graph.xml").starts_with("<transition_graph "));
-    assert!(folder.read("graph.dot").contains(r#""vip_start_0 n2" [ style=bold"#));
-    // In place: the second run has nothing to do.
-    assert_eq!(simulate(&folder.0, "-x a.xml -X", "").code, Some(0));
-    let again = simulate(&folder.0, "-x a.xml -R", "");
+    assert!(directory.read("text").contains("  * Taking node n1 offline\n"));
+    assert!(directory.read("in.xml").contains(r#"in_ccm="false" crmd="offline""#));
+    assert!(directory.read("out.xml").contains(r#"operation_key="vip_start_0""#));
+    assert!(directory.read("graph.xml").starts_with("<transition_graph "));
+    assert!(directory.read("graph.dot").contains(r#""vip_start_0 n2" [ style=bold"#));
+    // `-X` writes the result into the file, so the second run has nothing to do.
+    assert_eq!(simulate(&directory.0, "-x a.xml -X", "").code, Some(0));
+    let again = simulate(&directory.0, "-x a.xml -R", "");
     assert!(again.out.ends_with("\nTransition Summary:\n"), "{}", again.out);
-    let xml = simulate(&folder.0, "-x a.xml -R --output-as=xml", "").out;
+    let xml = simulate(&directory.0, "-x a.xml -R --output-as=xml", "").out;
     assert!(xml.contains(r#"<resource id="vip" "#) && xml.contains(r#"<status code="0" message="OK"/>"#));
 }
 
 #[test]
-fn what_cannot_be_done_is_refused() {
-    let folder = Folder::new("refused");
-    folder.write("a.xml", vip());
+fn invalid_arguments_are_refused() {
+    let directory = TestDir::new("refused");
+    directory.write("a.xml", vip());
     for (line, part) in [
         ("-x nowhere.xml", "cannot read nowhere.xml"),
         ("-x a.xml -d n9", "there is no node 'n9'"),
@@ -124,33 +124,33 @@ fn what_cannot_be_done_is_refused() {
         ("-x a.xml -i vip_monitor@n1=7", "'vip_monitor@n1=7' is not an operation"),
         ("-x a.xml --frobnicate", "Unknown option --frobnicate"),
         ("-x a.xml -G no/such/folder", "cannot write no/such/folder"),
-        // No cluster runs below the folder.
+        // No cluster runs under this `RHAPSODY_ROOT`.
         ("-L", "Error: "),
     ] {
-        let done = simulate(&folder.0, line, "");
+        let done = simulate(&directory.0, line, "");
         assert_eq!(done.code, Some(1), "{line}: {}", done.out);
         assert!(done.err.contains(part), "{line}: {}", done.err);
     }
-    assert_eq!(folder.read("a.xml"), vip());
+    assert_eq!(directory.read("a.xml"), vip());
 }
 
 #[test]
-fn a_cib_that_is_not_checked_is_warned_of() {
-    let folder = Folder::new("unchecked");
-    folder.write("checked.xml", vip());
-    folder.write("unchecked.xml", vip().replace("<cib ", "<cib validate-with=\"none\" "));
-    let checked = simulate(&folder.0, "-x checked.xml -S", "");
-    let unchecked = simulate(&folder.0, "-x unchecked.xml -S", "");
+fn disabled_schema_validation_gives_a_warning() {
+    let directory = TestDir::new("unchecked");
+    directory.write("checked.xml", vip());
+    directory.write("unchecked.xml", vip().replace("<cib ", "<cib validate-with=\"none\" "));
+    let checked = simulate(&directory.0, "-x checked.xml -S", "");
+    let unchecked = simulate(&directory.0, "-x unchecked.xml -S", "");
     assert_eq!((checked.err.as_str(), checked.out), ("", unchecked.out));
     assert!(unchecked.err.starts_with("Schema validation of configuration is disabled"), "{}", unchecked.err);
     assert_eq!(unchecked.err.lines().count(), 1);
 }
 
-/// Ends soon, without a panic, whatever the input is.
-fn survives(name: &str, input: &str) -> Said {
+/// Runs a simulation, and asserts that it ends quickly and without a panic.
+fn run_without_crash(name: &str, input: &str) -> Outcome {
     let begin = Instant::now();
-    let folder = Folder::new(name);
-    let done = simulate(&folder.0, "-p -S -V", input);
+    let directory = TestDir::new(name);
+    let done = simulate(&directory.0, "-p -S -V", input);
     assert!(begin.elapsed() < Duration::from_secs(20), "{name} takes {:?}", begin.elapsed());
     assert!(matches!(done.code, Some(0 | 1)), "{name}: {:?}", done.code);
     assert!(!done.err.contains("panicked"), "{name}: {}", done.err);
@@ -158,7 +158,7 @@ fn survives(name: &str, input: &str) -> Said {
 }
 
 #[test]
-fn what_is_no_cib_is_refused() {
+fn input_that_is_not_a_cib_is_refused() {
     let laughs: String =
         (1..10).map(|i| format!("<!ENTITY l{i} \"{}\">", format!("&l{};", i - 1).repeat(10))).collect();
     let deep = |n: usize| cib(&format!("{}{}", "<group id=\"g\">".repeat(n), "</group>".repeat(n)), "");
@@ -170,14 +170,14 @@ fn what_is_no_cib_is_refused() {
         ("laughs", format!("<!DOCTYPE cib [<!ENTITY l0 \"ha\">{laughs}]>{}", vip()), "document type"),
         ("deep", deep(100_000), "nested deeper"),
     ] {
-        let done = survives(name, &input);
+        let done = run_without_crash(name, &input);
         assert_eq!((done.code, done.out.as_str()), (Some(1), ""), "{name}");
         assert!(done.err.contains(part), "{name}: {}", done.err);
     }
 }
 
 #[test]
-fn what_cannot_be_used_is_named() {
+fn configuration_errors_name_their_elements() {
     let two = format!(r#"<primitive id="a" {PRIMITIVE}/><primitive id="b" {PRIMITIVE}/>"#);
     let clone = format!(
         r#"<clone id="c"><meta_attributes id="m"><nvpair id="m1" name="clone-max" value="2000000000"/><nvpair id="m2" name="globally-unique" value="true"/><nvpair id="m3" name="clone-node-max" value="2000000000"/></meta_attributes><primitive id="x" {PRIMITIVE}/></clone>"#
@@ -216,7 +216,7 @@ fn what_cannot_be_used_is_named() {
             vec!["u"],
         ),
     ] {
-        let done = survives(name, &cib(resources, &constraints));
+        let done = run_without_crash(name, &cib(resources, &constraints));
         assert_eq!(done.code, Some(0), "{name}: {}", done.err);
         for id in ids {
             let named = done.err.lines().any(|l| l.starts_with("Configuration error: ") && l.contains(id));
@@ -244,8 +244,8 @@ fn what_cannot_be_used_is_named() {
             r#"<rsc_location id="k1" rsc-pattern="a{1000}{1000}{1000}" node="n1" score="1"/>"#.to_owned(),
         ),
     ] {
-        let done = survives(name, &cib(resources, &constraints));
-        // A circle of orders gets stuck, which crm_simulate calls an error too.
+        let done = run_without_crash(name, &cib(resources, &constraints));
+        // A cycle of order constraints blocks the transition, which is an error in crm_simulate too.
         let code = if name == "order-loop" { 1 } else { 0 };
         assert_eq!(done.code, Some(code), "{name}: {}", done.err);
     }

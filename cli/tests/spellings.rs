@@ -12,12 +12,12 @@ struct Kind {
     name: &'static str,
     /// A spelling is one piece of each list, separated by `|`.
     pieces: &'static [&'static str],
-    /// What the primitive `ID` contains, and its constraint.
+    /// The XML inside the primitive `ID`. `constraint` is the XML of its constraint.
     settings: &'static str,
     constraint: &'static str,
-    /// Captures the reading in the output and the graph.
+    /// A regular expression that captures the parsed value from the output and the graph.
     reading: &'static str,
-    /// Spellings that we read as they were meant, and Pacemaker does not. Each must get a warning.
+    /// Selects the spellings that we parse as intended and Pacemaker does not. Each must get a warning.
     differs: fn(&str) -> bool,
 }
 
@@ -67,24 +67,24 @@ fn compare(kind: &Kind) {
     let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
     let mut rng = Rng::with_seed(seed);
     let values: Vec<String> = (0..COUNT).map(|_| spelling(&mut rng, kind.pieces)).collect();
-    let folder =
+    let directory =
         std::env::temp_dir().join(format!("rhapsody-spellings-{}-{}", kind.name, std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
+    std::fs::create_dir_all(&directory).unwrap();
     let text = cib(kind, &values);
-    std::fs::write(folder.join("cib.xml"), &text).unwrap();
+    std::fs::write(directory.join("cib.xml"), &text).unwrap();
     let run = |command: &mut Command| {
         let output = command
             .args(["-R", "-s", "-x", "cib.xml", "-G", "graph.xml"])
-            .current_dir(&folder)
+            .current_dir(&directory)
             .output()
             .unwrap();
-        let graph = std::fs::read_to_string(folder.join("graph.xml")).unwrap();
-        std::fs::remove_file(folder.join("graph.xml")).unwrap();
+        let graph = std::fs::read_to_string(directory.join("graph.xml")).unwrap();
+        std::fs::remove_file(directory.join("graph.xml")).unwrap();
         String::from_utf8(output.stdout).unwrap() + &graph
     };
     let theirs = run(&mut Command::new(PACEMAKER));
     let ours = run(Command::new(env!("CARGO_BIN_EXE_rhapsody")).arg("simulate"));
-    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
 
     let warnings = misread::all(&Cib::parse(&text).unwrap());
     let (mut wrong, mut readings) = (Vec::new(), std::collections::HashSet::new());
@@ -92,7 +92,7 @@ fn compare(kind: &Kind) {
         let id = format!("r{i}");
         let pattern = Regex::new(&kind.reading.replace("ID", &id)).unwrap();
         let [ours, theirs] =
-            [&ours, &theirs].map(|said| pattern.captures(said).map(|found| found[1].to_owned()));
+            [&ours, &theirs].map(|output| pattern.captures(output).map(|found| found[1].to_owned()));
         let is_warned = warnings.iter().any(|warning| warning.owner == id);
         if ours != theirs
             && !is_a_day_short(value, ours.as_deref(), theirs.as_deref())

@@ -1,4 +1,4 @@
-//! `batch`: many commands from standard input, all or nothing.
+//! `batch`: runs commands from standard input, and applies either all their changes or none.
 
 use super::{Noun, Verb, find};
 use crate::Done;
@@ -8,8 +8,8 @@ use crate::options::Options;
 use crate::{dialect, shell};
 use rhapsody_text::input::{self, Kind};
 
-/// Options that say where the whole batch acts.
-const OF_THE_BATCH: &[&str] = &["-f", "--host", "--dry-run", "--wait", "--request-timeout"];
+/// Options that apply to the whole batch, and are refused on a single line.
+const BATCH_OPTIONS: &[&str] = &["-f", "--host", "--dry-run", "--wait", "--request-timeout"];
 
 pub const NOUN: Noun = Noun {
     name: "batch",
@@ -28,14 +28,14 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let refused = |line: &shell::Line| {
         at(line.number, &format!("'{}' did not succeed, nothing was changed", line.words.join(" ")))
     };
-    // The line of each change.
+    // Maps each change to the line that made it.
     let mut origins = Vec::new();
     for line in &lines {
         command(context, line.words.clone()).map_err(|failure| {
             if let Failure::Message(text) = failure {
                 return at(line.number, &format!("{text}\nNothing was changed"));
             }
-            failure.tell();
+            failure.report();
             refused(line)
         })?;
         origins.resize(context.changes(), line);
@@ -52,8 +52,8 @@ pub fn command(context: &mut Context, mut words: Vec<String>) -> Done {
     if words.first().is_some_and(|word| word == "rhapsody" || word == "pcs") {
         words.remove(0);
     }
-    let (options, words) = Options::parse(dialect::today(words)).map_err(Failure::Message)?;
-    if let Some(option) = OF_THE_BATCH.iter().find(|option| options.has(option)) {
+    let (options, words) = Options::parse(dialect::modernize(words)).map_err(Failure::Message)?;
+    if let Some(option) = BATCH_OPTIONS.iter().find(|option| options.has(option)) {
         return Err(Failure::Message(format!("option {option} belongs to the whole batch")));
     }
     if let Some(verb) = find(&words) {

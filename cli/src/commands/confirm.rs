@@ -1,18 +1,18 @@
-//! Questions before something that cannot be taken back.
+//! Confirmation prompts for irreversible actions.
 
 use crate::failure::Failure;
 use std::io::{IsTerminal, Write};
 
-/// Whether the user answers yes to a warning. Where nobody can be asked, `hint` says what to write.
+/// Shows the warning and returns whether the user confirms. If stdin is not a terminal, fails with `hint`.
 pub fn confirmed(warning: &str, hint: &str) -> Result<bool, Failure> {
     if !std::io::stdin().is_terminal() {
         return Err(Failure::Message(format!("{warning}; {hint}")));
     }
-    answered(warning)
+    prompt(warning)
 }
 
-/// The same where somebody is known to sit at the terminal.
-pub fn answered(warning: &str) -> Result<bool, Failure> {
+/// Like [`confirmed`], but reads the reply without checking for a terminal.
+pub fn prompt(warning: &str) -> Result<bool, Failure> {
     eprint!("{warning}\nType 'yes' or 'y' to proceed, anything else to cancel: ");
     let _ = std::io::stderr().flush();
     let line = rhapsody_text::input::stdin_line()

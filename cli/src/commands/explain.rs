@@ -1,4 +1,4 @@
-//! `explain CODE`: what a report means and what to do about it.
+//! `explain CODE`: prints what a report means and what to do about it.
 
 use super::{Noun, Verb, usage};
 use crate::Done;

@@ -1,8 +1,7 @@
-//! `rhapsody lab`: handed over whole to the lab.
+//! `rhapsody lab`: passes the whole command line to the `rhapsody_lab` crate.
 
 use std::ffi::OsString;
 
-/// Runs the lab's own command line.
 pub fn run(words: &[String]) -> std::process::ExitCode {
     let program = OsString::from("rhapsody lab");
     rhapsody_lab::main(std::iter::once(program).chain(words.iter().map(OsString::from)))

@@ -1,4 +1,4 @@
-//! `log`: what happened, one short line an event, as people read it.
+//! `log`: prints the cluster's events, with one short line for each.
 
 use super::{Noun, Verb, usage};
 use crate::Done;
@@ -37,10 +37,10 @@ pub const NOUN: Noun = Noun {
 };
 
 const DAY_S: i64 = 86_400;
-/// What several nodes say of the same thing comes so close together, clocks included.
-const SAME_MS: u64 = 5_000;
+/// Equal lines from different nodes within this time, which allows for clock skew, count as one event.
+const DUPLICATE_WINDOW_MS: u64 = 5_000;
 
-/// A line as it is shown.
+/// One line of the JSON output.
 #[derive(Serialize)]
 struct JsonLine<'a> {
     wall_ms: u64,
@@ -51,15 +51,15 @@ struct JsonLine<'a> {
     fields: &'a serde_json::Value,
 }
 
-/// What is shown, and how.
+/// The filters and the output format.
 struct Wanted {
     node: Option<String>,
-    /// The one that was named, and those in it.
+    /// The named resource, or the primitives in it.
     resources: Option<Vec<String>>,
     json: bool,
 }
 
-/// The lines to print. The beginning of an operation is dropped when its result comes.
+/// The lines to print. The line for the start of an operation is dropped when its result arrives.
 #[derive(Default)]
 struct Lines {
     all: Vec<Option<(Priority, String)>>,
@@ -93,10 +93,10 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let wanted = Wanted {
         node: value("--node"),
         resources: value("--resource").map(|id| {
-            // The log is also read while the cluster is down, and about what is configured no more.
+            // The log is also read while the cluster is down, and for resources that have been removed.
             let store = (!context.options.has("--host")).then(|| Store::real("rhapsody log"));
             let cib = store.and_then(|store| store.ok()?.cib().ok());
-            cib.and_then(|cib| parts(&cib, &id)).unwrap_or_else(|| vec![id])
+            cib.and_then(|cib| primitives_in(&cib, &id)).unwrap_or_else(|| vec![id])
         }),
         json: context.format(&["text", "json"])? == "json",
     };
@@ -115,9 +115,9 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let found = context.run(rest::LOG, &request)?;
     let here = found.first().map(|first| first.node.clone()).unwrap_or_default();
     let last = found.first().and_then(|first| first.events.last()).map_or(0, |event| event.number);
-    let mut story = Story::default();
+    let mut formatter = Story::default();
     let mut lines = Lines::default();
-    merge(&found, &mut story, |node, event, line| {
+    merge(&found, &mut formatter, |node, event, line| {
         if let Some(text) = wanted.shown(node, event, line) {
             lines.add(event, line.priority, text, wanted.json || context.options.has("--full"));
         }
@@ -135,7 +135,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let mut events = Session::connect("rhapsody log").and_then(|core| core.events(last)).map_err(failed)?;
     loop {
         let Some(event) = events.next(Duration::from_secs(3600)).map_err(failed)? else { continue };
-        for line in story.tell(&event) {
+        for line in formatter.tell(&event) {
             if let Some(text) = wanted.shown(&here, &event, &line) {
                 wanted.print(context, line.priority, &text);
             }
@@ -144,15 +144,15 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     }
 }
 
-/// No journal goes further back.
+/// Converts to an unsigned timestamp. An earlier time becomes 0, because no journal goes further back.
 pub fn since_1970(seconds: i64) -> u64 {
     u64::try_from(seconds).unwrap_or(0)
 }
 
-/// A date, or how long ago.
+/// Parses the value of `option` as a date or as a duration before now.
 fn time(context: &Context, option: &str) -> Result<Option<i64>, Failure> {
     let Some(text) = context.options.value(option) else { return Ok(None) };
-    let seconds = moment(text, now()).ok_or_else(|| {
+    let seconds = parse_time(text, now()).ok_or_else(|| {
         Failure::Message(format!(
             "'{text}' is not a time for {option}, write it as \"YYYY-M-D H:M:S\" or as 2h"
         ))
@@ -160,7 +160,7 @@ fn time(context: &Context, option: &str) -> Result<Option<i64>, Failure> {
     Ok(Some(seconds))
 }
 
-fn moment(text: &str, now: i64) -> Option<i64> {
+fn parse_time(text: &str, now: i64) -> Option<i64> {
     let on =
         |day: i64, time: &str| parse_local(&format!("{} {time}", civil(day, local_offset_s(day))?.date()));
     let ago = || {
@@ -174,8 +174,8 @@ fn moment(text: &str, now: i64) -> Option<i64> {
     }
 }
 
-/// The primitives that a resource is made of.
-fn parts(cib: &Cib, id: &str) -> Option<Vec<String>> {
+/// Returns the ids of the primitives in a resource.
+fn primitives_in(cib: &Cib, id: &str) -> Option<Vec<String>> {
     let resource = cib.descendants(cib.resources()?).find(|e| cib.attr(*e, "id") == Some(id))?;
     let primitives = cib.descendants(resource).filter(|e| cib.name(*e) == "primitive");
     Some(primitives.filter_map(|e| cib.attr(e, "id")).map(str::to_owned).collect())
@@ -186,7 +186,7 @@ impl Wanted {
         if self.json { context.line(text) } else { crate::colour::log_line(context, priority, text) }
     }
 
-    /// As it is printed; none if it was not asked for.
+    /// Formats a line for printing, or returns `None` if the filters exclude it.
     fn shown(&self, node: &str, event: &Event, line: &Line) -> Option<String> {
         let is_about = |subject: Option<&str>, wanted: &str| match subject {
             // `web:1` is an instance of `web`.
@@ -221,56 +221,56 @@ impl Wanted {
     }
 }
 
-/// Each line of such an event names its own nodes or resources.
+/// Returns whether each line of the event names its own nodes or resources.
 fn has_several_subjects(event: &Event) -> bool {
     let data = event.data();
     matches!(data, EventData::ViewInstalled { .. } | EventData::Change { .. })
         || data.topic() == Topic::Transition
 }
 
-/// Merges the logs of all nodes by time, and prints a line that several have once. `first` receives the formatter
-/// of the first node, for `--follow`.
-fn merge(found: &[OfNode], first: &mut Story, mut tell: impl FnMut(&str, &Event, &Line)) {
-    let mut stories: Vec<Story> = found.iter().map(|_| Story::default()).collect();
+/// Merges the logs of all nodes by time, and passes a line that several nodes have to `emit` only once. `first`
+/// receives the formatter of the first node, for `--follow`.
+fn merge(found: &[OfNode], first: &mut Story, mut emit: impl FnMut(&str, &Event, &Line)) {
+    let mut formatters: Vec<Story> = found.iter().map(|_| Story::default()).collect();
     let mut events: Vec<(usize, &Event)> = found
         .iter()
         .enumerate()
         .flat_map(|(at, of)| of.events.iter().map(move |event| (at, event)))
         .collect();
-    // A node's own record is used. Other nodes' copies of its operations count only if it does not answer.
+    // A node's own record is used. Other nodes' copies of its operations are used only if its log is missing.
     events.retain(|(_, event)| {
         let is_missing =
             || event.resource().is_some() && found.iter().all(|of| event.node() != Some(&of.node));
         !event.is_elsewhere() || found.len() == 1 || is_missing()
     });
     events.sort_by_key(|(_, event)| event.wall_ms);
-    // The node that logged a line first, and when.
-    let mut said: BTreeMap<String, (usize, u64)> = BTreeMap::new();
+    // For each text, the node that logged it first and the time.
+    let mut first_logged: BTreeMap<String, (usize, u64)> = BTreeMap::new();
     let mut lines: Vec<(usize, &Event, Line)> = Vec::new();
     for (at, event) in events {
-        for (other, story) in stories.iter_mut().enumerate() {
+        for (other, formatter) in formatters.iter_mut().enumerate() {
             if other != at {
-                story.overhear(event);
+                formatter.overhear(event);
             }
         }
-        for line in stories[at].tell(event) {
-            let again = said
-                .get(&line.text)
-                .is_some_and(|(who, then)| *who != at && event.wall_ms.saturating_sub(*then) <= SAME_MS);
-            if !again {
-                said.insert(line.text.clone(), (at, event.wall_ms));
+        for line in formatters[at].tell(event) {
+            let is_duplicate = first_logged.get(&line.text).is_some_and(|(first_node, then)| {
+                *first_node != at && event.wall_ms.saturating_sub(*then) <= DUPLICATE_WINDOW_MS
+            });
+            if !is_duplicate {
+                first_logged.insert(line.text.clone(), (at, event.wall_ms));
                 lines.push((at, event, line));
             }
         }
-        if let Some((wrong, right)) = stories[at].take_withdrawn()
+        if let Some((wrong, right)) = formatters[at].take_withdrawn()
             && let Some((_, _, line)) = lines.iter_mut().rfind(|(_, _, line)| line.text == wrong)
         {
             *line = right;
         }
     }
-    lines.iter().for_each(|(at, event, line)| tell(&found[*at].node, event, line));
-    if !stories.is_empty() {
-        *first = stories.swap_remove(0);
+    lines.iter().for_each(|(at, event, line)| emit(&found[*at].node, event, line));
+    if !formatters.is_empty() {
+        *first = formatters.swap_remove(0);
     }
 }
 
@@ -323,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn only_an_operation_without_a_result_keeps_its_beginning() {
+    fn only_unfinished_operations_keep_their_start_line() {
         let mut lines = Lines::default();
         for (resource, phase) in [("a", "start"), ("b", "start"), ("a", "done")] {
             let fields =
@@ -337,22 +337,22 @@ mod tests {
     }
 
     #[test]
-    fn times_are_read_as_people_say_them() {
+    fn dates_and_relative_times_are_parsed() {
         let now = parse_local("2026-1-10 9:00").unwrap();
-        for (said, meant) in [
+        for (text, meant) in [
             ("3:15", "2026-1-10 3:15"),
             ("today", "2026-1-10"),
             ("yesterday 22:00", "2026-1-9 22:00"),
             ("5 min ago", "2026-1-10 8:55"),
             ("2h", "2026-1-10 7:00"),
         ] {
-            assert_eq!(moment(said, now), parse_local(meant), "{said}");
+            assert_eq!(parse_time(text, now), parse_local(meant), "{text}");
         }
-        assert_eq!(moment("soon", now), None);
+        assert_eq!(parse_time("soon", now), None);
     }
 
     #[test]
-    fn the_loss_of_a_node_is_among_its_lines() {
+    fn the_node_filter_shows_the_loss_of_that_node() {
         let lost = event(0, "view_installed", json!({"members": ["n1"], "before": ["n1", "n2", "n3"]}));
         let wanted = Wanted { node: Some("n2".into()), resources: None, json: false };
         let lines = Story::default().tell(&lost);

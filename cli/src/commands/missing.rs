@@ -1,10 +1,10 @@
-//! Commands of pcs that are not built, and words that nobody knows.
+//! Error messages for unknown commands, and for commands of pcs that are not implemented.
 
 use super::{NOUNS, Noun, Verb, nearest_verb};
 use crate::failure::Failure;
 use crate::suggest;
 
-/// pcs's nouns with their verbs: what answers "is not there yet" rather than "unknown".
+/// pcs's nouns with their verbs. One that is not implemented is reported as such, instead of as unknown.
 const KNOWN: &[(&str, &str)] = &[
     ("acl", "config enable disable role user group permission"),
     ("alert", "config create update delete remove recipient"),
@@ -50,14 +50,14 @@ const KNOWN: &[(&str, &str)] = &[
     ("usage", ""),
 ];
 
-/// Commands that pcs had once, and what does the same today.
+/// Commands that pcs has removed, each with a hint at its replacement.
 const REMOVED: &[(&str, &str)] = &[
     ("config export", "'rhapsody config --output-format=cmd' prints the commands"),
     ("pcsd clear-auth", "run 'rhapsody host deauth' and 'rhapsody pcsd deauth'"),
 ];
 
-/// Why these words run nothing: not built yet, or unknown, and then what is near.
-pub fn answer(words: &[String]) -> Failure {
+/// Explains why the words name no command: it is removed, not implemented, or unknown. Suggests a similar command.
+pub fn error(words: &[String]) -> Failure {
     let name = words[0].as_str();
     let line = words.iter().take(2).map(String::as_str).collect::<Vec<_>>().join(" ");
     if let Some((_, instead)) = REMOVED.iter().find(|(removed, _)| *removed == line) {
@@ -68,7 +68,7 @@ pub fn answer(words: &[String]) -> Failure {
     if built.is_none() && known.is_none() {
         let nouns = NOUNS.iter().map(|noun| noun.name).chain(KNOWN.iter().map(|(noun, _)| *noun));
         let near = suggest::nearest(name, nouns.chain(["completion", "lab", "man", "simulate"]));
-        // `why` and `check` are commands below a noun.
+        // The word may be a verb that needs a noun before it, such as `why` or `check`.
         let has_verb =
             |noun: &&Noun| noun.verbs.iter().flat_map(Verb::spellings).any(|words| words == [name]);
         let below: Vec<String> =
@@ -76,7 +76,7 @@ pub fn answer(words: &[String]) -> Failure {
         let below = Some(below.join("' or '")).filter(|text| !text.is_empty());
         return unknown(name, below.as_deref().or(near), "rhapsody --help");
     }
-    if let Some(failure) = built.and_then(|noun| half_known(noun, &words[1..])) {
+    if let Some(failure) = built.and_then(|noun| partial_match(noun, &words[1..])) {
         return failure;
     }
     let verb = words.get(1).map(String::as_str);
@@ -98,8 +98,8 @@ pub fn answer(words: &[String]) -> Failure {
     }
 }
 
-/// Words that begin as commands do and do not go on so: `resource group ad`.
-fn half_known(noun: &'static Noun, words: &[String]) -> Option<Failure> {
+/// Handles words that match only the beginning of a command, such as `resource group ad`.
+fn partial_match(noun: &'static Noun, words: &[String]) -> Option<Failure> {
     let verbs = || noun.verbs.iter().flat_map(Verb::spellings);
     let begins = |verb: &Vec<&str>, count: usize| {
         count < verb.len() && count <= words.len() && verb[..count].iter().zip(words).all(|(v, w)| v == w)
@@ -118,9 +118,8 @@ fn half_known(noun: &'static Noun, words: &[String]) -> Option<Failure> {
     Some(unknown(&format!("{before} {word}"), near.as_deref(), &format!("rhapsody {} --help", noun.name)))
 }
 
-/// The first argument of a command looks like the word that makes it another one:
-/// `constraint location ad`.
-pub fn nearly_another(noun: &Noun, verb: &Verb, words: &[String]) -> Option<String> {
+/// Suggests a longer command if the first argument resembles that command's next word, as in `constraint location ad`.
+pub fn suggest_longer_command(noun: &Noun, verb: &Verb, words: &[String]) -> Option<String> {
     let word = words.first()?;
     let own = verb.spellings().next().unwrap_or_default();
     let longer = noun.verbs.iter().flat_map(Verb::spellings);

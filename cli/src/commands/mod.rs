@@ -1,7 +1,7 @@
-//! The command tables: a noun is a module, a verb is a line of its table.
+//! The command tables. Each noun is a module, and each verb is a row of that module's table.
 //!
-//! [`dispatch`] finds the longest match (`resource op defaults update`), checks the options, and
-//! makes one call. Help, completion and the answer to unknown words come from the same tables.
+//! [`dispatch`] finds the longest match (`resource op defaults update`), checks the options, and calls the verb. Help,
+//! completion and the errors for unknown commands use the same tables.
 
 pub mod acl;
 pub mod alert;
@@ -45,20 +45,20 @@ pub struct Verb {
     /// The words after the noun, separated by blanks; empty for the noun alone. The last one may have
     /// several spellings: `delete|remove`.
     pub words: &'static str,
-    /// Options that mean something here, besides those that mean something everywhere.
+    /// The options that this command accepts, besides those that every command accepts.
     pub options: &'static [&'static str],
     pub run: fn(&mut Context, &[String]) -> Done,
 }
 
 impl Verb {
-    /// The words, once for each spelling.
+    /// Returns the verb's words once for each spelling.
     pub fn spellings(&self) -> impl Iterator<Item = Vec<&'static str>> + use<> {
         let (before, last) = self.words.rsplit_once(' ').unwrap_or(("", self.words));
         last.split('|').map(|last| before.split_whitespace().chain(last.split_whitespace()).collect())
     }
 }
 
-/// All commands that begin with one word.
+/// All commands that begin with the same word.
 pub struct Noun {
     pub name: &'static str,
     pub verbs: &'static [Verb],
@@ -94,7 +94,7 @@ pub const NOUNS: &[Noun] = &[
     token::NOUN,
 ];
 
-/// Nouns that are whole commands: what follows them is their arguments.
+/// Nouns that have no verbs. The words after them are arguments.
 const WHOLE: &[&str] = &["apply", "batch", "explain", "log", "plan"];
 
 /// Runs the command that the words name.
@@ -114,34 +114,35 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::Usage { problem: None, usage: text::help(&[]) });
     };
     let Some(noun) = NOUNS.iter().find(|noun| noun.name == name) else {
-        return Err(missing::answer(words));
+        return Err(missing::error(words));
     };
     let Some((verb, used)) = longest(noun, &words[1..]) else {
-        return Err(missing::answer(words));
+        return Err(missing::error(words));
     };
-    let beyond: Vec<String> =
-        context.options.beyond(verb.options).map(|option| format!("'{option}'")).collect();
-    if !beyond.is_empty() {
-        let (s, are) = if beyond.len() == 1 { ("", "is") } else { ("s", "are") };
-        let text = format!("Specified option{s} {} {are} not supported in this command", beyond.join(", "));
+    let unsupported: Vec<String> =
+        context.options.unsupported(verb.options).map(|option| format!("'{option}'")).collect();
+    if !unsupported.is_empty() {
+        let (s, are) = if unsupported.len() == 1 { ("", "is") } else { ("s", "are") };
+        let text =
+            format!("Specified option{s} {} {are} not supported in this command", unsupported.join(", "));
         return Err(Failure::Message(text));
     }
     let words = &words[1 + used..];
-    // What changes corosync.conf shows by itself what would change in it.
+    // A command that changes corosync.conf takes no `-f`, and handles `--dry-run` itself.
     let result = match context.options.has("--dry-run") && verb.options.contains(&"-f") {
         true => crate::dry_run::run(context, verb, words),
         false => (verb.run)(context, words),
     };
     result.map_err(|failure| match failure {
         Failure::Usage { problem, usage } if usage.is_empty() => {
-            let problem = problem.or_else(|| missing::nearly_another(noun, verb, words));
+            let problem = problem.or_else(|| missing::suggest_longer_command(noun, verb, words));
             Failure::Usage { problem, usage: text::usage(&Topic::of(noun, verb)) }
         }
         other => other,
     })
 }
 
-/// The words make no sense to this command: its usage is shown.
+/// Returns the failure for invalid arguments. [`dispatch`] fills in the command's usage.
 pub fn usage() -> Failure {
     Failure::Usage { problem: None, usage: String::new() }
 }
@@ -159,14 +160,14 @@ fn longest<'a>(noun: &'a Noun, words: &[String]) -> Option<(&'a Verb, usize)> {
         .filter_map(|(verb, verb_words)| {
             let fits = verb_words.len() <= words.len()
                 && verb_words.iter().zip(words).all(|(verb, word)| verb == word);
-            // The noun alone is no catch-all for verbs that do not exist.
+            // The empty verb must not match an unknown verb.
             let fits = fits && (!verb_words.is_empty() || words.is_empty() || WHOLE.contains(&noun.name));
             fits.then_some((verb, verb_words.len()))
         })
         .max_by_key(|(_, used)| *used)
 }
 
-/// The known first words after a noun, nearest to what was typed.
+/// Returns the noun's verb that is most similar to `word`.
 fn nearest_verb(noun: &Noun, word: &str) -> Option<&'static str> {
     suggest::nearest(
         word,

@@ -1,4 +1,4 @@
-//! `permission`: which users and groups may do what with this cluster.
+//! `permission`: shows and sets the permissions of users and groups on this cluster.
 
 use super::{Noun, Verb, usage};
 use crate::Done;

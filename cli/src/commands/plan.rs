@@ -55,7 +55,7 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     let commands = carry_out(context, &wanted, directory, context.options.force())?;
     drop(wanted);
     let changed = context.has_changed();
-    // A dry run shows its consequences itself.
+    // With `--dry-run`, `dry_run::run` prints the consequences.
     let dry = context.options.has("--dry-run");
     let consequences = if write || format == "json" { Vec::new() } else { dry_run::consequences(context) };
     let (mut changes, mut moves) = (Vec::new(), Vec::new());
@@ -96,7 +96,7 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     Ok(())
 }
 
-/// Asks on a terminal. A pipeline has `plan` for its review.
+/// Asks for confirmation of deletions, but only on a terminal. A pipeline can review them with `plan`.
 fn confirm_deletions(context: &Context) -> Done {
     let is_asked = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
     if !is_asked || context.options.has("--yes") || context.options.has("--dry-run") {
@@ -105,14 +105,14 @@ fn confirm_deletions(context: &Context) -> Done {
     let deleted = context.held().map(|(before, after)| plan::deleted(before, after)).unwrap_or_default();
     let list: String = deleted.iter().map(|object| format!("\n  {}", printable::line(object))).collect();
     if deleted.is_empty()
-        || confirm::answered(&format!("These are not in the file, and will be deleted:{list}"))?
+        || confirm::prompt(&format!("These are not in the file, and will be deleted:{list}"))?
     {
         return Ok(());
     }
     Err(Failure::message("cancelled; nothing was changed"))
 }
 
-/// A command in an error. One with a long rule would hide the reason above it.
+/// Truncates a command for an error message, where a long rule would hide the reason printed above it.
 fn shortened(command: String) -> String {
     const CHARS_MAX: usize = 400;
     command
@@ -142,7 +142,8 @@ fn read_secret(reference: &Reference, directory: &Path) -> Result<Option<String>
     }
 }
 
-/// Makes the held copy match `wanted`, and returns the commands for that. Files of secrets are in `directory`.
+/// Makes the held copy match `wanted`, and returns the equivalent commands. Paths of secret files are relative to
+/// `directory`.
 pub fn carry_out(
     context: &mut Context,
     wanted: &Wanted,
@@ -154,11 +155,11 @@ pub fn carry_out(
     };
     let mut plan = copy.plan(wanted, &Options { force, read_secret: &|it| read_secret(it, directory) });
     if force {
-        plan.reports.iter_mut().for_each(reports::was_forced);
+        plan.reports.iter_mut().for_each(reports::drop_force_hint);
     }
-    reports::tell(&plan.reports, context.options.has("--debug"));
+    reports::print(&plan.reports, context.options.has("--debug"));
     let Some(refusal) = plan.refusal else {
-        // As a difference of two CIBs shows them.
+        // Mask the secrets in the quoted form in which a CIB diff shows them.
         context
             .secrets
             .extend(plan.unmarked_secrets.iter().map(|it| values::quoted_word(&printable::line(it))));

@@ -1,9 +1,9 @@
-//! `--wait`: only where there is something to wait for.
+//! The check of `--wait` that the configuration commands share.
 
 use crate::context::Context;
 use crate::failure::Failure;
 
-/// Tells that `--wait` is on its way out, and refuses it on a file.
+/// Warns that `--wait` is deprecated, validates its value, and refuses it together with `-f`.
 pub fn refuse_on_file(context: &Context) -> Result<(), Failure> {
     if !context.options.has("--wait") {
         return Ok(());

@@ -1,4 +1,4 @@
-//! What a tool tells: lines of text, or with `--output-as=xml` one `<pacemaker-result>`.
+//! Collects a tool's output: lines of text, or with `--output-as=xml` one `<pacemaker-result>`.
 
 use super::args::Args;
 use super::exit::Outcome;
@@ -7,7 +7,7 @@ use rhapsody_status::{finish_result, result_document};
 
 pub struct Answer {
     tool: &'static str,
-    /// None: text, told at once.
+    /// `None` for text, which is printed immediately.
     xml: Option<Document>,
     errors: Vec<String>,
 }
@@ -19,7 +19,7 @@ impl Answer {
         Answer { tool, xml, errors: Vec::new() }
     }
 
-    /// `Label: value`, or an element with the value in it.
+    /// Outputs `Label: value`, or in XML an element that contains the value.
     pub fn value(&mut self, element: &str, label: &str, value: &str) {
         match &mut self.xml {
             Some(doc) => {
@@ -31,7 +31,7 @@ impl Answer {
         }
     }
 
-    /// A line, or what `fill` puts into a new element.
+    /// Outputs `line`, or in XML a new element that `fill` populates.
     pub fn element(&mut self, name: &str, line: &str, fill: impl FnOnce(&mut Document, Element)) {
         match &mut self.xml {
             Some(doc) => {
@@ -44,7 +44,7 @@ impl Answer {
         }
     }
 
-    /// What does not keep the tool from going on.
+    /// Reports an error after which the tool continues.
     pub fn error(&mut self, text: String) {
         match self.xml {
             Some(_) => self.errors.push(text),
@@ -52,7 +52,7 @@ impl Answer {
         }
     }
 
-    /// In XML the end is part of the answer.
+    /// In XML mode, prints the document with the outcome as its status. In text mode, returns the outcome unchanged.
     pub fn finish(mut self, outcome: Outcome) -> Outcome {
         let Some(doc) = self.xml else { return outcome };
         let exit = outcome.unwrap_or_else(|problem| {

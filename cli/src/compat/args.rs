@@ -1,6 +1,5 @@
-//! getopt, as the tools use it: `-abc`, `-nVALUE`, `-n VALUE`, `--name=VALUE`, `--name VALUE`,
-//! unambiguous beginnings of long names. A value that is required may begin with a dash
-//! (`-v -INFINITY`).
+//! Parses options as getopt does for the original tools: `-abc`, `-nVALUE`, `-n VALUE`, `--name=VALUE`, `--name VALUE`,
+//! and unambiguous prefixes of long names. A required value may begin with a dash (`-v -INFINITY`).
 
 use super::exit::Problem;
 use crate::suggest::hint;
@@ -12,29 +11,29 @@ use std::collections::BTreeMap;
 pub enum Arg {
     No,
     Yes,
-    /// The next word, unless it begins with a dash.
+    /// The value is optional. The next word is the value, unless it begins with a dash.
     Maybe,
 }
 
-/// One option: its letter (`\0` for none), its long name, what it takes.
+/// An option's letter (`\0` for none), its long name, and whether it takes a value.
 pub type Opt = (char, &'static str, Arg);
 
-/// Anywhere on a command line, it replaces what the other options ask for.
+/// This option overrides all others, wherever it is on the command line.
 pub const VERSION: Opt = ('$', "version", Arg::No);
 const TEXT_FANCY: Opt = ('\0', "text-fancy", Arg::No);
 
-/// What was given, by long name, in the order of the command line.
+/// The parsed options by long name. The values of each are in command line order.
 #[derive(Debug, Default)]
 pub struct Args {
     given: BTreeMap<&'static str, Vec<Option<String>>>,
-    /// The same as a list, where it matters what was said first.
+    /// All options in command line order, for tools in which the order matters.
     pub in_order: Vec<(&'static str, Option<String>)>,
     pub rest: Vec<String>,
 }
 
 impl Args {
     pub fn parse(table: &[Opt], words: &[String]) -> Result<Args, Problem> {
-        // Pacemaker 2 has it wherever there are output formats. It only adds bullets to lists.
+        // Pacemaker 2 accepts `--text-fancy` in every tool that has output formats. It only adds bullets to lists.
         let lacks_fancy = table.iter().any(|option| option.1 == "output-as") && !table.contains(&TEXT_FANCY);
         let table = &[table, lacks_fancy.then_some(TEXT_FANCY).as_slice()].concat();
         let matches = command(table).try_get_matches_from(words).map_err(|error| problem(&error, table))?;
@@ -44,7 +43,7 @@ impl Args {
             for (index, value) in indices.zip(matches.get_many::<String>(name).into_iter().flatten()) {
                 let value = Some(value.clone()).filter(|value| value != MISSING);
                 if *takes == Arg::No && value.is_some() {
-                    return Err(Problem::unread(format!("--{name} takes no argument")));
+                    return Err(Problem::unparsed(format!("--{name} takes no argument")));
                 }
                 placed.insert(index, (*name, value));
             }
@@ -75,16 +74,16 @@ impl Args {
     }
 }
 
-/// For a tool's help. pcs searches it for the long options that it needs.
+/// Lists the long options for a tool's help. pcs searches that text for the options that it needs.
 pub fn long_options(table: &[Opt]) -> String {
     let names: Vec<String> = table.iter().map(|(_, name, _)| format!("--{name}")).collect();
     let lines: Vec<String> = names.chunks(5).map(|names| names.join(" ")).collect();
     format!("Long options:\n  {}", lines.join("\n  "))
 }
 
-/// Stands for a value that was not given.
+/// The placeholder for a missing value.
 const MISSING: &str = "\0";
-/// All words that belong to no option.
+/// The clap id of the positional arguments.
 const REST: &str = "\0rest";
 
 fn command(table: &[Opt]) -> Command {
@@ -106,13 +105,13 @@ fn command(table: &[Opt]) -> Command {
         .arg(clap::Arg::new(REST).num_args(0..))
 }
 
-/// In the words of the tools.
+/// Converts a clap error to the message of the original tools.
 fn problem(error: &clap::Error, table: &[Opt]) -> Problem {
     let option = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(option)) => option.split([' ', '=']).next().unwrap_or_default(),
         _ => "",
     };
-    Problem::unread(match error.kind() {
+    Problem::unparsed(match error.kind() {
         ErrorKind::UnknownArgument => {
             let known: Vec<String> = table.iter().map(|(_, name, _)| format!("--{name}")).collect();
             format!("Unknown option {option}{}", hint(option, known.iter().map(String::as_str)))

@@ -1,4 +1,4 @@
-//! `attrd_updater`: transient attributes, one at a time.
+//! `attrd_updater`: sets, queries and deletes a transient node attribute.
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
@@ -40,7 +40,7 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     if args.has("refresh") {
-        // Values are ordered with everything else in the cluster: there is nothing to send again.
+        // Attribute values are sequenced like all other changes in the cluster, so there is nothing to send again.
         return Ok(Exit::Ok);
     }
     let Some(name) = args.value("name") else {
@@ -71,7 +71,8 @@ pub fn run(words: &[String]) -> Outcome {
         None if args.has("update-delay") && !args.has("delay") => {
             return Err(Problem::usage("--update-delay needs --delay"));
         }
-        // A delay belongs to one update here. What remains of changing it is that a held value is written at once.
+        // Here a delay applies to a single update. So changing the delay only has the effect that a pending value is
+        // written at once.
         None if args.has("update-delay") => (current(&mut store, name, &node)?, None),
         None => {
             return Err(Problem::usage(
@@ -83,15 +84,15 @@ pub fn run(words: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// The value to set for a transient attribute of a live node: `text`, or the sum that it stands for.
+/// Returns the value to set for a live node's transient attribute: `text`, or the sum if `text` is an increment.
 pub fn expanded(store: &mut Store, name: &str, node: &str, text: &str) -> Result<String, Problem> {
     Ok(match increment(text) {
-        Some(more) => counted_up(current(store, name, node)?.as_deref(), more),
+        Some(more) => incremented(current(store, name, node)?.as_deref(), more),
         None => text.to_owned(),
     })
 }
 
-/// `value++` and `value+=5` stand for what is there and so much more.
+/// Parses the increments `value++` and `value+=5`.
 fn increment(text: &str) -> Option<Score> {
     match text.strip_prefix("value")? {
         "++" => Some(Score(1)),
@@ -99,8 +100,8 @@ fn increment(text: &str) -> Option<Score> {
     }
 }
 
-/// What is no number counts as 0.
-fn counted_up(before: Option<&str>, more: Score) -> String {
+/// Adds `more` to the old value. A missing or non-numeric value counts as 0.
+fn incremented(before: Option<&str>, more: Score) -> String {
     (before.and_then(Score::parse).unwrap_or_default() + more).to_string()
 }
 
@@ -157,8 +158,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_is_counted_up() {
-        let check = |text, before| increment(text).map(|more| counted_up(before, more));
+    fn increments_are_added_to_the_old_value() {
+        let check = |text, before| increment(text).map(|more| incremented(before, more));
         assert_eq!(check("value++", Some("5")).as_deref(), Some("6"));
         assert_eq!(check("value+=10", None).as_deref(), Some("10"));
         assert_eq!(check("value++", Some("INFINITY")).as_deref(), Some("INFINITY"));

@@ -1,22 +1,22 @@
-//! Attributes in a CIB: cluster options, permanent and transient attributes of nodes,
-//! utilization. Ids are those Pacemaker's tools would give.
+//! Finds and sets attributes in a CIB: cluster options, utilization, and permanent and transient node attributes. New
+//! elements get the same ids as with Pacemaker's tools.
 
 use super::exit::{Exit, Problem};
 use rhapsody_cib::{Cib, Element, Score, nvpair};
 
-/// Which attributes are meant.
+/// The location of a set of attributes in the CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Place {
-    /// `crm_config`, `rsc_defaults`, `op_defaults`.
+    /// A section of options: `crm_config`, `rsc_defaults` or `op_defaults`.
     Options(&'static str),
     /// Permanent attributes of a node (`nodes`), or its utilization.
     Node { node: String, utilization: bool },
-    /// Transient ones (`status`).
+    /// Transient attributes of a node (`status`).
     Transient { node: String },
 }
 
 impl Place {
-    /// The word after `scope=`.
+    /// The name that the tools print after `scope=`.
     pub fn scope(&self) -> &'static str {
         match self {
             Place::Options(section) => section,
@@ -47,12 +47,12 @@ impl Place {
     }
 }
 
-/// `<node>` by its name.
+/// Finds a `<node>` by its name.
 pub fn node_element(cib: &Cib, name: &str) -> Option<Element> {
     cib.children_named(cib.nodes()?, "node").find(|node| cib.attr(*node, "uname") == Some(name))
 }
 
-/// The id of a node; remote and guest nodes are their own.
+/// Returns the id of a node. For remote and guest nodes it is the name.
 pub fn node_id(cib: &Cib, name: &str) -> Result<String, Problem> {
     let configured = node_element(cib, name).and_then(|node| cib.attr(node, "id"));
     let seen = || cib.node_state(name).and_then(|state| cib.attr(state, "id"));
@@ -71,8 +71,8 @@ pub struct Found {
     pub value: String,
 }
 
-/// The attributes whose names fit, in document order; `set` limits it to one block.
-pub fn find(cib: &Cib, place: &Place, set: Option<&str>, fits: &dyn Fn(&str) -> bool) -> Vec<Found> {
+/// Returns the attributes whose names match, in document order. `set` limits the search to one block.
+pub fn find(cib: &Cib, place: &Place, set: Option<&str>, is_match: &dyn Fn(&str) -> bool) -> Vec<Found> {
     let Some(parent) = place.parent(cib) else { return Vec::new() };
     let blocks = cib.children_named(parent, place.kind());
     let blocks = blocks.filter(|block| set.is_none_or(|set| cib.attr(*block, "id") == Some(set)));
@@ -81,7 +81,7 @@ pub fn find(cib: &Cib, place: &Place, set: Option<&str>, fits: &dyn Fn(&str) -> 
         .filter_map(|pair| {
             let text = |name: &str| cib.attr(pair, name).unwrap_or_default().to_owned();
             let name = cib.attr(pair, "name")?;
-            fits(name).then(|| Found {
+            is_match(name).then(|| Found {
                 element: pair,
                 id: text("id"),
                 name: text("name"),
@@ -91,11 +91,12 @@ pub fn find(cib: &Cib, place: &Place, set: Option<&str>, fits: &dyn Fn(&str) -> 
         .collect()
 }
 
-/// `value++` and `value+=2` count from what is there; `name` is the attribute that holds it.
-pub fn counted(old: &str, name: &str, new: &str) -> Option<String> {
+/// Evaluates `NAME++` or `NAME+=2` against `old`, where `NAME` is the XML attribute `name`. Returns `None` if `new` is
+/// not an increment.
+pub fn incremented(old: &str, name: &str, new: &str) -> Option<String> {
     let more = new.strip_prefix(name)?;
     let add = if more == "++" { 1 } else { more.strip_prefix("+=")?.parse::<i64>().ok()? };
-    // Versions grow beyond the largest score.
+    // Versions can exceed the largest score, so they are not clamped.
     if matches!(name, "admin_epoch" | "epoch" | "num_updates") {
         return Some(old.parse::<i64>().ok()?.saturating_add(add).to_string());
     }
@@ -103,11 +104,11 @@ pub fn counted(old: &str, name: &str, new: &str) -> Option<String> {
     Some(Score::clamped(old.saturating_add(add)).to_string())
 }
 
-/// Sets one attribute, making the block and what is around it where it is not there.
+/// Sets one attribute, and creates its block and the block's parents if they are missing.
 pub fn set(cib: &mut Cib, place: &Place, set: Option<&str>, name: &str, value: &str) -> Result<(), Problem> {
     if let Some(found) = find(cib, place, set, &|n| n == name).first() {
-        let counted = counted(&found.value, "value", value);
-        cib.set_attr(found.element, "value", counted.as_deref().unwrap_or(value));
+        let incremented = incremented(&found.value, "value", value);
+        cib.set_attr(found.element, "value", incremented.as_deref().unwrap_or(value));
         return Ok(());
     }
     let (parent, default_set) = match place {

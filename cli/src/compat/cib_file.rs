@@ -1,4 +1,4 @@
-//! The files that `CIB_file` and `CIB_shadow` name.
+//! Locates, reads and writes the files that `CIB_file` and `CIB_shadow` name.
 
 use rhapsody_host::{Paths, text_file};
 use rustix::fs::{FlockOperation, flock};
@@ -7,7 +7,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Where `crm_shadow` keeps the copy of a name.
+/// Returns the path of the shadow copy `name`.
 pub fn shadow_path(name: &str) -> PathBuf {
     let (file, paths) = (format!("shadow.{name}"), Paths::from_env());
     if let Some(directory) = std::env::var_os("CIB_shadow_dir").filter(|directory| !directory.is_empty()) {
@@ -40,7 +40,7 @@ pub fn overwrite(path: &Path, text: &str) -> io::Result<()> {
     file.set_len(text.len() as u64)
 }
 
-/// Waits for an [`overwrite`] that is under way.
+/// Reads the file, after waiting for any [`overwrite`] in progress.
 pub fn read(path: &Path) -> io::Result<String> {
     let _lock =
         path.is_file().then(|| File::open(path).inspect(|file| _ = flock(file, FlockOperation::LockShared)));

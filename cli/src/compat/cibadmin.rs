@@ -1,4 +1,4 @@
-//! `cibadmin`: the CIB itself.
+//! `cibadmin`: queries and edits the CIB as XML.
 
 use super::args::{Arg, Args, Opt};
 use super::attributes;
@@ -92,10 +92,10 @@ pub fn run(words: &[String]) -> Outcome {
         return Err(Problem::new(Exit::Unsafe, text));
     }
     let mut store = Store::open("cibadmin")?;
-    // XML without a command is a forgotten command, and must not pass as a query.
+    // XML input without a command is a usage error, and must not be treated as a query.
     if has("query") || !NO_QUERY.iter().any(|name| has(name)) {
         let text = query(&mut store, &args)?;
-        return tell(words, "output", &text);
+        return print_output(words, "output", &text);
     }
     let done = change(&mut store, &args)?;
     match super::xml::is_wanted(words) {
@@ -104,8 +104,8 @@ pub fn run(words: &[String]) -> Outcome {
     }
 }
 
-/// One text as the whole answer.
-fn tell(words: &[String], element: &str, text: &str) -> Outcome {
+/// Prints `text` as the tool's whole output. In XML mode it is wrapped in `element`.
+fn print_output(words: &[String], element: &str, text: &str) -> Outcome {
     if super::xml::is_wanted(words) {
         return answer("cibadmin", words, |doc, root| {
             let at = add(doc, root, element, &[]);
@@ -154,7 +154,7 @@ fn change(store: &mut Store, args: &Args) -> Outcome {
     if has("upgrade") {
         return store.change(|cib| {
             *cib = cib.upgraded().into_owned();
-            // pcs upgrades a CIB to get at newer syntax, and checks that the schema has changed.
+            // pcs upgrades a CIB in order to use newer syntax, and checks that the schema has changed.
             if cib.schema_number().is_some_and(|number| Some(number) < Cib::empty().schema_number()) {
                 let root = cib.root();
                 cib.set_attr(root, "validate-with", rhapsody_cib::VALIDATE_WITH);
@@ -215,7 +215,7 @@ fn no_such() -> Problem {
     Problem::new(Exit::NoSuch, "CIB API call failed: No such device or address")
 }
 
-/// A section by its name; `None` for what is no section (then the whole CIB is meant).
+/// Looks up a section. Returns `None` if `name` is not a section's name, and `Some(None)` if the CIB lacks the section.
 fn section(cib: &Cib, name: &str) -> Option<Option<Element>> {
     match name {
         "status" => Some(cib.status()),
@@ -234,7 +234,7 @@ fn query(store: &mut Store, args: &Args) -> Result<String, Problem> {
         }
         !matches!(*name, "all" | "cib")
     });
-    // The commonest question of all needs no tree.
+    // A query of the whole CIB is the most common one, and needs no parsing.
     if wanted.is_none() && !args.has("xpath") && !args.has("no-children") && !store.is_file() {
         return Ok(text);
     }
@@ -294,7 +294,7 @@ fn delete_by_path(store: &mut Store, args: &Args) -> Outcome {
         let root = cib.root();
         let mut found: Vec<Element> = found.into_iter().filter(|e| *e != root).collect();
         found.truncate(if all { usize::MAX } else { 1 });
-        // Inner ones first, so that none is gone when its turn comes.
+        // Remove descendants before their ancestors, so that each element still exists when it is removed.
         for element in found.into_iter().rev() {
             cib.remove(element);
         }
@@ -302,7 +302,7 @@ fn delete_by_path(store: &mut Store, args: &Args) -> Outcome {
     })
 }
 
-/// `-C`, `-M`, `-R`, `-D` with XML.
+/// Runs `-C`, `-M`, `-R` or `-D` with XML input.
 fn edit(store: &mut Store, args: &Args) -> Outcome {
     let doc = input(args)?;
     let root = doc.root();
@@ -310,13 +310,13 @@ fn edit(store: &mut Store, args: &Args) -> Outcome {
     let id = doc.attr(root, "id").map(str::to_owned);
     let scope = scope(args).map(str::to_owned);
     store.change(|cib| {
-        let there = target(cib, scope.as_deref(), &name, id.as_deref());
-        match (there, args.has("delete"), args.has("replace"), args.has("modify")) {
-            (there, true, ..) => {
-                // Only what has all that was said of it is meant.
-                let is_meant =
+        let existing = target(cib, scope.as_deref(), &name, id.as_deref());
+        match (existing, args.has("delete"), args.has("replace"), args.has("modify")) {
+            (existing, true, ..) => {
+                // Delete the element only if it has all attributes of the input.
+                let is_match =
                     |e: &Element| doc.attrs(root).all(|(name, value)| cib.attr(*e, name) == Some(value));
-                if let Some(element) = there.filter(is_meant) {
+                if let Some(element) = existing.filter(is_match) {
                     cib.remove(element);
                 }
             }
@@ -333,7 +333,7 @@ fn edit(store: &mut Store, args: &Args) -> Outcome {
             (Some(_), ..) => return Err(refused(&doc, Exit::Exists, "File exists")),
             (None, _, true, _) => return Err(no_such()),
             (None, ..) if section(cib, &name).is_some() => {
-                // A section that is not there yet.
+                // The input is a section that the CIB lacks.
                 let configuration = cib.configuration_mut();
                 cib.copy_from(configuration, usize::MAX, &doc, root);
             }
@@ -342,7 +342,7 @@ fn edit(store: &mut Store, args: &Args) -> Outcome {
                 let Some(scope) = &scope else {
                     return Err(Problem::new(Exit::Config, "say where it belongs: --scope SECTION"));
                 };
-                // As in Pacemaker, who makes something in a section has made the section.
+                // As in Pacemaker, an element cannot be created in a missing configuration section.
                 let section = match scope.as_str() {
                     "status" => cib.status_mut(),
                     name => match section(cib, name) {
@@ -359,7 +359,7 @@ fn edit(store: &mut Store, args: &Args) -> Outcome {
     })
 }
 
-/// An older configuration does not replace a newer one.
+/// Replaces the whole CIB, unless the new one has an older version.
 fn replace_all(cib: &mut Cib, doc: &Document) -> Outcome {
     let new = Cib::try_from(doc.clone())
         .map_err(|e| Problem::new(Exit::Config, format!("CIB API call failed: {e}")))?;
@@ -373,21 +373,21 @@ fn replace_all(cib: &mut Cib, doc: &Document) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// What could not be made is told with the reason.
+/// Prints the `<failed>` document for an element that could not be created, and returns the error.
 fn refused(doc: &Document, exit: Exit, reason: &str) -> Problem {
     let root = doc.root();
-    let mut told = Document::new("failed");
-    let top = told.root();
+    let mut failed = Document::new("failed");
+    let top = failed.root();
     let id = doc.attr(root, "id").unwrap_or_default();
     let values =
         [("id", id), ("object-type", doc.name(root)), ("operation", "cib_create"), ("reason", reason)];
-    let at = add(&mut told, top, "failed_update", &values);
-    told.copy_from(at, usize::MAX, doc, root);
-    say!("{}", told.write(top).trim_end());
+    let at = add(&mut failed, top, "failed_update", &values);
+    failed.copy_from(at, usize::MAX, doc, root);
+    say!("{}", failed.write(top).trim_end());
     Problem::new(exit, format!("CIB API call failed: {reason}"))
 }
 
-/// The element of the CIB that the given one stands for.
+/// Finds the element of the CIB that corresponds to the input's root element.
 fn target(cib: &Cib, scope: Option<&str>, name: &str, id: Option<&str>) -> Option<Element> {
     if name == "cib" {
         return Some(cib.root());
@@ -399,20 +399,21 @@ fn target(cib: &Cib, scope: Option<&str>, name: &str, id: Option<&str>) -> Optio
         Some(found) => found?,
         None => cib.configuration()?,
     };
-    // What has no id is there once (`tickets`).
-    let is_it = |e: &Element| cib.name(*e) == name && cib.attr(*e, "id") == id;
-    let found = cib.descendants(within).find(is_it);
-    found.or_else(|| cib.descendants(cib.status().filter(|_| scope.is_none())?).find(is_it))
+    // An element without an id, such as `tickets`, occurs only once.
+    let is_target = |e: &Element| cib.name(*e) == name && cib.attr(*e, "id") == id;
+    let found = cib.descendants(within).find(is_target);
+    found.or_else(|| cib.descendants(cib.status().filter(|_| scope.is_none())?).find(is_target))
 }
 
-/// Attributes are set, children with a known id are merged, others are added.
+/// Sets the attributes of `from` on `into`, merges the children that have the same name and id, and adds the others.
+/// With `count`, values such as `x++` are increments.
 fn merge(cib: &mut Cib, into: Element, doc: &Document, from: Element, count: bool) {
     for (name, value) in doc.attrs(from) {
         // A version is a number, so `epoch++` cannot be meant literally.
         let count = count || (into == cib.root() && matches!(name, "admin_epoch" | "epoch" | "num_updates"));
-        let counted =
-            cib.attr(into, name).filter(|_| count).and_then(|old| attributes::counted(old, name, value));
-        cib.set_attr(into, name, counted.as_deref().unwrap_or(value));
+        let incremented =
+            cib.attr(into, name).filter(|_| count).and_then(|old| attributes::incremented(old, name, value));
+        cib.set_attr(into, name, incremented.as_deref().unwrap_or(value));
     }
     for child in doc.children(from) {
         let (name, id) = (doc.name(child), doc.attr(child, "id"));

@@ -23,7 +23,7 @@ Without VALUE, 'set' prompts for it or reads a line of standard input.
 -C leaves the CIB alone.";
 
 pub fn run(words: &[String]) -> Outcome {
-    // Options come first only, because a value may begin with a dash.
+    // Only the first word can be an option, because a value may begin with a dash.
     let files_only = words.first().is_some_and(|word| word == "-C");
     let words: Vec<&str> = words[usize::from(files_only)..].iter().map(String::as_str).collect();
     match words[..] {
@@ -78,7 +78,7 @@ fn call<R: serde::Serialize, T: serde::de::DeserializeOwned>(
 ) -> Result<T, Problem> {
     let task = Live::Socket(Paths::from_env().pcsd_socket()).run_for(call, request, TIMEOUT);
     let task = task.map_err(|error| Problem::new(Exit::Disconnect, error.to_string()))?;
-    reports::tell(&task.reports, false);
+    reports::print(&task.reports, false);
     if task.task_finish_type != TaskFinish::Success {
         return Err(Problem::new(Exit::Error, ""));
     }

@@ -1,4 +1,4 @@
-//! `crm_attribute`: cluster options and node attributes.
+//! `crm_attribute`: queries and changes cluster options and node attributes.
 
 use super::args::{Arg, Args, Opt};
 use super::attrd_updater;
@@ -52,22 +52,22 @@ const HELP: &str =
 Query and change cluster options and node attributes.
 SECTION: crm_config, rsc_defaults, op_defaults, nodes, status";
 
-/// What a command line asks for.
+/// The attributes that the command line selects, and the output options.
 #[derive(Clone)]
-struct Wish {
+struct Selection {
     place: Place,
     name: Option<String>,
     pattern: Option<Regex>,
     set: Option<String>,
-    /// Of the one attribute that is meant, or is made.
+    /// The id of the one attribute to select or create.
     id: Option<String>,
     default: Option<String>,
     quiet: bool,
     xml: bool,
 }
 
-impl Wish {
-    fn fits(&self, name: &str) -> bool {
+impl Selection {
+    fn matches_name(&self, name: &str) -> bool {
         match (&self.pattern, &self.name) {
             (Some(pattern), _) => pattern.is_match(name),
             (None, Some(wanted)) => wanted == name,
@@ -75,9 +75,10 @@ impl Wish {
         }
     }
 
-    /// What is there of what is meant.
+    /// Returns the selected attributes that exist in `cib`.
     fn find(&self, cib: &rhapsody_cib::Cib) -> Vec<Found> {
-        let mut found = attributes::find(cib, &self.place, self.set.as_deref(), &|name| self.fits(name));
+        let mut found =
+            attributes::find(cib, &self.place, self.set.as_deref(), &|name| self.matches_name(name));
         found.retain(|one| self.id.as_ref().is_none_or(|id| *id == one.id));
         found
     }
@@ -94,7 +95,7 @@ pub fn run(words: &[String]) -> Outcome {
             let text = format!("Invalid --list-options value '{kind}'. Allowed values: cluster");
             return Err(Problem::usage(text));
         }
-        return option_lists::tell("crm_attribute", words, Described::ClusterProperties, args.has("all"));
+        return option_lists::print("crm_attribute", words, Described::ClusterProperties, args.has("all"));
     }
     let mut store = Store::open("crm_attribute")?;
     let place = place(&args, &mut store)?;
@@ -105,7 +106,7 @@ pub fn run(words: &[String]) -> Outcome {
             Regex::new(text).map_err(|e| Problem::usage(format!("'{text}' is not a valid pattern: {e}")))
         })
         .transpose()?;
-    let wish = Wish {
+    let selection = Selection {
         place,
         name,
         pattern,
@@ -116,9 +117,9 @@ pub fn run(words: &[String]) -> Outcome {
         xml: args.value("output-as") == Some("xml"),
     };
     if let Some(value) = args.value("update").or(args.value("attr-value")) {
-        let failed = |problem: Problem| match (problem.exit, wish.place.scope(), &wish.name) {
+        let failed = |problem: Problem| match (problem.exit, selection.place.scope(), &selection.name) {
             (Exit::Privilege, section, Some(name)) => {
-                let set = wish.set.as_deref().unwrap_or("<null>");
+                let set = selection.set.as_deref().unwrap_or("<null>");
                 let text = &problem.text;
                 Problem::new(
                     problem.exit,
@@ -127,25 +128,25 @@ pub fn run(words: &[String]) -> Outcome {
             }
             _ => problem,
         };
-        update(&mut store, &wish, value).map_err(failed)?;
-        return done(&wish, words);
+        update(&mut store, &selection, value).map_err(failed)?;
+        return done(&selection, words);
     }
     if args.has("delete") || args.has("delete-attr") {
-        delete(&mut store, &wish)?;
-        return done(&wish, words);
+        delete(&mut store, &selection)?;
+        return done(&selection, words);
     }
-    query(&mut store, &wish, words)
+    query(&mut store, &selection, words)
 }
 
-fn done(wish: &Wish, words: &[String]) -> Outcome {
-    if wish.xml { answer("crm_attribute", words, |_, _| {}) } else { Ok(Exit::Ok) }
+fn done(selection: &Selection, words: &[String]) -> Outcome {
+    if selection.xml { answer("crm_attribute", words, |_, _| {}) } else { Ok(Exit::Ok) }
 }
 
-/// Which resource a promotion score is for: named, or the one whose agent calls us.
+/// Returns the resource of a promotion score: the named one, or the one whose agent is calling.
 fn promoted_resource(args: &Args) -> Result<String, Problem> {
     let given = args.value("promotion").filter(|resource| !resource.is_empty()).map(str::to_owned);
     let resource = given.or_else(|| std::env::var("OCF_RESOURCE_INSTANCE").ok()).filter(|r| !r.is_empty());
-    // With its number, which only instances of a unique clone have: each has a score of its own.
+    // An instance number stays in the name. Only instances of a unique clone have one, and each has its own score.
     resource.ok_or_else(|| Problem::usage("-p/--promotion needs a resource id, unless an OCF agent calls it"))
 }
 
@@ -211,27 +212,31 @@ fn place(args: &Args, store: &mut Store) -> Result<Place, Problem> {
     })
 }
 
-fn needed_name(wish: &Wish) -> Result<&str, Problem> {
-    wish.name.as_deref().ok_or_else(|| Problem::usage("the name of the attribute is needed (-n NAME)"))
+fn needed_name(selection: &Selection) -> Result<&str, Problem> {
+    selection.name.as_deref().ok_or_else(|| Problem::usage("the name of the attribute is needed (-n NAME)"))
 }
 
 /// Runs `change` for each attribute that matches the pattern.
-fn for_each_match(store: &mut Store, wish: &Wish, change: impl Fn(&mut Store, &Wish) -> Outcome) -> Outcome {
+fn for_each_match(
+    store: &mut Store,
+    selection: &Selection,
+    change: impl Fn(&mut Store, &Selection) -> Outcome,
+) -> Outcome {
     let cib = store.cib()?;
-    check_node(&cib, &wish.place)?;
-    // Those with `#` are the cluster's own.
-    for found in wish.find(&cib).into_iter().filter(|found| !found.name.starts_with('#')) {
-        change(store, &Wish { name: Some(found.name), pattern: None, ..wish.clone() })?;
+    check_node(&cib, &selection.place)?;
+    // Names that begin with `#` are internal to the cluster.
+    for found in selection.find(&cib).into_iter().filter(|found| !found.name.starts_with('#')) {
+        change(store, &Selection { name: Some(found.name), pattern: None, ..selection.clone() })?;
     }
     Ok(Exit::Ok)
 }
 
-fn update(store: &mut Store, wish: &Wish, value: &str) -> Outcome {
-    if wish.pattern.is_some() {
-        return for_each_match(store, wish, |store, one| update(store, one, value));
+fn update(store: &mut Store, selection: &Selection, value: &str) -> Outcome {
+    if selection.pattern.is_some() {
+        return for_each_match(store, selection, |store, one| update(store, one, value));
     }
-    let name = needed_name(wish)?;
-    if let Place::Transient { node } = &wish.place
+    let name = needed_name(selection)?;
+    if let Place::Transient { node } = &selection.place
         && !store.is_file()
     {
         let request = Request::SetAttribute {
@@ -243,12 +248,12 @@ fn update(store: &mut Store, wish: &Wish, value: &str) -> Outcome {
         store.request(request)?;
         return Ok(Exit::Ok);
     }
-    let set = wish.set.as_deref();
-    if wish.id.is_none() {
+    let set = selection.set.as_deref();
+    if selection.id.is_none() {
         let cib = store.cib()?;
-        let found = wish.find(&cib);
+        let found = selection.find(&cib);
         if found.len() > 1 {
-            if !wish.xml {
+            if !selection.xml {
                 say!("Multiple attributes match name={name}");
                 found.iter().for_each(|one| say!("  Value: {} \t(id={})", one.value, one.id));
             }
@@ -257,11 +262,11 @@ fn update(store: &mut Store, wish: &Wish, value: &str) -> Outcome {
         }
     }
     let change = |cib: &mut rhapsody_cib::Cib| -> Result<(), Problem> {
-        match (&wish.id, wish.find(cib).first()) {
+        match (&selection.id, selection.find(cib).first()) {
             (Some(_), Some(found)) => cib.set_attr(found.element, "value", value),
             (id, _) => {
-                attributes::set(cib, &wish.place, set, name, value)?;
-                let made = attributes::find(cib, &wish.place, set, &|other| other == name);
+                attributes::set(cib, &selection.place, set, name, value)?;
+                let made = attributes::find(cib, &selection.place, set, &|other| other == name);
                 if let (Some(id), Some(made)) = (id, made.first()) {
                     cib.set_attr(made.element, "id", id);
                 }
@@ -269,18 +274,19 @@ fn update(store: &mut Store, wish: &Wish, value: &str) -> Outcome {
         }
         Ok(())
     };
-    match wish.place {
+    match selection.place {
         Place::Transient { .. } => store.change_status(change)?,
         _ => store.change(change)?,
     }
     Ok(Exit::Ok)
 }
 
-fn delete(store: &mut Store, wish: &Wish) -> Outcome {
-    if wish.pattern.is_some() && matches!(wish.place, Place::Transient { .. }) && !store.is_file() {
-        return for_each_match(store, wish, delete);
+fn delete(store: &mut Store, selection: &Selection) -> Outcome {
+    if selection.pattern.is_some() && matches!(selection.place, Place::Transient { .. }) && !store.is_file() {
+        return for_each_match(store, selection, delete);
     }
-    if let (Place::Transient { node }, Some(name), None) = (&wish.place, &wish.name, &wish.pattern)
+    if let (Place::Transient { node }, Some(name), None) =
+        (&selection.place, &selection.name, &selection.pattern)
         && !store.is_file()
     {
         let request = Request::SetAttribute {
@@ -292,33 +298,33 @@ fn delete(store: &mut Store, wish: &Wish) -> Outcome {
         store.request(request)?;
         return Ok(Exit::Ok);
     }
-    if wish.pattern.is_none() {
-        needed_name(wish)?;
+    if selection.pattern.is_none() {
+        needed_name(selection)?;
     }
     let cib = store.cib()?;
-    check_node(&cib, &wish.place)?;
-    let mut found = wish.find(&cib);
-    if wish.pattern.is_none() {
+    check_node(&cib, &selection.place)?;
+    let mut found = selection.find(&cib);
+    if selection.pattern.is_none() {
         found.truncate(1);
     }
     if found.is_empty() {
-        // What is not there is deleted already.
+        // Deleting a missing attribute succeeds.
         return Ok(Exit::Ok);
     }
     let remove = |cib: &mut rhapsody_cib::Cib| -> Result<(), Problem> {
-        for one in wish.find(cib).iter().filter(|one| found.iter().any(|known| known.id == one.id)) {
+        for one in selection.find(cib).iter().filter(|one| found.iter().any(|known| known.id == one.id)) {
             cib.remove(one.element);
         }
         Ok(())
     };
-    match wish.place {
+    match selection.place {
         Place::Transient { .. } => store.change_status(remove)?,
         _ => store.change(remove)?,
     }
-    let what = if matches!(wish.place, Place::Options(_)) { "option" } else { "attribute" };
-    let set = wish.set.as_ref().map(|set| format!(" set={set}")).unwrap_or_default();
-    for Found { id, name, .. } in found.iter().filter(|_| !wish.xml) {
-        say!("Deleted {} {what}: id={id}{set} name={name}", wish.place.scope());
+    let what = if matches!(selection.place, Place::Options(_)) { "option" } else { "attribute" };
+    let set = selection.set.as_ref().map(|set| format!(" set={set}")).unwrap_or_default();
+    for Found { id, name, .. } in found.iter().filter(|_| !selection.xml) {
+        say!("Deleted {} {what}: id={id}{set} name={name}", selection.place.scope());
     }
     Ok(Exit::Ok)
 }
@@ -330,19 +336,19 @@ fn check_node(cib: &rhapsody_cib::Cib, place: &Place) -> Result<(), Problem> {
     }
 }
 
-fn query(store: &mut Store, wish: &Wish, words: &[String]) -> Outcome {
-    let mut found = current(store, wish)?;
+fn query(store: &mut Store, selection: &Selection, words: &[String]) -> Outcome {
+    let mut found = current(store, selection)?;
     if found.is_empty()
-        && let Some(default) = &wish.default
+        && let Some(default) = &selection.default
     {
-        let name = wish.name.clone().unwrap_or_default();
+        let name = selection.name.clone().unwrap_or_default();
         found.push((name, default.clone()));
     }
     if found.is_empty() {
         return Err(Problem::no_such_attribute());
     }
-    let scope = wish.place.scope();
-    if wish.xml {
+    let scope = selection.place.scope();
+    if selection.xml {
         return answer("crm_attribute", words, |doc, root| {
             for (name, value) in &found {
                 add(doc, root, "attribute", &[("name", name), ("value", value), ("scope", scope)]);
@@ -350,7 +356,7 @@ fn query(store: &mut Store, wish: &Wish, words: &[String]) -> Outcome {
         });
     }
     for (name, value) in &found {
-        if wish.quiet {
+        if selection.quiet {
             say!("{value}");
         } else {
             say!("scope={scope} name={name} value={value}");
@@ -359,10 +365,11 @@ fn query(store: &mut Store, wish: &Wish, words: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// Names and values that fit. A transient attribute of a live node is asked from those who keep
-/// it: what was set a moment ago may not be in the CIB yet.
-fn current(store: &mut Store, wish: &Wish) -> Result<Vec<(String, String)>, Problem> {
-    if let (Place::Transient { node }, Some(name), None) = (&wish.place, &wish.name, &wish.pattern)
+/// Returns the selected names and values. A live node's transient attribute is requested from the engine, because a
+/// value that was just set may not be in the CIB yet.
+fn current(store: &mut Store, selection: &Selection) -> Result<Vec<(String, String)>, Problem> {
+    if let (Place::Transient { node }, Some(name), None) =
+        (&selection.place, &selection.name, &selection.pattern)
         && !store.is_file()
     {
         let request = Request::GetAttribute { name: name.clone(), node: Some(node.clone()) };
@@ -376,7 +383,7 @@ fn current(store: &mut Store, wish: &Wish) -> Result<Vec<(String, String)>, Prob
         };
     }
     let cib = store.cib()?;
-    check_node(&cib, &wish.place)?;
-    let found = wish.find(&cib);
+    check_node(&cib, &selection.place)?;
+    let found = selection.find(&cib);
     Ok(found.into_iter().map(|Found { name, value, .. }| (name, value)).collect())
 }

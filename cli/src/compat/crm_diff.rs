@@ -1,4 +1,4 @@
-//! `crm_diff`: what changed between two CIBs, as a patch, and the CIB that a patch makes.
+//! `crm_diff`: prints the difference between two CIBs as a patch, or applies a patch to a CIB.
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
@@ -78,20 +78,20 @@ pub fn run(words: &[String]) -> Outcome {
     Ok(Exit::Error)
 }
 
-/// From a file or the command line.
+/// Returns the XML of the option `string`, or else the content of the file that the option `file` names.
 fn given(args: &Args, file: &str, string: &str) -> Result<Option<String>, Problem> {
     match (args.value(string), args.value(file)) {
         (Some(text), _) => Ok(Some(text.to_owned())),
-        // What cannot be read is no XML either.
+        // An unreadable file becomes empty text, which is then reported as invalid XML.
         (None, Some(path)) => Ok(Some(read_input(path).unwrap_or_default())),
         (None, None) => Ok(None),
     }
 }
 
 fn apply(original: &str, changes: &str, words: &[String]) -> Outcome {
-    let unread =
+    let invalid =
         |error: String| Problem::new(Exit::DataError, format!("Failed to parse original XML: {error}"));
-    let mut cib = Cib::parse(original).map_err(|error| unread(error.to_string()))?;
+    let mut cib = Cib::parse(original).map_err(|error| invalid(error.to_string()))?;
     apply_to(&mut cib, changes).map_err(|error| {
         Problem::new(
             Exit::Error,
@@ -109,12 +109,12 @@ fn apply(original: &str, changes: &str, words: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// A patch that carries a digest must lead to what it was made from.
+/// Applies a patch. If the patch has a digest, the result must match it.
 pub fn apply_to(cib: &mut Cib, changes: &str) -> Result<(), String> {
     let wanted = Document::parse(changes).map_err(|error| error.to_string())?;
     let version = cib.version();
     patch::apply(cib, changes).map_err(|error| error.to_string())?;
-    // The version is what the changes make of it.
+    // The version changes only if one of the patch's changes sets it.
     let sets_version = |change: Element| {
         wanted.attr(change, "path") == Some("/cib")
             && wanted
@@ -130,7 +130,7 @@ pub fn apply_to(cib: &mut Cib, changes: &str) -> Result<(), String> {
     }
 }
 
-/// The patch as a document; with `order`, a different order of attributes is a difference too.
+/// Returns the patch as a document, or `None` if nothing differs. With `order`, the order of attributes counts too.
 pub fn difference(old: &Document, new: &Document, order: bool) -> Option<Document> {
     let mut found = Document::parse(&patch::diff(old, new)?).ok()?;
     let changes: Vec<Element> = found.children_named(found.root(), "change").collect();
@@ -144,10 +144,10 @@ pub fn difference(old: &Document, new: &Document, order: bool) -> Option<Documen
     (left > 0).then_some(found)
 }
 
-/// Makes the list of changed attributes of one element anew; false if none is left.
+/// Rebuilds the list of changed attributes of one element. Returns false if the list is empty.
 fn reorder(found: &mut Document, change: Element, old: &Document, order: bool) -> bool {
     let path = found.attr(change, "path").unwrap_or_default().to_owned();
-    let before = xpath::select(old, &path).ok().and_then(|there| there.first().copied());
+    let before = xpath::select(old, &path).ok().and_then(|selected| selected.first().copied());
     let after = found.child(change, "change-result").and_then(|result| found.children(result).next());
     let (Some(before), Some(after)) = (before, after) else { return true };
     let own = |doc: &Document, e| -> Vec<(String, String)> {
@@ -168,8 +168,8 @@ fn reorder(found: &mut Document, change: Element, old: &Document, order: bool) -
 
 type Attribute = (String, String);
 
-/// Attributes to set and to take away. One has moved if another number of those that have not moved
-/// stands before it.
+/// Returns the attributes to set and those to remove. An attribute counts as moved if the number of unmoved attributes
+/// before it has changed.
 fn changed<'a>(
     before: &'a [Attribute],
     after: &'a [Attribute],
@@ -208,7 +208,7 @@ mod tests {
         text.split_whitespace().filter_map(pair).collect()
     }
 
-    fn told(before: &str, after: &str, order: bool) -> String {
+    fn summary(before: &str, after: &str, order: bool) -> String {
         let (before, after) = (attributes(before), attributes(after));
         let (set, unset) = changed(&before, &after, order);
         let set = set.iter().map(|(name, _)| format!("+{name}"));
@@ -216,14 +216,14 @@ mod tests {
     }
 
     #[test]
-    fn moved_attributes_are_told_as_crm_diff_tells_them() {
-        assert_eq!(told("id=a name=n value=v", "id=a value=v name=n", true), "+value +name");
-        assert_eq!(told("id=a name=n value=v", "id=a value=v name=n", false), "");
+    fn moved_attributes_are_reported_as_by_crm_diff() {
+        assert_eq!(summary("id=a name=n value=v", "id=a value=v name=n", true), "+value +name");
+        assert_eq!(summary("id=a name=n value=v", "id=a value=v name=n", false), "");
         let (old, new) = ("class=c id=a provider=p type=t", "class=c id=a description=y provider=p type=t");
-        assert_eq!(told(old, new, true), "+description +provider");
-        assert_eq!(told(old, new, false), "+description");
+        assert_eq!(summary(old, new, true), "+description +provider");
+        assert_eq!(summary(old, new, false), "+description");
         assert_eq!(
-            told("id=a interval=5 timeout=1 name=n", "id=a interval=5 name=n", true),
+            summary("id=a interval=5 timeout=1 name=n", "id=a interval=5 name=n", true),
             "+name -timeout"
         );
     }

@@ -1,4 +1,4 @@
-//! `crm_error`: what a number means that one of Pacemaker's programs has given.
+//! `crm_error`: explains the error codes and exit codes of Pacemaker's programs.
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
@@ -21,7 +21,7 @@ const HELP: &str = "Usage: crm_error [-n] [-r | -X] -l | [--] CODE...
 Numbers of the system and of older functions; -r: of newer functions (negative), -X: exit codes.
 -n tells their names too.";
 
-/// Number, name, meaning; what the system itself gives has the system's words.
+/// Each line has a number, a name and a description. System errors have no description, and use the system's text.
 const CODES: &str = include_str!("crm_error.txt");
 const UNKNOWN: i32 = -1001;
 
@@ -42,15 +42,15 @@ fn all(kind: Kind) -> Vec<Code> {
     let code = |line: &str| {
         let mut parts = line.splitn(3, ' ');
         let (code, name) = (parts.next()?.parse().ok()?, parts.next()?.to_owned());
-        Some((code, name, parts.next().map_or_else(|| of_system(code), str::to_owned)))
+        Some((code, name, parts.next().map_or_else(|| errno_text(code), str::to_owned)))
     };
-    // The numbers from 201 on are what older functions gave for those below zero.
+    // Codes from 201 on are the legacy equivalents of the negative return codes.
     let fits = |(code, ..): &Code| if kind == Kind::Rc { *code < 201 } else { *code >= 0 };
     CODES.lines().filter_map(code).filter(fits).collect()
 }
 
-/// The system's words for one of its errors.
-pub fn of_system(code: i32) -> String {
+/// Returns the system's text for an errno value.
+pub fn errno_text(code: i32) -> String {
     let text = std::io::Error::from_raw_os_error(code).to_string();
     text.strip_suffix(&format!(" (os error {code})")).unwrap_or(&text).to_owned()
 }
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_number_means_different_things() {
+    fn the_meaning_of_a_code_depends_on_its_kind() {
         let text = |kind, word: &str| explain(&all(kind), kind, word).2;
         assert_eq!(text(Kind::Old, "2"), "No such file or directory");
         assert_eq!(text(Kind::Old, "205"), "The CIB is newer than the change");

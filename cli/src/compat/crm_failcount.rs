@@ -1,4 +1,4 @@
-//! `crm_failcount`: how often a resource has failed on a node.
+//! `crm_failcount`: queries or deletes the fail count of a resource on a node.
 
 use super::args::{Arg, Args, Opt};
 use super::attributes::{self, Place};
@@ -60,7 +60,7 @@ pub fn run(words: &[String]) -> Outcome {
             strict: true,
         })?;
         if operation.is_none() {
-            // Who has set a count by hand has named no operation, and the cluster does not take it for its own.
+            // A manually set count has no operation in its name, so the cleanup does not remove it.
             let name = format!("fail-count-{resource}");
             store.request(Request::SetAttribute { node: Some(node), name, value: None, dampen_ms: None })?;
         }

@@ -1,4 +1,4 @@
-//! `crm_node`: names, ids, members.
+//! `crm_node`: prints node names, ids, membership and quorum, or removes a node.
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
@@ -34,11 +34,11 @@ pub fn run(words: &[String]) -> Outcome {
             let text = "Removing a node cannot be undone. Add --force to do it anyway.";
             return Err(Problem::usage(text));
         }
-        // It refuses a node that corosync.conf still has.
+        // `cluster node clear` refuses a node that is still in corosync.conf.
         let done = crate::run(["cluster", "node", "clear", node].map(str::to_owned).to_vec());
         return if done == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) };
     }
-    // Called by an agent, the name is known without asking.
+    // When an agent calls this, the name comes from its environment.
     if args.has("name") {
         say!("{}", Store::open("crm_node")?.local_node()?);
         return Ok(Exit::Ok);
@@ -59,7 +59,7 @@ pub fn run(words: &[String]) -> Outcome {
     let local = store.local_node()?;
     let mut members = members(&mut store)?;
     members.sort_by_key(|m| m.id);
-    // `-l -p` together is what an agent of RabbitMQ asks for.
+    // The options can be combined, because RabbitMQ's agent passes `-l -p`.
     if args.has("list") {
         for m in &members {
             say!("{} {} {}", m.id, m.name, if m.online { "member" } else { "lost" });

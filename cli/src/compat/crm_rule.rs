@@ -1,4 +1,4 @@
-//! `crm_rule`: is a rule in effect, at a time?
+//! `crm_rule`: checks whether rules are in effect at a given time.
 
 use super::answer::Answer;
 use super::args::{Arg, Args, Opt};

@@ -1,5 +1,5 @@
-//! `crm_shadow`: a copy of the configuration to try changes on, and to put in place as a whole. All
-//! tools work on the copy as long as `CIB_shadow` names it.
+//! `crm_shadow`: manages shadow copies of the configuration, which users edit and then commit as a whole. All tools
+//! work on a copy while `CIB_shadow` names it.
 
 use super::args::{Arg, Args, Opt};
 use super::cib_file::{self, shadow_path};
@@ -41,7 +41,7 @@ const HELP: &str =
 struct Call<'a> {
     words: &'a [String],
     args: Args,
-    /// The copy in use.
+    /// The name of the shadow copy in use.
     active: Option<String>,
 }
 
@@ -59,28 +59,28 @@ pub fn run(words: &[String]) -> Outcome {
             let Some(active) = &call.active else {
                 return Err(Problem::new(Exit::NoSuch, "No active shadow configuration defined"));
             };
-            return call.of_active(command, active);
+            return call.run_on_active(command, active);
         }
     }
     if let Some(name) = own("create") {
-        call.is_free(&name)?;
+        call.check_name_is_free(&name)?;
         return call.copy(&name);
     }
     if call.args.has("create-empty") {
         let name = own("create-empty").or(call.active.clone()).unwrap_or_default();
-        call.is_free(&name)?;
+        call.check_name_is_free(&name)?;
         return call.create_empty(&name);
     }
     if let Some(name) = own("reset") {
-        call.is_meant("reset", "replaces the shadow copy", "the shadow file", &name)?;
+        call.require_force("reset", "replaces the shadow copy", "the shadow file", &name)?;
         return call.copy(&name);
     }
     if let Some(name) = own("commit") {
-        call.is_meant("commit", "replaces the cluster's configuration", "the cluster", &name)?;
+        call.require_force("commit", "replaces the cluster's configuration", "the cluster", &name)?;
         return call.commit(&name);
     }
     if let Some(name) = own("delete") {
-        call.is_meant("delete", "deletes the shadow copy", "the shadow file", &name)?;
+        call.require_force("delete", "deletes the shadow copy", "the shadow file", &name)?;
         return call.delete(&name);
     }
     if let Some(name) = own("switch") {
@@ -106,12 +106,12 @@ fn read(name: &str) -> Result<String, Problem> {
     cib_file::read(&shadow_path(name)).map_err(|error| {
         let text = error
             .raw_os_error()
-            .map_or_else(|| error.to_string(), |code| super::crm_error::of_system(code).to_string());
+            .map_or_else(|| error.to_string(), |code| super::crm_error::errno_text(code).to_string());
         Problem::new(Exit::NoSuch, format!("Could not access shadow instance '{name}': {text}"))
     })
 }
 
-/// What is in use without a copy.
+/// Opens the CIB that applies without a shadow copy, and returns it with its text.
 fn real() -> Result<(Store, String), Problem> {
     let unreachable = |problem: Problem| match problem.exit {
         Exit::NoSuch => Problem::new(Exit::NoSuch, "Could not connect to CIB: No such device or address"),
@@ -131,7 +131,7 @@ impl Call<'_> {
         super::xml::is_wanted(self.words)
     }
 
-    fn is_free(&self, name: &str) -> Result<(), Problem> {
+    fn check_name_is_free(&self, name: &str) -> Result<(), Problem> {
         if !shadow_path(name).exists() || self.args.has("force") {
             return Ok(());
         }
@@ -139,8 +139,8 @@ impl Call<'_> {
         Err(Problem::new(Exit::CannotCreate, text))
     }
 
-    /// Whether what destroys something was asked for with `--force`.
-    fn is_meant(&self, command: &str, what: &str, of: &str, name: &str) -> Result<(), Problem> {
+    /// Fails with a description of the destructive command, unless `--force` was given.
+    fn require_force(&self, command: &str, what: &str, of: &str, name: &str) -> Result<(), Problem> {
         if self.args.has("force") {
             return Ok(());
         }
@@ -156,7 +156,7 @@ impl Call<'_> {
         )))
     }
 
-    fn of_active(&self, command: &str, name: &str) -> Outcome {
+    fn run_on_active(&self, command: &str, name: &str) -> Outcome {
         let path = shadow_path(name).display().to_string();
         let text = if command == "file" || command == "which" { String::new() } else { read(name)? };
         if command == "edit" {
@@ -201,12 +201,12 @@ impl Call<'_> {
         Ok(exit)
     }
 
-    /// Says how to go on. At a terminal the tool could start a shell; the variable does the same.
+    /// Prints how to activate the copy. Setting the variable has the same effect as starting a shell for it.
     fn instruct(&self, what: &str, name: &str) -> Outcome {
-        self.tell(&format!("{what}, run:\n\texport CIB_shadow={name}"))
+        self.print_instruction(&format!("{what}, run:\n\texport CIB_shadow={name}"))
     }
 
-    fn tell(&self, text: &str) -> Outcome {
+    fn print_instruction(&self, text: &str) -> Outcome {
         if self.is_xml() {
             return answer("crm_shadow", self.words, |doc, root| {
                 let at = add(doc, root, "instruction", &[]);
@@ -236,12 +236,12 @@ impl Call<'_> {
         self.instruct("The shadow copy is ready. To work on it", name)
     }
 
-    /// The configuration alone, or, with `--all`, the status too.
+    /// Commits the configuration. With `--all`, also commits the status if the target is a file.
     fn commit(&self, name: &str) -> Outcome {
         let text = match read(name) {
             Ok(text) => text,
             Err(problem) => {
-                // Without a cluster that is what is told.
+                // An unreachable cluster is reported in preference to a missing copy.
                 real()?;
                 return Err(problem);
             }
@@ -283,7 +283,7 @@ impl Call<'_> {
             _ => {}
         }
         if self.active.as_deref() == Some(name) {
-            return self.tell("To work on the live cluster again, run:\n\tunset CIB_shadow");
+            return self.print_instruction("To work on the live cluster again, run:\n\tunset CIB_shadow");
         }
         if self.is_xml() {
             return answer("crm_shadow", self.words, |_, _| {});
@@ -292,7 +292,7 @@ impl Call<'_> {
     }
 }
 
-/// A patch for people.
+/// Formats a patch as readable text.
 fn patch_lines(patch: &Document) -> Vec<String> {
     let root = patch.root();
     let text = |e, name: &str| patch.attr(e, name).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `crm_simulate`: what `rhapsody simulate` does, under the name that scripts know.
+//! `crm_simulate`: runs `rhapsody simulate` under the name that scripts use.
 
 use super::exit::Outcome;
 use crate::commands::simulate;

@@ -1,4 +1,4 @@
-//! `crm_ticket`: tickets of geo-clusters, as booth and administrators give and take them.
+//! `crm_ticket`: shows, grants and revokes the tickets of multi-site clusters, for booth and administrators.
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
@@ -64,8 +64,8 @@ pub fn run(words: &[String]) -> Outcome {
     let known: Vec<Element> =
         states(&cib).into_iter().filter(|e| cib.attr(*e, "id") == Some(ticket)).collect();
     let state = known.first().copied();
-    let is_double = known.len() > 1;
-    if is_double && !args.has("get-attr") && !super::xml::is_wanted(words) {
+    let is_duplicate = known.len() > 1;
+    if is_duplicate && !args.has("get-attr") && !super::xml::is_wanted(words) {
         say!("Multiple ticket_states match ticket={ticket}");
     }
     if args.has("query-xml") {
@@ -94,9 +94,9 @@ pub fn run(words: &[String]) -> Outcome {
             return Err(Problem::new(Exit::NoSuch, format!("No such ticket '{ticket}'")));
         }
         if granted && !args.has("force") {
-            return Err(Problem::new(Exit::Privilege, revoking(ticket)));
+            return Err(Problem::new(Exit::Privilege, revoke_warning(ticket)));
         }
-        tell(&mut store, ticket, None)?;
+        set_ticket(&mut store, ticket, None)?;
         if state.is_some() && !super::xml::is_wanted(words) {
             say!("Cleaned up {ticket}");
         }
@@ -110,7 +110,7 @@ pub fn run(words: &[String]) -> Outcome {
              cannot check that.\nMake sure that '{ticket}' is granted to no other site, then add \
              --force."
         )),
-        Some(false) => Some(revoking(ticket)),
+        Some(false) => Some(revoke_warning(ticket)),
         None => None,
     };
     if let Some(text) = warning {
@@ -120,10 +120,10 @@ pub fn run(words: &[String]) -> Outcome {
         changes.entry("last-granted".to_owned()).or_insert_with(|| Some(super::now().to_string()));
     }
     let only_deletes = changes.values().all(Option::is_none);
-    if is_double || (state.is_none() && only_deletes) {
+    if is_duplicate || (state.is_none() && only_deletes) {
         return Err(Problem::new(Exit::NoSuch, "Could not modify ticket: No such device or address"));
     }
-    tell(&mut store, ticket, Some(changes))?;
+    set_ticket(&mut store, ticket, Some(changes))?;
     if !store.is_file() && rhapsody_engine::node_state::lacks_quorum(&cib) {
         eprintln!(
             "Warning: this partition has no quorum; the other nodes learn of the change when they rejoin"
@@ -139,7 +139,7 @@ fn done(words: &[String]) -> Outcome {
     }
 }
 
-/// Elements as they stand in the CIB.
+/// Prints the elements as XML, as they are in the CIB.
 fn xml_of(cib: &Cib, title: &str, element: &str, found: &[Element], words: &[String]) -> Outcome {
     let text = match found {
         [one] => cib.write(*one),
@@ -164,10 +164,10 @@ fn xml_of(cib: &Cib, title: &str, element: &str, found: &[Element], words: &[Str
 
 fn constraints(cib: &Cib, ticket: Option<&str>, words: &[String]) -> Outcome {
     let section = cib.constraints().into_iter().flat_map(|all| cib.descendants(all));
-    let is_it = |e: &Element| {
+    let is_match = |e: &Element| {
         cib.name(*e) == "rsc_ticket" && ticket.is_none_or(|ticket| cib.attr(*e, "ticket") == Some(ticket))
     };
-    let found: Vec<Element> = section.filter(is_it).collect();
+    let found: Vec<Element> = section.filter(is_match).collect();
     if found.is_empty() {
         let text = "Could not show ticket constraints: No such device or address";
         return Err(Problem::new(Exit::NoSuch, text));
@@ -180,7 +180,7 @@ fn constraints(cib: &Cib, ticket: Option<&str>, words: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-fn tell(store: &mut Store, ticket: &str, values: Option<BTreeMap<String, Option<String>>>) -> Outcome {
+fn set_ticket(store: &mut Store, ticket: &str, values: Option<BTreeMap<String, Option<String>>>) -> Outcome {
     let ticket = ticket.to_owned();
     if store.is_file() {
         store.change_status(|cib| {
@@ -193,7 +193,7 @@ fn tell(store: &mut Store, ticket: &str, values: Option<BTreeMap<String, Option<
     Ok(Exit::Ok)
 }
 
-/// What the options say about the ticket's attributes; `None` takes one away.
+/// Returns the changes of the ticket's attributes that the options request. `None` deletes an attribute.
 fn changes(args: &Args) -> Result<BTreeMap<String, Option<String>>, Problem> {
     let mut changes = BTreeMap::new();
     let mut set = |name: &str, value: &str| changes.insert(name.to_owned(), Some(value.to_owned()));
@@ -211,7 +211,7 @@ fn changes(args: &Args) -> Result<BTreeMap<String, Option<String>>, Problem> {
     for (name, value) in names.iter().zip(&values) {
         set(name, value);
     }
-    // Only what would be dropped is an error; a name may be repeated.
+    // Fail only if a name or a value would be ignored. A name may be repeated.
     if let Some(name) = names.iter().find(|name| !names.iter().take(values.len()).any(|given| given == *name))
     {
         return Err(Problem::usage(format!("Must supply value with -v for -S {name}")));
@@ -223,7 +223,7 @@ fn changes(args: &Args) -> Result<BTreeMap<String, Option<String>>, Problem> {
     Ok(changes)
 }
 
-fn revoking(ticket: &str) -> String {
+fn revoke_warning(ticket: &str) -> String {
     format!(
         "Without '{ticket}', its resources follow their 'loss-policy', which may fence nodes.\nTo see \
          the policies: crm_ticket --ticket {ticket} --constraints\nTo stop the resources cleanly first: \
@@ -231,7 +231,7 @@ fn revoking(ticket: &str) -> String {
     )
 }
 
-/// The same in a file, where no core does it.
+/// Applies a ticket change to the CIB of a file. In a live cluster the core does this.
 fn put(cib: &mut Cib, ticket: &str, values: Option<&BTreeMap<String, Option<String>>>) {
     let status = cib.status_mut();
     let known = states(cib).into_iter().find(|e| cib.attr(*e, "id") == Some(ticket));
@@ -272,7 +272,7 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
     if let Some(only) = only.filter(|_| found.is_empty()) {
         return Err(Problem::new(Exit::NoSuch, format!("No such ticket '{only}'")));
     }
-    // Times are numbers in the CIB.
+    // The CIB stores times as seconds since 1970.
     let value = |name: &str, value: &str| match value.parse() {
         Ok(at) if matches!(name, "last-granted" | "expires") => time::format_ctime(at, 0),
         _ => value.to_owned(),
@@ -307,7 +307,7 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
         let last =
             cib.attr(state, "last-granted").map(|at| format!("last-granted='{}'", value("last-granted", at)));
         if !args.has("details") {
-            // The times stand below each other.
+            // Pad the line, so that the times are aligned.
             let gap = if standby.is_empty() { "          " } else { "" };
             let id = rhapsody_text::printable::line(id);
             say!("{id}\t{granted}{standby}{}", last.map(|last| format!("{gap} {last}")).unwrap_or_default());
@@ -316,17 +316,17 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
         let first =
             ["granted", "standby"].into_iter().filter_map(|name| Some((name, cib.attr(state, name)?)));
         let rest = cib.attrs(state).filter(|(name, _)| !["id", "granted", "standby"].contains(name));
-        let told = |(name, text): (&str, &str)| match value(name, text) {
+        let format_attribute = |(name, text): (&str, &str)| match value(name, text) {
             time if time != text => format!("{name}='{time}'"),
             _ => format!("{name}={}", rhapsody_text::printable::line(text)),
         };
-        let details: Vec<String> = first.chain(rest).map(told).collect();
+        let details: Vec<String> = first.chain(rest).map(format_attribute).collect();
         say!("{id}\t{granted}{standby}\t({})", details.join(", "));
     }
     Ok(Exit::Ok)
 }
 
-/// What every ticket is told with.
+/// The attributes that the XML output has for every ticket.
 const COMMON: [&str; 4] = ["id", "status", "standby", "granted"];
 
 #[test]

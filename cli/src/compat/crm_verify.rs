@@ -1,4 +1,4 @@
-//! `crm_verify`: what in a configuration cannot be used as it is.
+//! `crm_verify`: reports the errors and warnings of a configuration.
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
@@ -24,7 +24,7 @@ const OPTIONS: &[Opt] = &[
 
 const HELP: &str = "Usage: crm_verify -L | -x FILE | -X XML | -p  [-S FILE] [-V | -q]";
 
-/// What is not as it should be; warnings alone make a configuration worth a look, too.
+/// The problems of a configuration. Warnings alone also make the tool fail.
 #[derive(Default)]
 struct Findings {
     errors: Vec<String>,
@@ -112,7 +112,7 @@ fn findings(cib: &Cib) -> Findings {
     found
 }
 
-/// Of operations with the same name and interval only one would run.
+/// Reports recurring operations with the same name and interval, because only one of them would run.
 fn same_operations(cib: &Cib, primitive: Element) -> Vec<String> {
     let mut seen: Vec<(&str, u64, &str)> = Vec::new();
     let mut found = Vec::new();
@@ -136,7 +136,7 @@ fn same_operations(cib: &Cib, primitive: Element) -> Vec<String> {
     found
 }
 
-/// Services cannot be promoted.
+/// Reports a promotable clone of a system service, which has no promote action.
 fn not_promotable(cib: &Cib, clone: Element) -> Vec<String> {
     let Some(text) = service_in(cib, clone) else { return Vec::new() };
     let id = cib.attr(clone, "id").unwrap_or_default();

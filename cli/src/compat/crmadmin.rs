@@ -1,4 +1,4 @@
-//! `crmadmin`: who coordinates the cluster, and which nodes there are.
+//! `crmadmin`: prints the DC, the nodes, or the state of a node's controller.
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
@@ -27,7 +27,7 @@ const OPTIONS: &[Opt] = &[
 
 const HELP: &str = "Usage: crmadmin -D | -S [NODE] | -N [cluster,guest,remote] [-B]  [-q]";
 
-/// In the order in which they are listed.
+/// The kinds of nodes, in the order in which they are listed.
 const KINDS: [(&str, NodeKind); 3] =
     [("cluster", NodeKind::Member), ("guest", NodeKind::Guest), ("remote", NodeKind::Remote)];
 
@@ -53,7 +53,7 @@ pub fn run(given: &[String]) -> Outcome {
             .unwrap_or("cluster,guest,remote")
             .split(',')
             .collect();
-        // Those that configuration names; the guests of a bundle are a part of it.
+        // List only nodes that the configuration names, which excludes the implicit guest nodes of bundles.
         let is_named = |node: &&Node| {
             let names = |e| {
                 cib.name(e) == "nvpair"
@@ -103,7 +103,7 @@ pub fn run(given: &[String]) -> Outcome {
         }
         return Ok(Exit::Ok);
     }
-    // Who answers is well; what is asked of a node is known of it here.
+    // The node is not contacted. Its state comes from the CIB, and an online node counts as healthy.
     let node = args.value("status").unwrap_or(dc);
     let Some(known) = status.nodes.iter().find(|known| known.name == node) else {
         return Err(Problem::new(Exit::NoSuch, format!("there is no node '{node}' in this cluster")));
@@ -111,7 +111,7 @@ pub fn run(given: &[String]) -> Outcome {
     if !known.online {
         return Err(Problem::new(Exit::Timeout, format!("'{node}' does not answer")));
     }
-    let state = if node == dc { state_of_coordinator() } else { "S_NOT_DC" };
+    let state = if node == dc { dc_state() } else { "S_NOT_DC" };
     if is_xml {
         return answer("crmadmin", given, |doc, root| {
             let values = [("sys", "crmd"), ("state", state), ("node_name", node), ("result", "ok")];
@@ -125,8 +125,8 @@ pub fn run(given: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// Scripts wait for `S_IDLE`. A cluster that is only a file has nothing to do.
-fn state_of_coordinator() -> &'static str {
+/// Returns the DC's state. Scripts wait for `S_IDLE`, which is also the result if no core is running, as with a file.
+fn dc_state() -> &'static str {
     match Session::connect("crmadmin").and_then(|mut core| core.request(Request::Wait { timeout_ms: 0 })) {
         Err(ClientError::Core(CoreError::Timeout)) => "S_TRANSITION_ENGINE",
         _ => "S_IDLE",

@@ -1,5 +1,5 @@
-//! The names of Pacemaker's daemons, for those who ask them what options there are. What they did,
-//! `rhapsody-core` does.
+//! Stubs under the names of Pacemaker's and Corosync's daemons, for programs that query their options or versions.
+//! `rhapsody-core` does the daemons' work.
 
 use super::exit::{Exit, Outcome, Problem};
 use super::option_lists::{metadata, options};
@@ -27,7 +27,7 @@ const CONTROLLER: &[&str] = &[
 ];
 const CIB: &[&str] = &["enable-acl", "cluster-ipc-limit"];
 
-fn tell(name: &str, words: &[String], about: &str, options: &[Parameter]) -> Outcome {
+fn print_metadata(name: &str, words: &[String], about: &str, options: &[Parameter]) -> Outcome {
     if words != ["metadata"] {
         let text = format!("{name} only prints its options here (metadata); rhapsody-core does its work");
         return Err(Problem::usage(text));
@@ -36,52 +36,52 @@ fn tell(name: &str, words: &[String], about: &str, options: &[Parameter]) -> Out
     Ok(Exit::Ok)
 }
 
-/// `corosync -v`, `pacemakerd --version`: what people and programs ask before they begin.
-fn tell_version(name: &str, words: &[String], asked: &[&str], versions: &str) -> Outcome {
+/// Prints the version for `corosync -v` and `pacemakerd --version`, which users and programs check before they start.
+fn print_version(name: &str, words: &[String], version_options: &[&str], versions: &str) -> Outcome {
     match words {
-        [word] if asked.contains(&word.as_str()) => {
+        [word] if version_options.contains(&word.as_str()) => {
             say!("{versions} (rhapsody {})", env!("CARGO_PKG_VERSION"));
             Ok(Exit::Ok)
         }
         _ => Err(Problem::usage(format!(
             "{name} only prints its version here ({}); 'rhapsody cluster start' starts the cluster",
-            asked.join(", ")
+            version_options.join(", ")
         ))),
     }
 }
 
 pub fn corosync(words: &[String]) -> Outcome {
-    tell_version("corosync", words, &["-v"], "Corosync Cluster Engine, version '3.1.7'")
+    print_version("corosync", words, &["-v"], "Corosync Cluster Engine, version '3.1.7'")
 }
 
 pub fn pacemakerd(words: &[String]) -> Outcome {
-    tell_version("pacemakerd", words, &["--version", "-$", "--features", "-F"], "Pacemaker 3.0.2")
+    print_version("pacemakerd", words, &["--version", "-$", "--features", "-F"], "Pacemaker 3.0.2")
 }
 
-fn of_cluster(fits: impl Fn(&str) -> bool) -> Vec<Parameter> {
+fn cluster_options(fits: impl Fn(&str) -> bool) -> Vec<Parameter> {
     options(Described::ClusterProperties).into_iter().filter(|option| fits(&option.name)).collect()
 }
 
 pub fn based(words: &[String]) -> Outcome {
-    let options = of_cluster(|name| CIB.contains(&name));
-    tell("pacemaker-based", words, "Cluster options of the CIB manager", &options)
+    let options = cluster_options(|name| CIB.contains(&name));
+    print_metadata("pacemaker-based", words, "Cluster options of the CIB manager", &options)
 }
 
 pub fn controld(words: &[String]) -> Outcome {
-    // crmsh asks this at every start, to learn which syntax the CIB has.
+    // crmsh runs this at every start, to learn which syntax the CIB has.
     if words == ["version"] {
-        return tell_version("pacemaker-controld", words, &["version"], "CRM Version: 2.1.5");
+        return print_version("pacemaker-controld", words, &["version"], "CRM Version: 2.1.5");
     }
-    let options = of_cluster(|name| CONTROLLER.contains(&name));
-    tell("pacemaker-controld", words, "Cluster options of the controller", &options)
+    let options = cluster_options(|name| CONTROLLER.contains(&name));
+    print_metadata("pacemaker-controld", words, "Cluster options of the controller", &options)
 }
 
 pub fn fenced(words: &[String]) -> Outcome {
     let options = options(Described::FencingDevice);
-    tell("pacemaker-fenced", words, "Options of every fence device", &options)
+    print_metadata("pacemaker-fenced", words, "Options of every fence device", &options)
 }
 
 pub fn schedulerd(words: &[String]) -> Outcome {
-    let options = of_cluster(|name| !CIB.contains(&name) && !CONTROLLER.contains(&name));
-    tell("pacemaker-schedulerd", words, "Cluster options of the scheduler", &options)
+    let options = cluster_options(|name| !CIB.contains(&name) && !CONTROLLER.contains(&name));
+    print_metadata("pacemaker-schedulerd", words, "Cluster options of the scheduler", &options)
 }

@@ -11,7 +11,7 @@ pub enum Exit {
     /// corosync-quorumtool: no quorum.
     Unquorate = 2,
     Unimplemented = 3,
-    /// Not permitted, or so dangerous that it wants --force.
+    /// The action is not permitted, or is dangerous and needs `--force`.
     Privilege = 4,
     NotInstalled = 5,
     NotConfigured = 6,
@@ -39,10 +39,10 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// The same number means something else where there is no quorum to ask about.
+    /// Exit code 2, which all tools but corosync-quorumtool use for an invalid parameter.
     pub const INVALID_PARAMETER: Exit = Exit::Unquorate;
 
-    /// What an agent has answered.
+    /// Converts an agent's OCF exit status.
     pub fn of_agent(code: u8) -> Exit {
         match code {
             0 => Exit::Ok,
@@ -61,25 +61,25 @@ impl Exit {
 #[derive(Debug)]
 pub struct Problem {
     pub exit: Exit,
-    /// For stderr, without the name of the tool; empty if all has been said.
+    /// The message for stderr, without the tool's name. It is empty if the error has already been printed.
     pub text: String,
-    /// The command line was not understood: not even the form of the answer is known.
-    pub unread: bool,
+    /// The command line could not be parsed, so the output format is unknown and the error is printed as text.
+    pub unparsed: bool,
 }
 
 pub type Outcome = Result<Exit, Problem>;
 
 impl Problem {
     pub fn new(exit: Exit, text: impl Into<String>) -> Self {
-        Problem { exit, text: text.into(), unread: false }
+        Problem { exit, text: text.into(), unparsed: false }
     }
 
     pub fn usage(text: impl Into<String>) -> Self {
         Self::new(Exit::Usage, text)
     }
 
-    pub fn unread(text: impl Into<String>) -> Self {
-        Problem { unread: true, ..Self::usage(text) }
+    pub fn unparsed(text: impl Into<String>) -> Self {
+        Problem { unparsed: true, ..Self::usage(text) }
     }
 
     /// Ends the tool before it has done anything; the caller prints the version.
@@ -87,7 +87,7 @@ impl Problem {
         Self::new(Exit::Ok, "")
     }
 
-    /// "No such device or address": what scripts of agents look for on a missing attribute.
+    /// The error for a missing attribute. Agents search the output for "No such device or address".
     pub fn no_such_attribute() -> Self {
         Self::new(Exit::NoSuch, "Error performing operation: No such device or address")
     }

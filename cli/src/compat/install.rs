@@ -1,4 +1,4 @@
-//! `rhapsody tools --install DIR [--program PATH]`: links by which the tools are called.
+//! `rhapsody tools --install DIR [--program PATH]`: creates a symbolic link to this program for each tool.
 
 use super::Tool;
 use super::exit::{Exit, Outcome, Problem};
@@ -11,14 +11,14 @@ pub fn replaces_originals(paths: &Paths) -> bool {
     std::fs::read_link(paths.at("/usr/sbin/crm_mon")).is_ok_and(|target| target.ends_with("rhapsody"))
 }
 
-/// Whether they are called by the original `pcs` or `crm`, in whose place ours would be a link.
+/// Returns whether our tools serve the original `pcs` or `crm`. That is a regular file, while ours would be a link.
 pub fn serves_original(paths: &Paths, client: &str) -> bool {
     replaces_originals(paths)
         && paths.at("/usr/sbin").join(client).symlink_metadata().is_ok_and(|file| file.is_file())
 }
 
-/// Links every name in `dir` to `program` (a staged installation names where it will be), else to
-/// this program; what is a right link already is left alone.
+/// Links every tool's name in `dir` to `program`, or by default to the running program. A staged installation passes
+/// the final path. Correct links are left unchanged.
 pub fn run(dir: &Path, program: Option<&Path>, tools: &[(&str, Tool)]) -> Outcome {
     let failed = |what: &str, e: std::io::Error| Problem::new(Exit::CannotCreate, format!("{what}: {e}"));
     let program = match program {
@@ -32,9 +32,9 @@ pub fn run(dir: &Path, program: Option<&Path>, tools: &[(&str, Tool)]) -> Outcom
             continue;
         }
         // A new link is renamed over the old name, so that an agent always finds one.
-        let fresh = dir.join(format!(".{name}.{}", std::process::id()));
-        symlink(&program, &fresh).map_err(|e| failed(&fresh.display().to_string(), e))?;
-        std::fs::rename(&fresh, &link).map_err(|e| failed(&link.display().to_string(), e))?;
+        let temporary = dir.join(format!(".{name}.{}", std::process::id()));
+        symlink(&program, &temporary).map_err(|e| failed(&temporary.display().to_string(), e))?;
+        std::fs::rename(&temporary, &link).map_err(|e| failed(&link.display().to_string(), e))?;
     }
     Ok(Exit::Ok)
 }
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn links_are_made_and_made_again() {
+    fn links_are_created_and_repaired() {
         let dir = std::env::temp_dir().join(format!("rhapsody-tools-{}", std::process::id()));
         for _ in 0..2 {
             run(&dir, None, super::super::TOOLS).unwrap();

@@ -1,4 +1,4 @@
-//! `iso8601`: what a date, a period or a duration of a rule means to the cluster.
+//! `iso8601`: parses and prints dates, periods and durations as the cluster's rules interpret them.
 
 use super::answer::Answer;
 use super::args::{Arg, Args, Opt};
@@ -33,10 +33,10 @@ const HELP: &str = "Usage: iso8601 -n | -d DATE [-D DURATION] | -p PERIOD | -D D
   -S, --epoch          in seconds since 1970
   -s, --seconds        in seconds since the year 1";
 
-/// From the first day of year 1 to 1970.
+/// The seconds from the first day of year 1 to 1970.
 const EPOCH_S: i64 = 62_135_596_800;
 
-/// A time and the offset it was given with.
+/// Seconds since 1970, and the UTC offset that the time was given with.
 type Moment = (i64, i32);
 
 pub fn run(words: &[String]) -> Outcome {
@@ -46,11 +46,11 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     let mut answer = Answer::new("iso8601", words, &args);
-    let exit = tell(&args, &mut answer);
+    let exit = evaluate(&args, &mut answer);
     answer.finish(exit)
 }
 
-fn tell(args: &Args, answer: &mut Answer) -> Outcome {
+fn evaluate(args: &Args, answer: &mut Answer) -> Outcome {
     let wrong = |what: &str, text: &str| {
         Problem::new(Exit::INVALID_PARAMETER, format!("Invalid {what} specified: {text}"))
     };
@@ -60,21 +60,21 @@ fn tell(args: &Args, answer: &mut Answer) -> Outcome {
     let mut date = None;
     if let Some(text) = args.value("date").filter(|text| !is_now(text)) {
         let given = time::parse_with_offset(text, now.0, now.1).ok_or_else(|| wrong("date/time", text))?;
-        answer.value("date", "Date", &shown(args, given, args.has("local")));
+        answer.value("date", "Date", &format_time(args, given, args.has("local")));
         date = Some(given);
     } else if args.has("now") || args.has("date") {
-        answer.value("now", "Current date/time", &shown(args, now, args.has("local")));
+        answer.value("now", "Current date/time", &format_time(args, now, args.has("local")));
         date = Some(now);
     }
-    let mut lasts = None;
+    let mut length = None;
     if let Some(text) = args.value("duration") {
         let given = duration::iso(text).ok_or_else(|| wrong("duration", text))?;
-        answer.value("duration", "Duration", &words_for(given));
-        lasts = Some(given);
+        answer.value("duration", "Duration", &format_duration(given));
+        length = Some(given);
     }
     if let Some(text) = args.value("period") {
         let (start, end) = period(text, now).ok_or_else(|| wrong("interval", text))?;
-        let [start, end] = [start, end].map(|moment| shown(args, moment, args.has("local")));
+        let [start, end] = [start, end].map(|moment| format_time(args, moment, args.has("local")));
         answer.element("period", &format!("Period: {start} to {end}"), |doc, element| {
             for (name, text) in [("start", &start), ("end", &end)] {
                 let limit = doc.append(element, name);
@@ -82,19 +82,22 @@ fn tell(args: &Args, answer: &mut Answer) -> Outcome {
             }
         });
     }
-    if let (Some((start, offset)), Some(lasts)) = (date, lasts) {
-        let end = time::add(start, lasts, offset).ok_or_else(|| wrong("duration", &words_for(lasts)))?;
-        answer.value("duration_ends", "Duration ends at", &shown(args, (end, offset), true));
+    if let (Some((start, offset)), Some(length)) = (date, length) {
+        let end =
+            time::add(start, length, offset).ok_or_else(|| wrong("duration", &format_duration(length)))?;
+        answer.value("duration_ends", "Duration ends at", &format_time(args, (end, offset), true));
         date = Some((end, offset));
     }
     match (args.value("expected"), date) {
-        (Some(expected), Some(date)) if shown(args, date, args.has("local")) != expected => Ok(Exit::Error),
+        (Some(expected), Some(date)) if format_time(args, date, args.has("local")) != expected => {
+            Ok(Exit::Error)
+        }
         _ => Ok(Exit::Ok),
     }
 }
 
-/// In the form that the options ask for.
-fn shown(args: &Args, (seconds, offset): Moment, local: bool) -> String {
+/// Formats a time as the options request.
+fn format_time(args: &Args, (seconds, offset): Moment, local: bool) -> String {
     if args.has("seconds") {
         return (seconds + EPOCH_S).to_string();
     }
@@ -118,7 +121,7 @@ fn shown(args: &Args, (seconds, offset): Moment, local: bool) -> String {
     }
 }
 
-/// `START/END`, `START/DURATION`, `DURATION/END`, or a duration from now.
+/// Parses `START/END`, `START/DURATION`, `DURATION/END`, or a duration from now.
 fn period(text: &str, now: Moment) -> Option<(Moment, Moment)> {
     let date = |text: &str| time::parse_with_offset(text, now.0, now.1);
     let moved = |(seconds, offset): Moment, by| Some((time::add(seconds, by, offset)?, offset));
@@ -135,8 +138,9 @@ fn period(text: &str, now: Moment) -> Option<(Moment, Moment)> {
     Some((start, end))
 }
 
-/// `   1 year  2 months  3 days 14706 seconds (4 hours 5 minutes 6 seconds)`, as the original has it.
-fn words_for(duration: Duration) -> String {
+/// Formats a duration as the original tool does:
+/// `   1 year  2 months  3 days 14706 seconds (4 hours 5 minutes 6 seconds)`.
+fn format_duration(duration: Duration) -> String {
     let counted = |number: i64, unit: &str| format!("{number} {unit}{}", if number == 1 { "" } else { "s" });
     let Duration { years, months, days, seconds } = duration;
     let mut text = String::new();
@@ -164,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_in_words() {
+    fn durations_are_formatted_as_by_the_original() {
         for (text, expected) in [
             ("P1Y2M3DT4H5M6S", "   1 year  2 months  3 days 14706 seconds (4 hours 5 minutes 6 seconds)"),
             ("P-1M", "-1 months "),
@@ -173,7 +177,7 @@ mod tests {
             ("PT1S", "1 second"),
             ("P0D", "0 seconds"),
         ] {
-            assert_eq!(words_for(duration::iso(text).unwrap()), expected, "{text}");
+            assert_eq!(format_duration(duration::iso(text).unwrap()), expected, "{text}");
         }
     }
 

@@ -1,4 +1,4 @@
-//! `meatclient`: a person tells the cluster that a machine is down, after `stonith:meatware` asked for it.
+//! `meatclient`: lets an operator confirm that a machine is down, when `stonith:meatware` requests it.
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
@@ -19,7 +19,7 @@ pub fn run(words: &[String]) -> Outcome {
     let warning = format!(
         "WARNING: If node {node} is not switched off, its services will run twice and data will be corrupted."
     );
-    if !matches!(confirm::answered(&warning), Ok(true)) {
+    if !matches!(confirm::prompt(&warning), Ok(true)) {
         return Err(Problem::new(Exit::Error, "Canceled, nothing was changed"));
     }
     Store::open("meatclient")?.request(Request::ConfirmFenced { node: node.to_owned() })?;

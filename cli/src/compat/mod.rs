@@ -1,9 +1,9 @@
-//! The low-level names: `crm_attribute`, `crm_mon`, `cibadmin`, ... as agents and automation call
-//! them, by the name this program was called with, or as `rhapsody tools NAME ARGS`.
+//! The low-level tools that agents and automation call, such as `crm_attribute`, `crm_mon` and `cibadmin`. A tool is
+//! selected by the name that this program was called with, or by `rhapsody tools NAME ARGS`.
 //!
-//! They speak to the core of this node over its socket, or, with `CIB_file=FILE`, to a file, as
-//! Pacemaker's own do. Options, texts on stdout and exit codes are those of Pacemaker 3.0; what is
-//! not built answers with a clear error. Nothing here knows pcsd.
+//! Like Pacemaker's, the tools use this node's engine through its socket, or the file that `CIB_file` names. [`store`]
+//! makes that choice. Options, stdout and exit codes are those of Pacemaker 3.0, and an unimplemented feature gives a
+//! clear error.
 
 mod answer;
 pub mod args;
@@ -48,7 +48,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 type Tool = fn(&[String]) -> Outcome;
 
-/// Every name this program answers to.
+/// Each tool's name and entry point.
 const TOOLS: &[(&str, Tool)] = &[
     ("attrd_updater", attrd_updater::run),
     ("cibadmin", cibadmin::run),
@@ -91,20 +91,20 @@ fn now() -> i64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs() as i64)
 }
 
-/// Runs as the tool that the program was called as; `None` when it was called by its own name.
+/// Runs the tool that `program` or `tools NAME` selects. Returns `None` if the command line is not for a tool.
 pub fn run(program: &str, words: &[String]) -> Option<u8> {
     let name = Path::new(program).file_name().and_then(|name| name.to_str()).unwrap_or_default();
     if let Some((name, tool)) = TOOLS.iter().find(|(known, _)| *known == name) {
         return Some(call(name, *tool, words));
     }
     match words {
-        [first, rest @ ..] if first == "tools" => Some(by_word(rest)),
+        [first, rest @ ..] if first == "tools" => Some(run_tools_command(rest)),
         _ => None,
     }
 }
 
-/// `rhapsody tools NAME ARGS`, `rhapsody tools --install DIR [--program PATH]`.
-fn by_word(words: &[String]) -> u8 {
+/// Runs `rhapsody tools NAME ARGS` or `rhapsody tools --install DIR [--program PATH]`.
+fn run_tools_command(words: &[String]) -> u8 {
     match words {
         [option, dir] if option == "--install" => {
             finish("tools", &[], install::run(Path::new(dir), None, TOOLS))
@@ -133,25 +133,26 @@ fn by_word(words: &[String]) -> u8 {
     }
 }
 
-/// All of Pacemaker's tools answer these alike; pcs and agents find out by them what a tool can do.
+/// Runs a tool, and handles the options that all of Pacemaker's tools share. pcs and agents use `--version` and
+/// `--help` to detect features.
 fn call(name: &str, tool: Tool, words: &[String]) -> u8 {
-    let is_of_family = name.contains('_') || matches!(name, "cibadmin" | "crmadmin" | "iso8601");
-    // These two replace the file themselves, whole.
-    if is_of_family
+    let is_pacemaker_tool = name.contains('_') || matches!(name, "cibadmin" | "crmadmin" | "iso8601");
+    // These two tools handle `--output-to` themselves, by replacing the whole file.
+    if is_pacemaker_tool
         && !matches!(name, "crm_mon" | "crm_simulate")
         && let Err(problem) = output_to::redirect(words)
     {
         return finish(name, words, Err(problem));
     }
     let outcome = match words {
-        [word] if is_of_family && (word == "--version" || word == "-$") => version(),
-        [word] if is_of_family && (word == "-h" || word.starts_with("--help-")) => {
+        [word] if is_pacemaker_tool && (word == "--version" || word == "-$") => version(),
+        [word] if is_pacemaker_tool && (word == "-h" || word.starts_with("--help-")) => {
             tool(&["--help".to_owned()])
         }
         _ => tool(words).or_else(|problem| if problem.exit == Exit::Ok { version() } else { Err(problem) }),
     };
     if let Err(problem) = &outcome
-        && (problem.unread || problem.exit == Exit::Usage)
+        && (problem.unparsed || problem.exit == Exit::Usage)
     {
         log_refusal(name, problem);
     }
@@ -180,12 +181,12 @@ fn version() -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// Tells an error as the tools do and gives the exit code.
+/// Prints an error in the tools' format, and returns the exit code.
 fn finish(name: &str, words: &[String], outcome: Outcome) -> u8 {
     match outcome {
         Ok(exit) => exit as u8,
-        Err(problem) if xml::is_wanted(words) && !problem.unread => {
-            xml::tell_problem(name, words, &problem);
+        Err(problem) if xml::is_wanted(words) && !problem.unparsed => {
+            xml::print_problem(name, words, &problem);
             problem.exit as u8
         }
         Err(problem) => {

@@ -1,12 +1,11 @@
-//! Options that the cluster itself knows, as `--list-options` and the daemons' metadata tell them.
+//! Prints the cluster's built-in options, for `--list-options` and for the daemons' metadata.
 
 use super::exit::{Exit, Outcome};
 use super::xml::{add, answer};
 use rhapsody_agents_catalog::{Described, Parameter, builtin};
 use rhapsody_cib::{Document, Element};
 
-/// Other names of the same, as configurations of before 3.0 have them; without a new name, no longer
-/// of use.
+/// The deprecated options, each with its replacement if it has one. Configurations from before Pacemaker 3.0 use them.
 const DEPRECATED: &[(&str, Option<&str>)] = &[
     ("stonith-enabled", Some("fencing-enabled")),
     ("stonith-action", Some("fencing-action")),
@@ -27,7 +26,7 @@ fn deprecated(name: &str) -> Option<Option<&'static str>> {
     DEPRECATED.iter().find(|(old, _)| *old == name).map(|(_, new)| *new)
 }
 
-/// The options of one kind. Where a device decides by itself there is no default to tell.
+/// Returns the options of one kind. An option whose default depends on the device is listed without one.
 pub fn options(what: Described) -> Vec<Parameter> {
     let mut all = builtin::described(what).parameters.clone();
     for option in &mut all {
@@ -71,8 +70,8 @@ fn list(what: Described) -> List {
     List { name, title, about }
 }
 
-/// `--list-options`; as text, with `all` also what few need.
-pub fn tell(tool: &str, words: &[String], what: Described, all: bool) -> Outcome {
+/// Runs `--list-options`. The text format includes advanced and deprecated options only with `all`.
+pub fn print(tool: &str, words: &[String], what: Described, all: bool) -> Outcome {
     let (list, options) = (list(what), options(what));
     if super::xml::is_wanted(words) {
         return answer(tool, words, |doc, root| {
@@ -116,10 +115,10 @@ fn lines(option: &Parameter, indent: &str) {
     say!("{indent}  * Possible values{by}: {values}");
 }
 
-/// Of the release whose options these are.
+/// The Pacemaker release that these options correspond to.
 const VERSION: &str = "3.0.2";
 
-/// What an agent tells of itself; gives the place of its parameters.
+/// Adds the version and the descriptions to an agent's metadata, and returns its new `parameters` element.
 fn head(doc: &mut Document, agent: Element, long: &str, short: &str) -> Element {
     for (name, text) in [("version", "1.1"), ("longdesc", long), ("shortdesc", short)] {
         let language: &[(&str, &str)] = if name == "version" { &[] } else { &[("lang", "en")] };
@@ -135,11 +134,11 @@ fn parameter(
     option: &Parameter,
     flags: &[(&str, &str)],
     kind: &str,
-    tells_deprecated: bool,
+    marks_deprecated: bool,
 ) {
     let at = add(doc, parameters, "parameter", &[("name", &option.name)]);
     flags.iter().for_each(|(name, value)| doc.set_attr(at, name, value));
-    if let Some(new) = deprecated(&option.name).filter(|_| tells_deprecated) {
+    if let Some(new) = deprecated(&option.name).filter(|_| marks_deprecated) {
         let old = add(doc, at, "deprecated", &[]);
         if let Some(new) = new {
             add(doc, old, "replaced-with", &[("name", new)]);
@@ -158,7 +157,7 @@ fn parameter(
     }
 }
 
-/// The metadata of a program that reads `options`, in the words of OCF.
+/// Returns OCF metadata for a program that has these `options`.
 pub fn metadata(program: &str, about: &str, options: &[Parameter]) -> Document {
     let mut doc = Document::new("resource-agent");
     let root = doc.root();

@@ -1,4 +1,4 @@
-//! `--output-to`, for the tools that answer once.
+//! `--output-to`, for the tools that print their output once.
 
 use super::exit::{Exit, Problem};
 use std::fs::File;

@@ -1,11 +1,12 @@
-//! Where a tool reads and writes: the engine of this node, or the file that `CIB_file` names. The engine
-//! speaks to root and perhaps hacluster; for other users pcsd does, and asks it what they may.
+//! The CIB that a tool reads and writes: that of this node's engine, or the file that `CIB_file` names. Only root, and
+//! possibly hacluster, can connect to the engine. Other users go through pcsd, which forwards the requests that they
+//! are permitted to make.
 
 pub use super::cib_file::shadow_path;
 use super::exit::{Exit, Problem};
 use super::{tickets, transient};
 use crate::live::Live;
-use crate::output::reports::{tell, warn_of_addresses};
+use crate::output::reports::{self, warn_of_addresses};
 use rhapsody_api::core::{ConfigVersion, CoreError, FenceEvent, Request, Response};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::acl::{self, Who};
@@ -21,18 +22,18 @@ use rhapsody_text::input::{self, Kind};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// A change that meets a newer configuration is made again, so often.
+/// The number of attempts for a change that conflicts with a newer configuration.
 const ATTEMPTS: usize = 20;
-const PATIENCE: Duration = Duration::from_secs(24 * 3600);
+const PCSD_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 pub enum Store {
     File(PathBuf),
     Engine(Box<Session>),
-    /// For who is not root.
+    /// The path for users who cannot connect to the engine.
     Pcsd(Live),
 }
 
-/// A file, or `-` for stdin.
+/// Reads a file, or stdin for `-`.
 pub fn read_input(path: &str) -> Result<String, Problem> {
     if path == "-" {
         return input::stdin(Kind::Cib)
@@ -43,7 +44,7 @@ pub fn read_input(path: &str) -> Result<String, Problem> {
 }
 
 impl Store {
-    /// A copy that `crm_shadow` made goes before all.
+    /// Opens the store. A shadow copy (`CIB_shadow`) takes precedence over `CIB_file` and the live cluster.
     pub fn open(program: &str) -> Result<Store, Problem> {
         match std::env::var("CIB_shadow") {
             Ok(name) if !name.is_empty() => Ok(Store::File(shadow_path(&name))),
@@ -67,7 +68,7 @@ impl Store {
         matches!(self, Store::File(_))
     }
 
-    /// The text of the CIB, as far as `CIB_user` may see it.
+    /// Returns the parts of the CIB that the ACLs let `CIB_user` see.
     pub fn text(&mut self) -> Result<String, Problem> {
         let text = self.whole_text()?;
         let Some(user) = user() else { return Ok(text) };
@@ -93,14 +94,14 @@ impl Store {
         }
     }
 
-    /// What is under way first, then the newest; a file knows of none.
+    /// Returns the pending fence actions first, and then the others from newest to oldest. A file has no history.
     pub fn fence_history(&mut self) -> Result<Vec<FenceEvent>, Problem> {
         if self.is_file() {
             return Ok(Vec::new());
         }
-        match self.ask(Request::FenceHistory) {
+        match self.send(Request::FenceHistory) {
             Ok(Response::FenceHistory { events }) => Ok(events),
-            // While the machine is upgraded, an older core knows of none.
+            // During an upgrade, an older core may not support this request.
             Err(ClientError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
             other => Err(unexpected(&other?)),
         }
@@ -111,7 +112,7 @@ impl Store {
         Cib::parse(&text).map_err(|e| Problem::new(Exit::Config, e.to_string()))
     }
 
-    /// Changes the configuration: `change` gets a CIB and edits it.
+    /// Applies `change` to the CIB and stores the result. After a conflict, `change` runs again on the new CIB.
     pub fn change<T>(&mut self, change: impl Fn(&mut Cib) -> Result<T, Problem>) -> Result<T, Problem> {
         let user = user();
         let groups = user.as_deref().map(groups).unwrap_or_default();
@@ -125,7 +126,8 @@ impl Store {
             })?;
             if !self.is_file() {
                 let wanted = new.clone();
-                // The status is not configuration: what can be changed in it has a request of its own.
+                // A patch changes only the configuration. Tickets and transient attributes in the status need their own
+                // requests.
                 let mut requests = tickets::take_changes(&old, &mut new);
                 requests.extend(transient::take_changes(&old, &mut new));
                 let who = Who { user: user.as_deref().unwrap_or_default(), groups: &groups };
@@ -141,8 +143,8 @@ impl Store {
                 }
             }
             let delta = patch::diff(&old, &new).unwrap_or_default();
-            // That there is nothing to change is known only from this node's copy, so the coordinator is asked even
-            // then. Not for an agent: without quorum it would fail to stop its resource.
+            // This node's copy may be stale, so even an empty patch is sent to the DC. Agents are exempt, because
+            // without quorum they would fail to stop their resources.
             let is_empty = delta.is_empty();
             if is_empty && (self.is_file() || std::env::var_os("OCF_RESOURCE_INSTANCE").is_some()) {
                 return Ok(result);
@@ -160,7 +162,7 @@ impl Store {
                     version.num_updates = 0;
                     new.set_version(version);
                     replace(path, &new.to_xml())?;
-                    tell(&rhapsody_ops::misread_since(&old, &new), false);
+                    reports::print(&rhapsody_ops::misread_since(&old, &new), false);
                     return Ok(result);
                 }
                 Store::Engine(_) | Store::Pcsd(_) => {
@@ -168,13 +170,13 @@ impl Store {
                     let base = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
                     let (user, groups) = (user.clone(), groups.clone());
                     let request = Request::Apply { patch: delta, base, force: false, user, groups };
-                    match self.ask(request) {
+                    match self.send(request) {
                         Ok(_) => {
                             if !is_empty && rhapsody_engine::node_state::lacks_quorum(&old) {
                                 eprintln!("Warning: {}", messages::changed_before_quorum().message);
                             }
                             warn_of_policy(&old, &new);
-                            tell(&rhapsody_ops::misread_since(&old, &new), false);
+                            reports::print(&rhapsody_ops::misread_since(&old, &new), false);
                             warn_of_addresses(&old, &new);
                             return Ok(result);
                         }
@@ -182,7 +184,7 @@ impl Store {
                         Err(ClientError::Core(CoreError::NoQuorum)) if is_empty => {
                             return Err(Problem::new(Exit::Quorum, messages::no_quorum_to_be_sure().message));
                         }
-                        // Somebody was faster: make the change from what is there now.
+                        // Another change came first. Retry with the new CIB.
                         Err(ClientError::Core(CoreError::Stale { .. })) => {}
                         Err(e) => return Err(e.into()),
                     }
@@ -192,7 +194,7 @@ impl Store {
         Err(Problem::new(Exit::Timeout, "the configuration changes too fast, try again"))
     }
 
-    /// Changes the status section of a file (live, the core does that by its own requests).
+    /// Changes the status section of a file. In a live cluster, the core does that through specific requests.
     pub fn change_status(&mut self, change: impl Fn(&mut Cib) -> Result<(), Problem>) -> Result<(), Problem> {
         let mut cib = self.cib()?;
         change(&mut cib)?;
@@ -207,7 +209,7 @@ impl Store {
 
     /// The name of this node.
     pub fn local_node(&mut self) -> Result<String, Problem> {
-        // Agents are told where they act; a remote node has no core of its own.
+        // An agent's environment names its node. That is needed on a remote node, which has no core of its own.
         if let Ok(node) = std::env::var("OCF_RESKEY_CRM_meta_on_node")
             && !node.is_empty()
         {
@@ -230,30 +232,30 @@ impl Store {
             }
             _ => {
                 switch_guard().check_request(&request).map_err(refused)?;
-                Ok(self.ask(request)?)
+                Ok(self.send(request)?)
             }
         }
     }
 
-    fn ask(&mut self, request: Request) -> Result<Response, ClientError> {
-        let odd = |text: String| ClientError::Protocol(text);
+    fn send(&mut self, request: Request) -> Result<Response, ClientError> {
+        let protocol_error = |text: String| ClientError::Protocol(text);
         match self {
             Store::Engine(engine) => engine.request(request),
             Store::Pcsd(pcsd) => {
                 let task = pcsd
-                    .run_for(rest::CORE_REQUEST, &Asked { request }, PATIENCE)
+                    .run_for(rest::CORE_REQUEST, &Asked { request }, PCSD_TIMEOUT)
                     .map_err(|error| ClientError::Io(std::io::Error::other(error.to_string())))?;
                 if let Some(report) = task.reports.iter().find(|report| report.is_error()) {
                     return Err(ClientError::Core(CoreError::Denied {
                         text: report.message.message.clone(),
                     }));
                 }
-                match rest::CORE_REQUEST.answer(task.result).map_err(odd)? {
+                match rest::CORE_REQUEST.answer(task.result).map_err(protocol_error)? {
                     Response::Error(error) => Err(ClientError::Core(error)),
                     response => Ok(response),
                 }
             }
-            Store::File(path) => Err(odd(format!("{} is no cluster", path.display()))),
+            Store::File(path) => Err(protocol_error(format!("{} is no cluster", path.display()))),
         }
     }
 }
@@ -278,7 +280,7 @@ fn warn_of_policy(old: &Cib, new: &Cib) {
     }
 }
 
-/// No change may add an error, as the core has it for a live cluster.
+/// Refuses a change that adds a validation error, as the core does for a live cluster.
 fn check(old: &Cib, new: &Cib) -> Result<(), Problem> {
     match new.errors_since(old).first() {
         None => Ok(()),
@@ -297,10 +299,10 @@ fn user() -> Option<String> {
     std::env::var("CIB_user").ok().filter(|name| !name.is_empty())
 }
 
-/// What the system says; ACLs may name groups.
+/// Returns the user's system groups, because ACLs may refer to groups.
 fn groups(user: &str) -> Vec<String> {
-    let asked = std::process::Command::new("id").args(["-Gn", "--", user]).output();
-    let text = asked.ok().filter(|output| output.status.success()).map(|output| output.stdout);
+    let result = std::process::Command::new("id").args(["-Gn", "--", user]).output();
+    let text = result.ok().filter(|output| output.status.success()).map(|output| output.stdout);
     String::from_utf8_lossy(&text.unwrap_or_default()).split_whitespace().map(str::to_owned).collect()
 }
 

@@ -1,4 +1,4 @@
-//! Tickets in the status section of a CIB: what changed between two, for the core.
+//! Converts changes of the tickets in a CIB's status section into requests for the core.
 
 use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, Element};
@@ -15,7 +15,7 @@ fn all(cib: &Cib) -> BTreeMap<String, BTreeMap<String, String>> {
     states(cib).into_iter().filter_map(|e| Some((cib.attr(e, "id")?.to_owned(), attributes(e)))).collect()
 }
 
-/// Requests for the tickets that differ in `new`, which then has those of `old` again.
+/// Returns a request for each ticket that differs in `new`, and resets the tickets of `new` to those of `old`.
 pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
     let (before, after) = (all(old), all(new));
     let mut requests: Vec<Request> = before
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn changed_tickets_are_told_and_are_no_change_of_the_configuration() {
+    fn changed_tickets_become_requests_and_leave_no_patch() {
         let cib = |tickets: &str| {
             let text = format!("<cib><configuration/><status><node_state id='1'/>{tickets}</status></cib>");
             Cib::parse(&text).unwrap()
@@ -63,10 +63,10 @@ mod tests {
         let mut new = cib("<tickets><ticket_state id='T' granted='false'/><ticket_state id='V'/></tickets>");
         let values = BTreeMap::from([("granted".into(), Some("false".into())), ("owner".into(), None)]);
         let set = |ticket: &str, values| Request::SetTicket { ticket: ticket.to_owned(), values };
-        let told = take_changes(&old, &mut new);
-        assert_eq!(told, [set("U", None), set("T", Some(values)), set("V", Some(BTreeMap::new()))]);
+        let requests = take_changes(&old, &mut new);
+        assert_eq!(requests, [set("U", None), set("T", Some(values)), set("V", Some(BTreeMap::new()))]);
         assert_eq!(rhapsody_cib::patch::diff(&old, &new), None);
-        // The first one of all.
+        // The first ticket also creates the `tickets` section.
         let (old, mut new) = (cib(""), cib("<tickets><ticket_state id='T'/></tickets>"));
         assert_eq!(take_changes(&old, &mut new).len(), 1);
         assert_eq!(rhapsody_cib::patch::diff(&old, &new), None);

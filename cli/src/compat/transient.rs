@@ -1,4 +1,5 @@
-//! Transient node attributes that a tool has edited in the status section, as crmsh does for `standby NODE reboot`.
+//! Converts edits of transient node attributes in the status section into requests. crmsh makes such edits for
+//! `standby NODE reboot`.
 
 use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, Element};
@@ -11,9 +12,9 @@ fn values(cib: &Cib, state: Element) -> BTreeMap<&str, &str> {
     node_state::attributes(cib, state).collect()
 }
 
-/// Requests for the attributes that differ in `new`, which then has those of `old` again.
+/// Returns a request for each attribute that differs in `new`, and resets the attributes of `new` to those of `old`.
 ///
-/// Only of a new CIB that was made from the current status: a copy from a file must not bring old values back.
+/// This applies only if `new` has the same version as `old`, because a copy from a file must not restore old values.
 pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
     let mut requests = Vec::new();
     if new.version().num_updates != old.version().num_updates || new.version().base() != old.version().base()
@@ -25,7 +26,7 @@ pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
         let (was, is) = (values(old, before), values(new, after));
         let gone = was.keys().filter(|name| !is.contains_key(*name)).map(|name| (*name, None));
         let set = is.iter().filter(|(name, value)| was.get(*name) != Some(value));
-        // Names with `#` are the engine's own.
+        // Names that begin with `#` are internal to the engine.
         let changes = gone
             .chain(set.map(|(name, value)| (*name, Some(*value))))
             .filter(|(name, _)| !name.starts_with('#'));

@@ -33,7 +33,7 @@ fn passed_on(args: &Args, own: &[&str]) -> Vec<String> {
         .collect()
 }
 
-/// The promotion score of the resource whose agent calls.
+/// Runs `crm_attribute` on the promotion score of the calling agent's resource.
 pub fn crm_master(words: &[String]) -> Outcome {
     let args = Args::parse(&[COMMON, &[('r', "resource", Arg::Yes)]].concat(), words)?;
     if args.has("help") {
@@ -52,7 +52,7 @@ pub fn crm_master(words: &[String]) -> Outcome {
     run(&[fixed, passed_on(&args, &["resource"])].concat())
 }
 
-/// The attribute that keeps resources off a node.
+/// Runs `crm_attribute` on a node's `standby` attribute.
 pub fn crm_standby(words: &[String]) -> Outcome {
     let args = Args::parse(COMMON, words)?;
     if args.has("help") {

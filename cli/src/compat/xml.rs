@@ -1,4 +1,4 @@
-//! `--output-as=xml`: every tool answers with one `<pacemaker-result>`.
+//! `--output-as=xml`, with which every tool prints one `<pacemaker-result>`.
 
 use super::exit::{Exit, Outcome, Problem};
 use rhapsody_cib::{Document, Element};
@@ -10,7 +10,8 @@ pub fn is_wanted(words: &[String]) -> bool {
     value == Some("xml") || words.iter().any(|word| word == "--output-as=xml")
 }
 
-/// Whether we are the system's tools, beside schemas that are older than our XML. pcs validates answers against those.
+/// Returns whether our tools replace the system's, and the installed API schemas are older than our XML. pcs validates
+/// the tools' output against those schemas.
 pub fn has_older_schemas() -> bool {
     let paths = Paths::from_env();
     let schema = |name: &str| paths.at("/usr/share/pacemaker/api").join(name).exists();
@@ -23,12 +24,12 @@ fn request(tool: &str, words: &[String]) -> String {
     [&[tool.to_owned()], words].concat().join(" ")
 }
 
-/// Prints what `fill` puts below the root.
+/// Prints a successful result, with the elements that `fill` adds to its root.
 pub fn answer(tool: &str, words: &[String], fill: impl FnOnce(&mut Document, Element)) -> Outcome {
     answer_with(Exit::Ok, tool, words, fill)
 }
 
-/// The same where another code says what the answer is: that two files differ.
+/// Like [`answer`], with another exit code, such as the one for two files that differ.
 pub fn answer_with(
     exit: Exit,
     tool: &str,
@@ -42,7 +43,7 @@ pub fn answer_with(
     Ok(exit)
 }
 
-pub fn tell_problem(tool: &str, words: &[String], problem: &Problem) {
+pub fn print_problem(tool: &str, words: &[String], problem: &Problem) {
     let errors: Vec<String> = problem.text.lines().map(str::to_owned).collect();
     say_part!("{}", finish_result(result_document(&request(tool, words)), problem.exit as i32, &errors));
 }

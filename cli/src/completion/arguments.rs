@@ -9,7 +9,7 @@ use rhapsody_cib::Cib;
 use rhapsody_rest::{self as rest, Nothing};
 use std::cell::OnceCell;
 
-/// The placeholders and options that stand for existing things, and the kind of their names.
+/// Each kind of existing object, with the placeholders and options that take the name of such an object.
 const KINDS: &[(&str, &[&str])] = &[
     (
         "resources",
@@ -42,25 +42,25 @@ const FILES: &[&str] = &[
     "--token",
 ];
 
-/// A place in a command line.
+/// The position in the command line that is being completed.
 pub struct Position<'a> {
-    /// Without options.
+    /// The words before it, without options.
     words: &'a [&'a str],
-    /// Those that follow the name of the command.
+    /// The words after the name of the command.
     arguments: &'a [&'a str],
     topic: &'a Topic,
     file: Option<&'a str>,
     cib: OnceCell<Option<Cib>>,
-    /// The shell is to add the names of files.
+    /// Whether the shell should also offer file names.
     pub wants_files: bool,
 }
 
-/// Each as the value of `name`.
+/// Turns each value into `name=value`.
 pub fn prefixed(name: &str, values: Vec<Candidate>) -> Vec<Candidate> {
     values.into_iter().map(|(value, about)| (format!("{name}={value}"), about)).collect()
 }
 
-/// The words of `a|b|c`.
+/// Splits `a|b|c` into candidates.
 pub fn listed(words: &str) -> Vec<Candidate> {
     words.split('|').filter(|word| !word.is_empty()).map(|word| (word.to_owned(), String::new())).collect()
 }

@@ -1,14 +1,14 @@
-//! What may stand where somebody is typing: commands, options, names, each with what it is.
+//! Finds the candidates for the word that is being typed: commands, options and names, each with a description.
 
 use super::{arguments, is_one_line};
 use crate::commands::{NOUNS, Noun, Verb};
 use crate::help::{self, Topic};
 use crate::options::{LETTERS, OPTIONS, Takes};
 
-/// A word, and a few words about it.
+/// A word and its short description.
 pub type Candidate = (String, String);
 
-/// Prints candidates for the last word, a line each; `@files` asks the shell for file names.
+/// Prints the candidates for the last word, one on each line. The line `@files` makes the shell add file names.
 pub fn print(words: &[&str]) {
     let (current, before) = words.split_last().unwrap_or((&"", &[]));
     let line = Line::read(before);
@@ -36,7 +36,7 @@ pub fn print(words: &[&str]) {
     }
 }
 
-/// What has been typed before the word in question.
+/// The command line before the word that is being completed.
 #[derive(Default)]
 struct Line<'a> {
     words: Vec<&'a str>,
@@ -74,7 +74,7 @@ impl<'a> Line<'a> {
         NOUNS.iter().find(|noun| Some(&noun.name) == self.words.first())
     }
 
-    /// Verbs that begin with the words typed, and how many of those words are theirs.
+    /// Returns each spelling of each verb of the typed noun.
     fn verbs(&self) -> impl Iterator<Item = (&'static Verb, Vec<&'static str>)> {
         self.noun()
             .into_iter()
@@ -82,7 +82,7 @@ impl<'a> Line<'a> {
             .flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
     }
 
-    /// The longest command that is there already, and the number of its words after the noun.
+    /// Returns the longest verb that has been typed completely, and its number of words.
     fn verb(&self) -> Option<(&'static Verb, usize)> {
         let typed = self.words.get(1..)?;
         let fitting = self.verbs().filter(|(_, words)| typed.starts_with(words));
@@ -90,7 +90,7 @@ impl<'a> Line<'a> {
     }
 }
 
-/// The words that commands go on with.
+/// Returns the words that can continue the name of a command.
 fn next(line: &Line<'_>) -> Vec<Candidate> {
     if line.words.is_empty() {
         return help::first_words()
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn words_go_on_as_commands_do() {
+    fn candidates_follow_the_command_tables() {
         let line = |text: &'static str| Line::read(&text.split_whitespace().collect::<Vec<_>>());
         assert!(words(next(&line(""))).contains(&"resource".to_owned()));
         let after_group = words(next(&line("-f x.xml resource group")));

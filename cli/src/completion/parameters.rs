@@ -19,7 +19,8 @@ const VALUES: &[(&str, &str)] = &[
     ("resource-discovery", "always|never|exclusive"),
 ];
 
-/// `None` if this word of a synopsis has no metadata. `typed` is the part of `words` after the command's name.
+/// Returns `None` if the synopsis word `expected` has no metadata. `typed` is the part of `words` after the command's
+/// name.
 pub fn candidates<'a>(
     expected: &str,
     words: &[&str],
@@ -73,7 +74,8 @@ fn settings(table: &[Setting], current: &str) -> Vec<Candidate> {
     prefixed(name, listed(&values))
 }
 
-/// From the first sentence of a help text such as `As name=value: kind (Mandatory or Optional), id.`
+/// Takes the option names from the first sentence of a help text, such as
+/// `As name=value: kind (Mandatory or Optional), id.`
 pub fn described(about: &str, current: &str) -> Vec<Candidate> {
     let list = about.split_once("name=value: ").map_or("", |(_, list)| list);
     let outside: String =
@@ -100,7 +102,7 @@ fn agent_of(id: &str, cib: &Cib) -> Option<String> {
 }
 
 fn of_agent(agents: &dyn Agents, agent: &str, typed: &[&str], current: &str) -> Option<Vec<Candidate>> {
-    // Asking for metadata runs the agent, so a name from a CIB counts only if it is in the list.
+    // Reading metadata runs the agent, so a name from a CIB is used only if it is an installed agent.
     let name = agents.installed().into_iter().find(|name| name.to_string() == agent || name.kind == agent)?;
     let mut found = assignments(&*agents.metadata(&name).ok()?, typed, current);
     if name.is_stonith() {
@@ -109,7 +111,8 @@ fn of_agent(agents: &dyn Agents, agent: &str, typed: &[&str], current: &str) -> 
     Some(found)
 }
 
-/// `name=` for each parameter that is not set yet or, after the equals sign, its possible values.
+/// Returns `name=` for each parameter that is not set yet. After the equals sign, returns the parameter's possible
+/// values.
 fn assignments(metadata: &Metadata, typed: &[&str], current: &str) -> Vec<Candidate> {
     if let Some((name, _)) = current.split_once('=') {
         let values = match metadata.parameter(name) {

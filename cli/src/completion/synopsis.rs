@@ -78,7 +78,7 @@ fn word(rest: &mut &'static str) -> &'static str {
     word
 }
 
-/// A placeholder for any number of `name=value`.
+/// Returns whether `word` is a placeholder for any number of `name=value` pairs.
 pub fn is_list(word: &str) -> bool {
     word.ends_with(" options>") || matches!(word, "<parameters>" | "<meta>" | "<clone meta>")
 }
@@ -129,7 +129,7 @@ impl Matcher<'_> {
             Some((name, _)) if !name.starts_with('<') => {
                 typed.split_once('=').is_some_and(|(given, _)| given == name)
             }
-            // `<node>[=<score>]` fits with and without.
+            // `<node>[=<score>]` matches with and without a score.
             Some((name, _)) => typed.contains('=') || name.ends_with('['),
             None => match word {
                 "<action>" => is_among(ACTIONS),
@@ -142,7 +142,7 @@ impl Matcher<'_> {
     }
 }
 
-/// The ends of one step or more.
+/// Returns the positions that one or more repetitions of `step` can reach.
 fn repeat(
     starts: &BTreeSet<usize>,
     mut step: impl FnMut(&BTreeSet<usize>) -> BTreeSet<usize>,

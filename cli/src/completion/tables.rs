@@ -16,7 +16,8 @@ pub fn bash() -> String {
             for word in words {
                 next.entry(key.clone()).or_default().insert(word);
                 key = format!("{key} {word}");
-                // Also for words that only begin a command: those of the command that they would run.
+                // A prefix of a command also gets an entry, with the options of the command that the prefix alone would
+                // run.
                 let found = commands::find(&key.split(' ').map(str::to_owned).collect::<Vec<_>>());
                 options.insert(key.clone(), found.iter().flat_map(|verb| verb.options).copied().collect());
             }

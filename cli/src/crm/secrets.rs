@@ -6,7 +6,8 @@ use rhapsody_ops::resource::tree;
 use rhapsody_rest::secrets::SecretName;
 use std::collections::BTreeMap;
 
-/// The old and the new name of each. A parameter keeps its own id when its resource is renamed.
+/// Returns the old and the new name of each such secret. They are matched by the parameter's id, which a rename does
+/// not change.
 pub fn renamed(before: &Cib, after: &Cib) -> Vec<(SecretName, SecretName)> {
     let mut old = by_id(before);
     let moved = by_id(after).into_iter().filter_map(|(id, new)| Some((old.remove(id)?, new)));

@@ -12,12 +12,13 @@ const QUORUM: &[&str] =
 pub fn auth(line: &mut Line) -> Option<Change> {
     line.after("cluster auth")?.first()?;
     line.rename("cluster auth", "host auth");
-    // `host auth` always does what this asked for.
+    // `host auth` always behaves as `--local` requested.
     line.take_flag("--local");
     Some(("cluster auth", "host auth"))
 }
 
-/// Without an option, or with both, it did the work of two commands and is refused.
+/// Rewrites `pcsd clear-auth` with `--local` or `--remote`. With neither or both, it corresponds to two commands and is
+/// refused later.
 pub fn clear_auth(line: &mut Line) -> Option<Change> {
     line.after("pcsd clear-auth")?;
     let (option, change) = match (line.has("--local"), line.has("--remote")) {
@@ -30,7 +31,7 @@ pub fn clear_auth(line: &mut Line) -> Option<Change> {
     Some(change)
 }
 
-/// The settings that were options of `cluster setup --name NAME`.
+/// Rewrites the options of `cluster setup --name NAME` as keyword groups.
 pub fn setup(line: &mut Line) -> Option<Change> {
     line.after("cluster setup").filter(|_| line.has("--name"))?;
     let length = line.words.len();
@@ -40,7 +41,7 @@ pub fn setup(line: &mut Line) -> Option<Change> {
     }
     let kind = line.take_value("--transport");
     let mode = line.take_value("--rrpmode");
-    // Only knet has several links and encrypts them; it does both without being asked.
+    // Only knet supports several links and encryption, and it enables both by default.
     let is_knet = kind.as_deref().is_none_or(|kind| kind == "knet");
     transport.extend(mode.iter().filter(|_| is_knet).map(|mode| format!("link_mode={mode}")));
     let encryption = if is_knet { line.take_value("--encryption") } else { None };
@@ -72,7 +73,7 @@ pub fn setup(line: &mut Line) -> Option<Change> {
     ))
 }
 
-/// `NODE,SECOND-ADDRESS`: the node is named after its first address.
+/// Rewrites `NODE,SECOND-ADDRESS`. The node is named after its first address.
 pub fn ring_addresses(line: &mut Line) -> Option<Change> {
     let (command, words) = line.after_any(&["cluster setup", "cluster node add"])?;
     let first_node = usize::from(command == "cluster setup" && !line.has("--name"));
@@ -101,7 +102,7 @@ pub fn sbd_options(line: &mut Line) -> Option<Change> {
     (line.words.len() > length).then_some(("--watchdog|--device <path>", "watchdog|device=<path>"))
 }
 
-/// The command waits in any case.
+/// Drops `--wait`, because `cluster stop` always waits.
 pub fn stop_wait(line: &mut Line) -> Option<Change> {
     line.after("cluster stop")?;
     line.take_flag("--wait")?;

@@ -11,7 +11,7 @@ pub fn all(line: &mut Line) -> Option<Change> {
     Some(("constraint all", "constraint config --full"))
 }
 
-/// `colocation add A B [SCORE] [OPTIONS]`.
+/// Inserts `with` into `colocation add A B [SCORE] [OPTIONS]`.
 pub fn colocation_without_with(line: &mut Line) -> Option<Change> {
     let [resource, other, rest @ ..] = line.after("constraint colocation add")? else { return None };
     let is_id = |word: &String| word != "with" && !word.contains('=') && values::role(word).is_none();
@@ -23,7 +23,7 @@ pub fn colocation_without_with(line: &mut Line) -> Option<Change> {
     Some(("colocation add <resource> <resource>", "colocation add <resource> with <resource>"))
 }
 
-/// `rsc-role=` and `with-rsc-role=` take the place of a role before the resource.
+/// Moves the values of `rsc-role=` and `with-rsc-role=` before their resources, replacing any role there.
 pub fn colocation_role_options(line: &mut Line) -> Option<Change> {
     let mut words = line.after("constraint colocation add")?.to_vec();
     let mut take = |prefix: &str| {
@@ -35,7 +35,7 @@ pub fn colocation_role_options(line: &mut Line) -> Option<Change> {
     let with = words.iter().position(|word| word == "with")?;
     let names =
         words[with + 1..].iter().take_while(|word| !word.contains('=') && !values::is_score(word)).count();
-    // The later place first, so that the earlier one stays where it is.
+    // Edit the later position first, so that the earlier index stays valid.
     for (role, start, names) in [(with_role, with + 1, names), (role, 0, with)] {
         if let Some(role) = role {
             words.splice(start..start + usize::from(names == 2), [role]);
@@ -57,7 +57,7 @@ pub fn set_roles(line: &mut Line) -> Option<Change> {
     change
 }
 
-/// `order A then B nonsymmetrical`.
+/// Rewrites the keywords in `order A then B symmetrical|nonsymmetrical` as an option.
 pub fn order_symmetry(line: &mut Line) -> Option<Change> {
     let then = line.after("constraint order")?.iter().position(|word| word == "then")? + 2;
     let has_action = ["start", "stop", "promote", "demote"].contains(&line.words.get(then + 1)?.as_str());
@@ -67,7 +67,7 @@ pub fn order_symmetry(line: &mut Line) -> Option<Change> {
     Some(("symmetrical|nonsymmetrical", "symmetrical=true|false"))
 }
 
-/// `location remove ID RESOURCE NODE SCORE`: only the id ever counted.
+/// Rewrites `location remove ID RESOURCE NODE SCORE`, in which pcs used only the id.
 pub fn location_remove(line: &mut Line) -> Option<Change> {
     let [id, _, _, score] = line.after("constraint location remove")? else { return None };
     let id = values::is_score(score).then(|| id.clone())?;
@@ -75,7 +75,7 @@ pub fn location_remove(line: &mut Line) -> Option<Change> {
     Some(("location remove <id> <resource> <node> <score>", "constraint delete <id>"))
 }
 
-/// pcs 0.12 has no command for this, so the current form is our own.
+/// Rewrites `constraint rule add`. pcs 0.12 has no such command, so the current form is our own.
 pub fn rule_add(line: &mut Line) -> Option<Change> {
     let (id, rule) = line.after("constraint rule add")?.split_first()?;
     let arguments = [&[format!("constraint%{id}"), "rule".to_owned()], rule].concat();
@@ -88,7 +88,8 @@ fn rule_start(line: &Line) -> Option<usize> {
     line.after("constraint location")?.get(1).filter(|word| *word == "rule").map(|_| 4)
 }
 
-/// Older versions read every score that was not a number as `pingd`, so only this value meant what it said.
+/// Rewrites `score=pingd`. Older versions of pcs read every non-numeric score as the attribute `pingd`, so no other
+/// value is translated.
 pub fn rule_score(line: &mut Line) -> Option<Change> {
     let start = rule_start(line)?;
     let word =
@@ -97,7 +98,7 @@ pub fn rule_score(line: &mut Line) -> Option<Change> {
     Some(("score=pingd", "score-attribute=pingd"))
 }
 
-/// Dates written like the attributes of `<date_expression>`.
+/// Rewrites dates that are written like the attributes of `<date_expression>`.
 pub fn rule_dates(line: &mut Line) -> Option<Change> {
     let start = rule_start(line)?;
     let mut rewritten: Vec<String> = line.words[..start].to_vec();
@@ -125,7 +126,8 @@ pub fn rule_dates(line: &mut Line) -> Option<Change> {
     })
 }
 
-/// `level delete LEVEL [TARGET] [DEVICE]...`. A single word after `level clear` may be either, so the command decides.
+/// Adds the keywords to `level delete LEVEL [TARGET] [DEVICE]...`. A single word after `level clear` may be a target or
+/// a device, so the command itself resolves it.
 pub fn level_keywords(line: &mut Line) -> Option<Change> {
     let (command, mut words) =
         line.after_any(&["stonith level delete", "stonith level remove", "stonith level clear"])?;

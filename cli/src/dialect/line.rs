@@ -24,9 +24,9 @@ const FORMER_WITH_VALUE: &[&str] = &[
 struct Given {
     name: String,
     value: Option<String>,
-    /// How many words stood before it.
+    /// The number of words before the option.
     position: usize,
-    /// As it was typed: one or two arguments.
+    /// The option as it was typed, in one or two arguments.
     raw: Vec<String>,
 }
 
@@ -112,12 +112,12 @@ impl Line {
         self.options.remove(at).value
     }
 
-    /// The same for an option that may be repeated.
+    /// Removes all occurrences of an option, and returns their values.
     pub fn take_values(&mut self, name: &str) -> Vec<String> {
         std::iter::from_fn(|| self.take_value(name)).collect()
     }
 
-    /// Adds an option unless it is there.
+    /// Adds an option unless it is already present.
     pub fn add(&mut self, name: &str, value: Option<&str>) {
         if !self.has(name) {
             let raw = [name].into_iter().chain(value).map(str::to_owned).collect();
@@ -131,7 +131,7 @@ impl Line {
     }
 }
 
-/// Negative scores are words.
+/// Returns whether the argument is an option. Negative numbers and scores are not.
 fn is_option(argument: &str) -> bool {
     argument.strip_prefix('-').is_some_and(|rest| {
         rest.starts_with(|first: char| !first.is_ascii_digit())

@@ -6,7 +6,8 @@ use super::line::Line;
 const DEFAULTS: &[&str] =
     &["resource defaults", "resource op defaults", "stonith defaults", "stonith op defaults"];
 
-/// `show` printed the status, the configuration or the groups, depending on its arguments.
+/// Rewrites `show`, which in older versions of pcs prints the status, the configuration or the groups, depending on its
+/// arguments.
 pub fn show(line: &mut Line) -> Option<Change> {
     let (noun, rest) = line.after_any(&["resource", "stonith"])?;
     let ids = match rest.split_first() {
@@ -35,7 +36,7 @@ pub fn defaults(line: &mut Line) -> Option<Change> {
     Some(("defaults <name>=<value>", "defaults update <name>=<value>"))
 }
 
-/// The name that the manual of pcs 0.11 gives this option.
+/// Rewrites `--no-check-expired`, which is this option's name in the manual of pcs 0.11.
 pub fn no_check_expired(line: &mut Line) -> Option<Change> {
     line.after_any(DEFAULTS)?;
     line.take_flag("--no-check-expired")?;
@@ -46,11 +47,12 @@ pub fn no_check_expired(line: &mut Line) -> Option<Change> {
 /// Index of the first word after `resource create ID AGENT`.
 const CREATE_OPTIONS: usize = 4;
 
-/// `create ... master [OPTIONS]` and `--master`. The clone keeps the id that later commands of a guide use.
+/// Rewrites `create ... master [OPTIONS]` and `--master`. The clone gets the id `ID-master`, which the later commands
+/// of old guides use.
 pub fn create_master(line: &mut Line) -> Option<Change> {
     let [id, _agent, rest @ ..] = line.after("resource create")? else { return None };
     let clone_id = format!("{id}-master");
-    // After these keywords, `master` is the id of something.
+    // After these keywords, `master` is an id instead of a keyword.
     let is_keyword = |at: &usize| {
         rest[*at] == "master"
             && !rest[..*at]
@@ -92,7 +94,7 @@ pub fn create_clone(line: &mut Line) -> Option<Change> {
     Some(("resource create ... --clone", "resource create ... clone"))
 }
 
-/// `ocf::heartbeat:IPaddr2`, as the status of Pacemaker 1 and 2.0 prints it.
+/// Rewrites `ocf::heartbeat:IPaddr2`, the form that the status of Pacemaker 1 and 2.0 prints.
 pub fn double_colon(line: &mut Line) -> Option<Change> {
     let agent = line.after("resource create")?.get(1)?.strip_prefix("ocf::")?;
     agent.split_once(':').filter(|(provider, kind)| !provider.is_empty() && !kind.is_empty())?;
@@ -100,7 +102,7 @@ pub fn double_colon(line: &mut Line) -> Option<Change> {
     Some(("ocf::<provider>:<type>", "ocf:<provider>:<type>"))
 }
 
-/// `resource master [CLONE] RESOURCE [OPTIONS]`.
+/// Rewrites `resource master [CLONE] RESOURCE [OPTIONS]`.
 pub fn master(line: &mut Line) -> Option<Change> {
     let rest = line.after("resource master")?.iter().filter(|word| *word != "meta").cloned();
     let (options, ids): (Vec<String>, Vec<String>) = rest.partition(|word| word.contains('='));
@@ -117,7 +119,8 @@ pub fn master(line: &mut Line) -> Option<Change> {
     Some(("resource master", "resource promotable"))
 }
 
-/// `masters=` without a value removes the old attribute, and `--force` writes it: both stay.
+/// Rewrites `masters=N`. The line is unchanged for an empty value, which removes the old attribute, and with `--force`,
+/// which writes it.
 pub fn bundle_masters(line: &mut Line) -> Option<Change> {
     line.after("resource bundle").filter(|_| !line.has("--force"))?;
     let is_next_part = |word: &str| ["network", "port-map", "storage-map", "meta"].contains(&word);
@@ -138,14 +141,14 @@ pub fn bundle_reset_type(line: &mut Line) -> Option<Change> {
     Some(("bundle reset ... container <type>", "bundle reset ... container"))
 }
 
-/// Only the `move` that left a constraint behind had a lifetime.
+/// Rewrites `move` with a lifetime, which only the form that leaves a constraint behind accepts.
 pub fn move_with_lifetime(line: &mut Line) -> Option<Change> {
     line.after("resource move")?.iter().find(|word| word.starts_with("lifetime="))?;
     line.rename("resource move", "resource move-with-constraint");
     Some(("resource move ... lifetime=", "resource move-with-constraint ... lifetime="))
 }
 
-/// `failcount show|reset RESOURCE [NODE [OPERATION [INTERVAL]]]`.
+/// Rewrites `failcount show|reset RESOURCE [NODE [OPERATION [INTERVAL]]]`.
 pub fn failcount(line: &mut Line) -> Option<Change> {
     let (command, rest) = line.after_any(&["resource failcount reset", "resource failcount show"])?;
     let positional = rest.iter().skip(1).take_while(|word| !word.contains('=')).count();

@@ -13,7 +13,7 @@ pub struct Page {
     pub text: String,
 }
 
-/// `rhapsody man ...`; returns the exit code.
+/// Runs `rhapsody man ...` and returns the exit code.
 pub fn run(words: &[String]) -> u8 {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let done = match words[..] {
@@ -26,7 +26,7 @@ pub fn run(words: &[String]) -> u8 {
         [name] => print(name),
         _ => Err("give one page, or --install and a directory".to_owned()),
     };
-    done.map_or_else(|problem| crate::failure::Failure::Message(problem).tell(), |()| 0)
+    done.map_or_else(|problem| crate::failure::Failure::Message(problem).report(), |()| 0)
 }
 
 fn print(name: &str) -> Result<(), String> {
@@ -138,8 +138,8 @@ impl Page {
     }
 }
 
-/// Escapes text, so that no line is a request and dashes and quotes can be pasted into a shell. A long
-/// list of alternatives may break after a bar.
+/// Escapes text, so that no line is read as a roff request, and dashes and quotes can be pasted into a shell. A long
+/// list of alternatives may break after a `|`.
 fn roff(text: &str) -> String {
     let text = text.replace('\\', "\\e").replace('-', "\\-").replace('"', "\\(dq").replace('\'', "\\(aq");
     let text = text.replace('|', "|\\:");

@@ -1,5 +1,5 @@
-//! Help for every command. One [`Topic`] a command feeds `--help`, the manual pages, the reference in
-//! `docs/` and completion.
+//! Help for every command. Each command has one [`Topic`], which is the source of `--help`, the manual pages, the
+//! reference in `docs/` and completion.
 //!
 //! The texts are in `cli/help` ([`source`]). Which options a command takes comes from its table row, so
 //! that help cannot disagree with the parser.
@@ -15,14 +15,14 @@ pub mod text;
 use crate::commands::{NOUNS, Noun, Verb};
 use source::{Entry, File, Term};
 
-/// All that is said about one command.
+/// The help of one command.
 #[derive(Debug, Default)]
 pub struct Topic {
-    /// `rhapsody resource delete|remove`
+    /// The command's name, such as `rhapsody resource delete|remove`.
     pub command: String,
-    /// What follows the command, without options.
+    /// The arguments that follow the command, without options.
     pub synopsis: &'static str,
-    /// The command for which this one is another name.
+    /// The command that this one is an alias of.
     pub same_as: Option<String>,
     pub paragraphs: Vec<&'static str>,
     pub arguments: Vec<Term>,
@@ -93,13 +93,13 @@ impl Topic {
     }
 }
 
-/// What follows the words of a command, without options.
+/// Returns the arguments that follow a command, without options.
 #[cfg(test)]
 pub fn synopsis(noun: &str, verb: &Verb) -> &'static str {
     NOUNS.iter().find(|known| known.name == noun).map_or("", |noun| Topic::of(noun, verb).synopsis)
 }
 
-/// What a noun is for, in a few words.
+/// Returns the one-line description of a noun.
 pub fn about(noun: &Noun) -> &'static str {
     File::of(noun.name).about
 }
@@ -115,7 +115,7 @@ pub fn others() -> Vec<(&'static str, Topic)> {
     standalone("others", |words| command_of(words, ""))
 }
 
-/// The daemons and their settings.
+/// The topics of the daemons and their settings.
 pub fn programs() -> Vec<(&'static str, Topic)> {
     standalone("programs", str::to_owned)
 }
@@ -128,7 +128,7 @@ fn standalone(name: &str, command: fn(&str) -> String) -> Vec<(&'static str, Top
         .collect()
 }
 
-/// Every word that a command line can begin with and what it is for, in alphabetical order.
+/// Returns every word that can begin a command line, with its description, in alphabetical order.
 pub fn first_words() -> Vec<Term> {
     let others = others().into_iter().map(|(name, topic)| (name, topic.summary().trim_end_matches('.')));
     let mut all: Vec<Term> = NOUNS.iter().map(|noun| (noun.name, about(noun))).chain(others).collect();
@@ -159,12 +159,12 @@ pub fn global_options() -> Vec<Term> {
     NAMES.iter().filter_map(|name| option(name)).collect()
 }
 
-/// How an option is written and what it does, where no command says more.
+/// Returns an option's spelling and its general description, which a command may override.
 pub fn option(name: &str) -> Option<Term> {
     File::of("common").terms.iter().copied().find(|(term, _)| name_of(term) == name)
 }
 
-/// The `<...>` of a synopsis.
+/// Returns the `<...>` placeholders of a synopsis.
 pub fn placeholders(synopsis: &str) -> impl Iterator<Item = &str> {
     synopsis
         .split_inclusive('>')
@@ -172,7 +172,7 @@ pub fn placeholders(synopsis: &str) -> impl Iterator<Item = &str> {
         .filter_map(|part| Some(&part[part.rfind('<')?..]))
 }
 
-/// An option without the name of its value; an argument as it is.
+/// Strips the value's placeholder from an option. An argument is returned unchanged.
 pub fn name_of(term: &str) -> &str {
     if term.starts_with('-') { term.split([' ', '[']).next().unwrap_or(term) } else { term }
 }

@@ -46,7 +46,7 @@ pub struct Entry {
 }
 
 impl File {
-    /// An unknown name gives an empty file; a test makes sure that no command has one.
+    /// Returns the parsed help file. An unknown name gives an empty one, and a test checks that every command has help.
     pub fn of(name: &str) -> &'static File {
         static PARSED: [OnceLock<File>; FILES.len() + 1] = [const { OnceLock::new() }; FILES.len() + 1];
         let at = FILES.iter().position(|(known, _)| *known == name).unwrap_or(FILES.len());

@@ -1,3 +1,5 @@
+//! Checks that the help texts are complete, agree with the command tables, and are formatted correctly.
+
 use super::*;
 use crate::options::{OPTIONS, Options};
 use std::process::{Command, Stdio};
@@ -63,7 +65,7 @@ fn every_example_calls_its_command_with_options_that_it_takes() {
             let words = crate::shell::commands(call).unwrap().remove(0).words;
             let (options, words) = Options::parse(words).unwrap();
             let found = crate::commands::find(&words).map(|found| found.words);
-            if found != Some(verb.words) || options.beyond(verb.options).next().is_some() {
+            if found != Some(verb.words) || options.unsupported(verb.options).next().is_some() {
                 wrong.push(format!("{}: {example}", topic.command));
             }
         }

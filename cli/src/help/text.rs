@@ -17,7 +17,7 @@ const FIRST_STEPS: &str = "  rhapsody host auth n1 n2 n3 -u hacluster
   rhapsody cluster check
 ";
 
-/// Every first word of a command, by what it is for.
+/// The first words of all commands, grouped by task for the overview.
 const TASKS: &[(&str, &str)] = &[
     ("Watch and troubleshoot", "status log explain simulate"),
     ("Run services", "resource constraint tag node property alert"),
@@ -46,7 +46,7 @@ pub fn help(words: &[&str]) -> String {
     }
 }
 
-/// What follows an error in the arguments of a command.
+/// Returns the text that follows an error in a command's arguments.
 pub fn usage(topic: &Topic) -> String {
     let command = super::first_spelling(&topic.command);
     let hint = fill(&format!("'{command} --help' describes the arguments, with examples."), "", "");
@@ -118,7 +118,7 @@ fn usage_line(usage: &str) -> String {
     lines.join("\n") + "\n"
 }
 
-/// An example as lines that a shell takes as one command.
+/// Wraps an example with backslashes, so that a shell reads it as one command.
 pub fn example_lines(example: &str, width: usize) -> Vec<String> {
     let mut lines = wrap(example, width - 2, "", "    ", &[('\'', '\'')]);
     let continued = lines.len().saturating_sub(1);

@@ -1,4 +1,4 @@
-//! Why pcsd could not be asked, and what to type next.
+//! The errors of a request to pcsd. Most messages also tell the user what to do next.
 
 use std::path::PathBuf;
 

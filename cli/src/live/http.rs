@@ -12,7 +12,7 @@ use ureq::unversioned::transport::{
 };
 use ureq::{Agent, Error};
 
-/// No answer of ours is longer; a longer one is somebody else's server.
+/// pcsd never sends a longer response, so a longer one comes from some other server.
 const BODY_BYTES_MAX: u64 = 256 << 20;
 
 #[derive(Debug)]
@@ -22,7 +22,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// What the server says about an error: the message of a JSON answer, else the text.
+    /// Returns the server's error message from a JSON body, or else the beginning of the body.
     pub fn message(&self) -> String {
         if let Ok(value) = serde_json::from_slice::<serde_json::Value>(&self.body) {
             for key in ["error_message", "http_error", "status_msg"] {
@@ -37,7 +37,7 @@ impl Answer {
     }
 }
 
-/// What is posted.
+/// A POST request.
 pub struct Post<'a> {
     pub path: &'a str,
     /// `application/json`, or a form.
@@ -56,7 +56,7 @@ pub trait Stream: Read + Write + Debug + Send + Sync + 'static {}
 
 impl<S: Read + Write + Debug + Send + Sync + 'static> Stream for S {}
 
-/// Writes a POST and reads the answer to its end.
+/// Sends a POST request and reads the whole response.
 pub fn post(stream: impl Stream, post: &Post) -> io::Result<Answer> {
     exchange(Box::new(stream), post).map_err(|error| match error {
         Error::Io(error) => error,
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_is_read_by_length_by_chunks_and_to_the_end() {
+    fn a_body_is_delimited_by_length_chunks_or_end_of_stream() {
         let a = parse("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nokXX").unwrap();
         assert_eq!((a.status, a.body.as_slice()), (200, b"ok".as_slice()));
         let a = parse(
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_or_foreign_answer_is_an_error_and_not_half_a_result() {
+    fn a_truncated_or_malformed_response_is_an_error() {
         for text in [
             "",
             "SSH-2.0-OpenSSH\r\n",
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn the_message_of_an_error_is_the_servers_own() {
+    fn the_error_message_comes_from_the_json_body() {
         let a =
             parse("HTTP/1.1 400 Bad\r\n\r\n{\"http_code\":400,\"error_message\":\"Malformed JSON data.\"}")
                 .unwrap();

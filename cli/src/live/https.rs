@@ -26,7 +26,7 @@ impl Peer {
         if destinations.is_empty() {
             destinations.push(Destination { addr: name.to_owned(), port: PORT });
         }
-        // A token is never sent to a certificate nobody has vouched for.
+        // A token is sent only to a host whose certificate has been pinned.
         let Some(pin) = host.cert_sha256.clone() else {
             return Err(LiveError::NotAuthenticated { host: name.to_owned() });
         };
@@ -40,8 +40,8 @@ impl Peer {
     }
 }
 
-/// Logs in with a password: the token, and the SHA-256 of the certificate that was shown. With a
-/// `pin`, no password goes to another certificate.
+/// Logs in with a password. Returns the token, and the SHA-256 fingerprint of the server's certificate. With a `pin`,
+/// the password is sent only to that certificate.
 pub fn login(
     name: &str,
     destinations: &[Destination],
@@ -72,8 +72,8 @@ pub fn login(
 
 type Stream = StreamOwned<ClientConnection, TcpStream>;
 
-/// The addresses of a host are tried in order: the first that shows a certificate is the host, and
-/// nothing was sent to it yet but the handshake. With the fingerprint of what it showed.
+/// Connects to the first of the host's addresses that completes a TLS handshake, and sends nothing else. Also returns
+/// the fingerprint of the server's certificate.
 fn connect(
     name: &str,
     destinations: &[Destination],
@@ -86,19 +86,19 @@ fn connect(
         let authorities = rhapsody_host::Paths::from_env().site_authorities();
         let trust = rhapsody_tls::Trust::new(pin, authorities, name, &destination.addr);
         let (config, seen) = trust.client_config().map_err(|e| bad(&e))?;
-        // The verifier has its own list of names, so any will do here.
+        // The verifier has its own list of names, so the server name does not matter here.
         let server = ServerName::try_from(destination.addr.clone())
             .or_else(|_| ServerName::try_from("localhost"))
             .map_err(|e| bad(&e))?;
         let tls = ClientConnection::new(Arc::new(config), server).map_err(|e| bad(&e))?;
-        let shaken = tcp(destination, timeout).and_then(|stream| {
+        let handshake = tcp(destination, timeout).and_then(|stream| {
             let mut stream = StreamOwned::new(tls, stream);
             while stream.conn.is_handshaking() {
                 stream.conn.complete_io(&mut stream.sock)?;
             }
             Ok(stream)
         });
-        match shaken {
+        match handshake {
             Ok(stream) => return Ok((stream, seen.take())),
             Err(e) if rhapsody_tls::is_wrong_pin(&e) => {
                 let (known, shown) = (pin.unwrap_or_default().to_owned(), seen.take().unwrap_or_default());
@@ -139,7 +139,7 @@ fn tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpStream> {
     Err(last)
 }
 
-/// The request was under way: it is not sent again.
+/// Converts an error that occurred during a request. The request may have arrived, so it is not retried.
 fn failed(name: &str, timeout: Duration, error: &io::Error) -> LiveError {
     match error.kind() {
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => {
@@ -160,16 +160,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_password_travels_as_it_was_typed() {
+    fn special_characters_in_a_password_are_encoded() {
         assert_eq!(login_form("u", "a&b=c+ ü%"), "username=u&password=a%26b%3Dc%2B+%C3%BC%25");
     }
 
     #[test]
     fn a_closed_port_is_unreachable_and_says_what_to_check() {
-        // Bound and dropped: nobody listens there.
+        // The listener is dropped at once, so the port is closed.
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        let there = [Destination { addr: "127.0.0.1".into(), port }];
-        let e = login("n1", &there, None, "u", "p").unwrap_err();
+        let destinations = [Destination { addr: "127.0.0.1".into(), port }];
+        let e = login("n1", &destinations, None, "u", "p").unwrap_err();
         assert!(matches!(e, LiveError::Unreachable { .. }), "{e}");
         assert!(e.to_string().contains("rhapsody-pcsd runs there"), "{e}");
     }

@@ -1,5 +1,5 @@
-//! Whose tokens this user has. Root's file belongs to pcsd and is only read here; the file of another user
-//! (`~/.rhapsody/known-hosts`) is ours.
+//! The hosts for which this user has tokens. Root's file belongs to pcsd and is only read here. The CLI manages the
+//! file of any other user (`~/.rhapsody/known-hosts`).
 
 use super::{LiveError, is_root};
 use rhapsody_host::Paths;
@@ -27,13 +27,14 @@ pub fn load() -> Result<HostsFile, LiveError> {
     })
 }
 
-/// In a folder that nobody else can look into.
+/// Writes the file, and creates its directory with access for the owner only.
 pub fn save(mut file: HostsFile) -> Result<(), LiveError> {
     let path = own_path()?;
     file.data_version += 1;
-    let folder =
-        path.parent().map_or(Ok(()), |folder| DirBuilder::new().recursive(true).mode(0o700).create(folder));
-    folder
+    let directory = path
+        .parent()
+        .map_or(Ok(()), |directory| DirBuilder::new().recursive(true).mode(0o700).create(directory));
+    directory
         .and_then(|()| file.write(&path))
         .map_err(|e| LiveError::KnownHosts { text: format!("cannot write {}: {e}", path.display()) })
 }

@@ -1,9 +1,8 @@
-//! Where a command acts when it is not given a file: the local `rhapsody-pcsd` over its unix
-//! socket, or a `rhapsody-pcsd` over HTTPS with a token and a pinned certificate
-//! (`--host NODE`, or a user who has logged in).
+//! The client of `rhapsody-pcsd`. It uses the local unix socket, or HTTPS with a token and a pinned certificate (for
+//! `--host NODE`, or for a user who has logged in).
 //!
-//! It only carries `POST /api/v2/task/run` and log-ins. What a command means is decided on the
-//! other side; what its reports look like is decided by `report.rs`.
+//! It only carries `POST /api/v2/task/run` and logins. pcsd implements the commands, and `output/reports.rs` formats
+//! their reports.
 
 mod error;
 mod http;
@@ -23,15 +22,15 @@ use serde_json::Value;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The port of pcsd where nothing else was said.
+/// The default port of pcsd.
 pub use rhapsody_host::known_hosts::DEFAULT_PORT as PORT;
 pub fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
-/// Where the requests go.
+/// The pcsd that receives the requests.
 pub enum Live {
-    /// The local pcsd; its identity is the file system's business.
+    /// The local pcsd. The permissions of the socket's path guarantee its identity.
     Socket(PathBuf),
     Https(https::Peer),
 }
@@ -60,14 +59,14 @@ impl Live {
         }
     }
 
-    /// A named host: a name in known-hosts, or the address it was authenticated with.
+    /// The pcsd of a host in known-hosts, given by its name or by the address that it was authenticated with.
     pub fn host(name: &str) -> Result<Live, LiveError> {
         let known = known_hosts::load()?;
         let entry = known.find(name).ok_or_else(|| LiveError::NotAuthenticated { host: name.to_owned() })?;
         Ok(Live::Https(https::Peer::new(name, entry)?))
     }
 
-    /// Runs one command and returns its reports and result; bounded by how long it may take.
+    /// Runs one command with a timeout, and returns its reports and result.
     pub fn run_for<R: Serialize, T>(
         &self,
         call: Call<R, T>,
@@ -99,7 +98,7 @@ impl Live {
         }
     }
 
-    /// For messages.
+    /// The host's name for error messages.
     pub fn name(&self) -> String {
         match self {
             Live::Socket(_) => "localhost".to_owned(),

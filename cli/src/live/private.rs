@@ -1,4 +1,4 @@
-//! A pcsd of this process's own, for a cluster that runs without ours, such as one that pcs has set up.
+//! Runs pcsd as a child of this process, for a cluster that runs without our pcsd, such as one that pcs has set up.
 
 use super::LiveError;
 use super::http::Answer;
@@ -12,7 +12,8 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// They end when this process does. The progress display needs a second one while a command runs.
+/// The idle child processes, which end when this process does. The progress display needs a second one while a command
+/// runs.
 static IDLE: Mutex<Vec<Server>> = Mutex::new(Vec::new());
 
 struct Server {
@@ -24,7 +25,7 @@ pub fn is_possible() -> bool {
     super::is_root() && !Capabilities::of(rhapsody_engine::detect(&Paths::from_env())).needs_pcsd
 }
 
-/// `command` is the JSON of a task.
+/// Runs a task in a child pcsd. `command` is the task's JSON.
 pub fn run(command: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
     let idle = || IDLE.lock().unwrap_or_else(PoisonError::into_inner);
     let exchange = || {
@@ -50,7 +51,7 @@ impl Server {
             .stdin(OwnedFd::from(theirs.try_clone()?))
             .stdout(OwnedFd::from(theirs))
             .stderr(Stdio::piped())
-            // It has to survive Ctrl-C, to take temporary changes back.
+            // The child must survive Ctrl-C, so that it can roll back temporary changes.
             .process_group(0)
             .spawn()?;
         Ok(Server { child, stream: BufReader::new(ours) })

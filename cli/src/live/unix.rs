@@ -1,4 +1,4 @@
-//! The local pcsd by its unix socket.
+//! Requests to the local pcsd over its unix socket.
 
 use super::http::{self, Answer, Post};
 use super::{LiveError, private};

@@ -1,8 +1,8 @@
-//! Commands as text that a shell can run.
+//! Quotes and joins commands, so that a shell can run them.
 
 use rhapsody_text::printable::is_unprintable;
 
-/// A word quoted for a shell when it needs it.
+/// Quotes a word for a shell if necessary.
 pub fn quote(word: &str) -> String {
     let safe = |c: char| c.is_ascii_alphanumeric() || "@%+=:,./-_".contains(c);
     if !word.is_empty() && word.chars().all(safe) {
@@ -15,8 +15,8 @@ pub fn quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', "'\"'\"'"))
 }
 
-/// The same for a word that holds a pattern: pcs leaves `*`, `?` and brackets to the shell, which
-/// has no file of such a name to put there.
+/// Like [`quote`], but leaves `*`, `?`, `^` and brackets unquoted, as pcs does. No file is likely to match such a
+/// pattern, so the shell passes it on unchanged.
 pub fn quote_but_patterns(word: &str) -> String {
     let bare: String = word.chars().filter(|c| !"*?[]^".contains(*c)).collect();
     if !bare.is_empty() && quote(&bare) == bare { word.to_owned() } else { quote(word) }
@@ -27,12 +27,12 @@ pub fn pair(name: &str, value: &str) -> String {
     quote(&format!("{name}={value}"))
 }
 
-/// Lines of one command, joined with backslashes.
+/// Joins the lines of one command with backslashes.
 pub fn join_lines(lines: &[String]) -> String {
     lines.join(" \\\n")
 }
 
-/// Commands one after the other.
+/// Joins commands with semicolons and newlines.
 pub fn join_commands(commands: &[Vec<String>]) -> String {
     commands.iter().map(|lines| join_lines(lines)).collect::<Vec<_>>().join(";\n")
 }

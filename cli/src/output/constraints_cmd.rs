@@ -1,11 +1,11 @@
-//! Constraints as the commands that make them.
+//! Formats constraints as the commands that create them.
 
 use super::cmd::{pair, quote};
 use super::constraints_text::{Options, order_options, push, set_options};
 use super::resources_cmd::Commands;
 use rhapsody_ops::dto::constraints::{Constraints, Set};
 
-/// Commands for all constraints; what cannot be said in a command is told and left out.
+/// Returns the commands for all constraints. A constraint that no command can express is left out with a warning.
 pub fn all(constraints: &Constraints) -> Commands {
     let mut out = Commands::default();
     for found in &constraints.location {
@@ -116,7 +116,7 @@ fn location(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Location
     }
     for (position, rule) in attributes.rules.iter().enumerate() {
         let mut options: Vec<String> = vec![pair("id", &rule.id)];
-        // The constraint's own id is free for the first rule only.
+        // Only the first rule's constraint can use the original id.
         if position == 0 {
             options.push(pair("constraint-id", id));
         }

@@ -5,7 +5,7 @@ use rhapsody_ops::dto::constraints::{
     Colocation, Constraints, Location, LocationAttributes, Order, OrderAttributes, Set, Ticket,
 };
 
-/// Shows ids too.
+/// Whether ids are shown (`--full`).
 #[derive(Clone, Copy)]
 pub struct Full(pub bool);
 
@@ -15,11 +15,11 @@ impl Full {
     }
 }
 
-fn truth(value: bool) -> String {
+fn bool_digit(value: bool) -> String {
     if value { "1" } else { "0" }.to_owned()
 }
 
-/// All sections that are not empty.
+/// Formats all sections that are not empty.
 pub fn all(constraints: &Constraints, full: Full) -> Vec<String> {
     let mut lines = Vec::new();
     let mut section = |title: &str, items: Vec<Vec<String>>| {
@@ -153,7 +153,7 @@ pub fn location(location: &Location, full: Full) -> Vec<String> {
     lines
 }
 
-/// `prefers` or `avoids`, and how much.
+/// Returns `prefers` or `avoids`, and the score without its sign.
 pub fn preference(score: &str) -> (&'static str, String) {
     match score.strip_prefix('-') {
         Some(score) => ("avoids", score.to_owned()),
@@ -193,8 +193,8 @@ pub fn colocation(colocation: &Colocation, full: Full) -> Vec<String> {
 
 pub fn order_options(attributes: &OrderAttributes) -> Options {
     let mut options = Vec::new();
-    push(&mut options, "symmetrical", attributes.symmetrical.map(truth));
-    push(&mut options, "require-all", attributes.require_all.map(truth));
+    push(&mut options, "symmetrical", attributes.symmetrical.map(bool_digit));
+    push(&mut options, "require-all", attributes.require_all.map(bool_digit));
     push(&mut options, "score", attributes.score.clone());
     push(&mut options, "kind", attributes.kind.clone());
     options
@@ -230,8 +230,8 @@ pub fn ticket(ticket: &Ticket, full: Full) -> Vec<String> {
 /// Options of a resource set in the order in which they are shown.
 pub fn set_options(set: &Set) -> Options {
     let mut options = Vec::new();
-    push(&mut options, "sequential", set.sequential.map(truth));
-    push(&mut options, "require-all", set.require_all.map(truth));
+    push(&mut options, "sequential", set.sequential.map(bool_digit));
+    push(&mut options, "require-all", set.require_all.map(bool_digit));
     push(&mut options, "ordering", set.ordering.clone());
     push(&mut options, "action", set.action.clone());
     push(&mut options, "role", set.role.clone());
@@ -240,7 +240,7 @@ pub fn set_options(set: &Set) -> Options {
     options
 }
 
-/// A constraint made of sets.
+/// Formats a constraint that has resource sets.
 pub fn set_constraint(id: &str, options: Options, sets: &[Set], full: Full) -> Vec<String> {
     let named = |title: &str, id: &str| if full.0 { format!("{title}: {id}") } else { format!("{title}:") };
     let mut lines = vec![named("Set Constraint", id)];
@@ -261,7 +261,7 @@ fn target_of(location: &Location) -> String {
     }
 }
 
-/// Location constraints sorted by resource.
+/// Formats the location constraints, grouped by resource.
 pub fn by_resource(constraints: &Constraints, ids: &[String], full: Full) -> Vec<String> {
     let mut targets: Vec<String> = Vec::new();
     let (plain, patterns): (Vec<&Location>, Vec<&Location>) =
@@ -325,7 +325,7 @@ fn titled(lines: Vec<String>) -> Vec<String> {
     all
 }
 
-/// Location constraints sorted by node; true when some with rules were left out.
+/// Formats the location constraints, grouped by node. The flag is true if constraints with rules were left out.
 pub fn by_node(constraints: &Constraints, ids: &[String], full: Full) -> (Vec<String>, bool) {
     let mut nodes: Vec<&String> = Vec::new();
     for node in constraints.location.iter().filter_map(|found| found.attributes.node.as_ref()) {
@@ -358,6 +358,6 @@ pub fn by_node(constraints: &Constraints, ids: &[String], full: Full) -> (Vec<St
             }
         }
     }
-    let ruled = constraints.location.iter().any(|found| !found.attributes.rules.is_empty());
-    (titled(lines), ruled)
+    let has_rules = constraints.location.iter().any(|found| !found.attributes.rules.is_empty());
+    (titled(lines), has_rules)
 }

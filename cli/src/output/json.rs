@@ -1,4 +1,4 @@
-//! JSON as pcs prints it: one line, blanks after `,` and `:`, nothing beyond ASCII.
+//! JSON as pcs prints it: on one line, with spaces after `,` and `:`, and with non-ASCII characters escaped.
 
 use serde::Serialize;
 use serde_json::ser::{CharEscape, Formatter, Serializer};
@@ -54,12 +54,12 @@ impl Formatter for Spaced {
 pub fn line(value: &impl Serialize) -> String {
     let mut out = Vec::new();
     let mut serializer = Serializer::with_formatter(&mut out, Spaced);
-    // Our answers are maps with text keys: writing them to memory cannot fail.
+    // All our maps have string keys, so serializing to memory cannot fail.
     let _ = value.serialize(&mut serializer);
     String::from_utf8(out).unwrap_or_default()
 }
 
-/// JSON for people: a line for each value, indented by two.
+/// Indented JSON, with one value on each line.
 pub fn pretty(value: &impl Serialize) -> String {
     serde_json::to_string_pretty(value).unwrap_or_default()
 }

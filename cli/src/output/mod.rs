@@ -1,4 +1,4 @@
-//! Answers as text, JSON or commands; reports as lines on stderr.
+//! Formats results as text, JSON or commands, and reports as lines on stderr.
 
 pub mod cmd;
 pub mod constraints_cmd;

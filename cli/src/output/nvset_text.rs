@@ -4,12 +4,12 @@ use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::dto::rule::{DatePart, Expression, Options};
 use rhapsody_ops::values::quoted_word;
 
-/// Lines indented by two blanks more.
+/// Indents the non-empty lines by two spaces.
 pub fn indent(lines: Vec<String>) -> Vec<String> {
     lines.into_iter().map(|line| if line.is_empty() { line } else { format!("  {line}") }).collect()
 }
 
-/// `name=value`, quoted where people need it.
+/// Formats `name=value`, with quotes where it would otherwise be ambiguous.
 pub fn pair(name: &str, value: &str) -> String {
     format!("{}={}", quoted_word(name), quoted_word(value))
 }
@@ -43,13 +43,13 @@ pub fn block(title: &str, block: &Nvset) -> Vec<String> {
     lines
 }
 
-/// All blocks below a title; expired ones only when they are wanted.
+/// Formats each block that has attributes or a rule below a title.
 pub fn blocks(title: &str, all: &[Nvset]) -> Vec<String> {
     let shown = |found: &&Nvset| !found.nvpairs.is_empty() || found.rule.is_some();
     all.iter().filter(shown).flat_map(|found| block(title, found)).collect()
 }
 
-/// A rule, with ids or without.
+/// Formats a rule, with its ids if `ids` is true.
 pub fn rule(rule: &Expression, ids: bool) -> Vec<String> {
     let state = match rule.in_effect.as_str() {
         "EXPIRED" => " (expired)",

@@ -7,8 +7,8 @@ use rhapsody_engine::link_addresses::ServiceAddresses;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-/// Prints what a command told; debug reports only when asked for.
-pub fn tell(reports: &[Report], debug: bool) {
+/// Prints a command's reports. Debug reports are printed only if `debug` is true.
+pub fn print(reports: &[Report], debug: bool) {
     for report in reports {
         if (report.severity.level != Level::Debug || debug)
             && !is_only_for_pcs(report)
@@ -19,7 +19,8 @@ pub fn tell(reports: &[Report], debug: bool) {
     }
 }
 
-/// The old names of roles stay valid here, and meta attributes are checked by every command.
+/// Returns whether to hide a report that applies only under the name `pcs`. In Rhapsody the old role names stay valid,
+/// and every command checks meta attributes.
 fn is_only_for_pcs(report: &Report) -> bool {
     let message = &report.message;
     let is_old_role = report.severity.level == Level::Deprecation
@@ -30,8 +31,8 @@ fn is_only_for_pcs(report: &Report) -> bool {
     (is_old_role || is_checked_here) && !crate::version::is_called_pcs()
 }
 
-/// A command such as `config` makes many reads, and each of them warns. A held change is checked on its copy, and
-/// again by pcsd.
+/// Returns whether this warning has already been printed. A command such as `config` makes many reads, and each of them
+/// warns. A held change is checked on its copy, and again by pcsd.
 fn is_repeated(report: &Report) -> bool {
     static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     let message = &report.message;
@@ -43,27 +44,28 @@ fn is_repeated(report: &Report) -> bool {
     !WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert(key)
 }
 
-/// For a change of this host's cluster that pcsd does not check.
+/// Warns of conflicts of newly added service addresses, for a change of this host's cluster that pcsd does not check.
 pub fn warn_of_addresses(old: &Cib, new: &Cib) {
     let conflicts = ServiceAddresses::only_in(new, old).conflicts(&rhapsody_host::Paths::from_env());
-    tell(&Vec::from_iter(conflicts.into_iter().map(Report::warning)), false);
+    print(&Vec::from_iter(conflicts.into_iter().map(Report::warning)), false);
 }
 
-/// For a copy of the live CIB.
+/// Warns if a copy of the live CIB was read without quorum.
 pub fn warn_if_stale(cib: &Cib) {
     if rhapsody_engine::node_state::lacks_quorum(cib) {
-        tell(&[Report::warning(messages::read_without_quorum())], false);
+        print(&[Report::warning(messages::read_without_quorum())], false);
     }
 }
 
-/// With many commands `--force` means other things than to do without quorum: who has given it is not told to.
-pub fn was_forced(report: &mut Report) {
+/// Removes the hint to use `--force` from the no-quorum error, for a user who has already given it. For many commands
+/// that option does not override missing quorum.
+pub fn drop_force_hint(report: &mut Report) {
     if report.message.code == messages::no_quorum().code {
         report.severity.force_code = None;
     }
 }
 
-/// One report as it is printed.
+/// Formats one report.
 pub fn line(report: &Report) -> String {
     let word = match report.severity.level {
         Level::Error => "Error: ",
@@ -73,14 +75,14 @@ pub fn line(report: &Report) -> String {
         Level::Debug => "Debug: ",
     };
     let node = report.context.as_ref().map(|context| format!("{}: ", context.node)).unwrap_or_default();
-    // Some sentences of pcs name their node themselves.
+    // Some of pcs's messages already begin with the node's name.
     let node = if report.message.message.starts_with(&node) { String::new() } else { node };
     let hint = match (report.severity.level, report.severity.force_code.as_deref()) {
         (Level::Error, Some("SKIP_OFFLINE_NODES")) => ", use --skip-offline to override",
         (Level::Error, Some(_)) => ", use --force to override",
         _ => "",
     };
-    // The hint belongs to the sentence, not to the list that may follow it.
+    // The hint goes after the first line, before any list that follows it.
     let (sentence, list) = report.message.message.split_once('\n').unwrap_or((&report.message.message, ""));
     let break_ = if list.is_empty() { "" } else { "\n" };
     format!("{word}{node}{sentence}{hint}{break_}{list}")
@@ -91,14 +93,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_has_forced_in_vain_is_not_told_to() {
+    fn no_force_hint_is_shown_after_force_was_given() {
         let mut report = Report::error(messages::no_quorum()).forceable("FORCE");
-        was_forced(&mut report);
+        drop_force_hint(&mut report);
         assert!(!line(&report).contains("--force"));
     }
 
     #[test]
-    fn a_line_says_how_bad_it_is_where_and_what_overrides_it() {
+    fn a_line_has_the_severity_the_node_and_the_force_hint() {
         let report = Report::error(messages::id_already_exists("x")).forceable("FORCE").on_node("n1");
         assert_eq!(line(&report), "Error: n1: 'x' already exists, use --force to override");
         let named = messages::cluster_request_failed("n1: it is wrong");

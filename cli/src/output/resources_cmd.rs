@@ -1,4 +1,4 @@
-//! Resources as the commands that make them.
+//! Formats resources as the commands that create them.
 
 use super::cmd::{pair, quote};
 use super::resources_text::{
@@ -8,7 +8,7 @@ use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::dto::resources::{Bundle, Clone, Group, Primitive, Resources};
 use std::collections::{HashMap, HashSet};
 
-/// Commands, each as its lines, for all resources given; warnings about what cannot be said so.
+/// A list of commands, each as its lines, and warnings about configuration that commands cannot express.
 #[derive(Default)]
 pub struct Commands {
     pub commands: Vec<Vec<String>>,
@@ -27,7 +27,7 @@ impl Commands {
         }
     }
 
-    /// A primitive, possibly into a bundle.
+    /// Adds the commands that create a primitive, inside `bundle` if one is given.
     pub fn primitive(&mut self, primitive: &Primitive, bundle: Option<&str>) {
         let stonith = primitive.agent_name.standard == "stonith";
         let (noun, agent) = match stonith {
@@ -131,7 +131,7 @@ pub fn description(id: &str, text: &str) -> String {
     format!("rhapsody cib element description{end_of_options} {} {}", quote(id), quote(text))
 }
 
-/// The pairs of the first block: commands know only one.
+/// Formats the pairs of the first block, because commands can set only one.
 fn block_line(blocks: &[Nvset]) -> Option<String> {
     let pairs = &blocks.first()?.nvpairs;
     if pairs.is_empty() {
@@ -140,7 +140,7 @@ fn block_line(blocks: &[Nvset]) -> Option<String> {
     Some(pairs.iter().map(|found| pair(&found.name, &found.value)).collect::<Vec<_>>().join(" "))
 }
 
-/// All commands for a set of resources, in an order in which they can be run.
+/// Returns the commands for a set of resources, in dependency order.
 pub fn all(resources: &Resources) -> Commands {
     let mut out = Commands::default();
     let devices = resources.primitives.iter().filter(|primitive| primitive.agent_name.standard == "stonith");

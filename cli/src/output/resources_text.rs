@@ -3,7 +3,7 @@
 use super::nvset_text::{blocks, indent, pair};
 use rhapsody_ops::dto::resources::{Bundle, Clone, Group, Op, Primitive, Resources};
 
-/// One resource of any kind, with what is inside of it.
+/// Formats resources of any kind, together with their members.
 pub struct Printer<'a> {
     pub all: &'a Resources,
 }
@@ -103,7 +103,7 @@ fn description(text: Option<&str>) -> Vec<String> {
     text.map(|text| format!("Description: {text}")).into_iter().collect()
 }
 
-fn truth(value: bool) -> String {
+fn bool_digit(value: bool) -> String {
     if value { "1" } else { "0" }.to_owned()
 }
 
@@ -118,8 +118,8 @@ pub fn operation_options(op: &Op) -> Vec<(&'static str, String)> {
     add("start-delay", op.start_delay.clone());
     add("interval-origin", op.interval_origin.clone());
     add("timeout", op.timeout.clone());
-    add("enabled", op.enabled.map(truth));
-    add("record-pending", op.record_pending.map(truth));
+    add("enabled", op.enabled.map(bool_digit));
+    add("record-pending", op.record_pending.map(bool_digit));
     add("role", op.role.clone());
     add("on-fail", op.on_fail.clone());
     let level = op.instance_attributes.iter().find_map(|block| block.get("OCF_CHECK_LEVEL"));
@@ -149,7 +149,7 @@ fn number(value: Option<i64>) -> Option<String> {
     value.map(|value| value.to_string())
 }
 
-/// `image=... replicas=...`.
+/// Returns the container's options, such as `image=...` and `replicas=...`.
 pub fn container_options(bundle: &Bundle, pair: Pair) -> Vec<String> {
     let Some(container) = &bundle.container_options else { return Vec::new() };
     list(
@@ -175,7 +175,7 @@ pub fn network_options(bundle: &Bundle, pair: Pair) -> Vec<String> {
             ("control-port", number(network.control_port)),
             ("host-interface", network.host_interface.clone()),
             ("host-netmask", number(network.host_netmask)),
-            ("add-host", network.add_host.map(truth)),
+            ("add-host", network.add_host.map(bool_digit)),
         ],
     )
 }

@@ -1,4 +1,4 @@
-//! The steps of a plan as the commands that do the same.
+//! Formats the steps of a plan as equivalent commands.
 
 use super::cmd::{pair, quote, quote_but_patterns};
 use rhapsody_ops::acl::PermissionInfo;
@@ -9,7 +9,7 @@ use rhapsody_ops::resource::bundle_config;
 use rhapsody_ops::resource::create::{self, Attributes};
 use rhapsody_ops::stonith::level::Target;
 
-/// With `force`, a command that takes `--force` shows it.
+/// Returns the command for a step. With `force`, `--force` is added if the command accepts it.
 pub fn command(step: &Step, force: bool) -> String {
     let line = line(step).0;
     let is_forced = || line.starts_with("rhapsody stonith remove --force");
@@ -32,7 +32,7 @@ impl Line {
         Line(format!("rhapsody {words}"))
     }
 
-    /// Words that need no quotes.
+    /// Appends words without quoting them.
     fn raw(mut self, words: &str) -> Line {
         self.0.push(' ');
         self.0.push_str(words);
@@ -55,7 +55,7 @@ impl Line {
         value.into_iter().fold(self, |line, value| line.raw(&pair(name, value)))
     }
 
-    /// The keyword and the pairs, unless there are none.
+    /// Appends the keyword and the pairs, unless there are no pairs.
     fn group(self, keyword: &str, pairs: &Attributes) -> Line {
         if pairs.is_empty() { self } else { self.raw(keyword).pairs(pairs) }
     }

@@ -1,7 +1,7 @@
-//! What is different between two texts of sections (`name {` ... `}`), for people: changed lines with
-//! `-` and `+`, below the sections that they are in.
+//! A readable diff of two texts that consist of sections (`name {` ... `}`). It shows the changed lines with `-` and
+//! `+`, below the headers of their sections.
 
-/// Lines with `- `, `+ ` or two blanks in front; none when nothing is different.
+/// Returns the diff's lines, which begin with `- `, `+ ` or two spaces. Equal texts give no lines.
 pub fn lines(before: &str, after: &str) -> Vec<String> {
     let before: Vec<&str> = before.lines().collect();
     let after: Vec<&str> = after.lines().collect();
@@ -24,9 +24,9 @@ pub fn lines(before: &str, after: &str) -> Vec<String> {
     out
 }
 
-/// Every line of both, kept (' '), gone ('-') or new ('+'), with as many kept as can be.
+/// Returns a shortest edit script: every line of both texts, marked as unchanged (' '), removed ('-') or added ('+').
 fn script<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
-    // How many lines the rests from (i, j) on have in common.
+    // `common[i][j]` is the length of the longest common subsequence of `before[i..]` and `after[j..]`.
     let mut common = vec![vec![0_usize; after.len() + 1]; before.len() + 1];
     for i in (0..before.len()).rev() {
         for j in (0..after.len()).rev() {

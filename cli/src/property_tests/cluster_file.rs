@@ -36,7 +36,7 @@ pub fn rebuilds(original: &mut Runner, file: &str, other: Runner) -> Result<(), 
 }
 
 #[test]
-fn something_of_everything_is_rebuilt() {
+fn every_kind_of_object_is_rebuilt() {
     let mut original = Runner::rich();
     let file = original.line("config export").unwrap();
     rebuilds(&mut original, &file, Runner::rich()).unwrap_or_else(|problem| panic!("{problem}\n{file}"));

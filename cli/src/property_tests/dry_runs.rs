@@ -1,9 +1,9 @@
-//! Every command that changes something can be tried, or stands here with the reason why not.
+//! Checks that every command that changes something has `--dry-run`, or is listed here with the reason why not.
 
 use crate::commands::{NOUNS, Verb};
 
-/// Commands that only answer.
-const QUESTIONS: &[(&str, &[&str])] = &[
+/// The commands that change nothing.
+const READ_ONLY: &[(&str, &[&str])] = &[
     ("acl", &["", "config", "list"]),
     ("alert", &["", "config", "show"]),
     ("booth", &["config", "status"]),
@@ -120,8 +120,8 @@ const QUESTIONS: &[(&str, &[&str])] = &[
     ("tag", &["", "config", "list"]),
 ];
 
-/// Commands that change something and cannot be tried.
-const ACTS: &[(&str, &str)] = &[
+/// The commands that change something and have no `--dry-run`, each with the reason.
+const WITHOUT_DRY_RUN: &[(&str, &str)] = &[
     ("booth destroy", "removes files that 'booth config' shows"),
     ("booth enable", DAEMONS),
     ("booth disable", DAEMONS),
@@ -129,7 +129,7 @@ const ACTS: &[(&str, &str)] = &[
     ("booth stop", DAEMONS),
     ("booth restart", DAEMONS),
     ("booth pull", "the files are those of another host"),
-    ("booth sync", SAME),
+    ("booth sync", COPIES_A_FILE),
     ("booth ticket standby", TICKET_STATE),
     ("booth ticket unstandby", TICKET_STATE),
     ("booth ticket cleanup", TICKET_STATE),
@@ -137,34 +137,34 @@ const ACTS: &[(&str, &str)] = &[
     ("booth ticket revoke", TICKET),
     ("client local-auth", TOKEN),
     ("cluster auth", TOKEN),
-    ("cluster report", BESIDE),
-    ("config backup", BESIDE),
+    ("cluster report", ONLY_A_FILE),
+    ("config backup", ONLY_A_FILE),
     ("config restore", "takes the files of a whole cluster, 'config checkpoint restore' has --dry-run"),
     ("dr destroy", SITES),
     ("dr set-recovery-site", SITES),
     ("pcsd accept_token", TOKEN),
     ("pcsd certkey", "replaces a certificate by the one that is named"),
     ("pcsd deauth", TOKEN),
-    ("pcsd sync-certificates", SAME),
+    ("pcsd sync-certificates", COPIES_A_FILE),
     ("stonith history cleanup", HISTORY),
     ("stonith history update", HISTORY),
     ("stonith sbd enable", DAEMONS),
     ("stonith sbd disable", DAEMONS),
-    ("stonith sbd device setup", "a disk is written, asks before it begins"),
-    ("stonith sbd device message", "another machine is told"),
+    ("stonith sbd device setup", "writes a disk, and needs --force or --yes"),
+    ("stonith sbd device message", "sends a message to another machine"),
     ("stonith sbd watchdog test", "this machine is reset"),
     ("stonith update-scsi-devices", "is refused in any case"),
-    ("cluster setup", "makes what is not there yet: there is nothing to compare with"),
+    ("cluster setup", "creates a new configuration, so there is nothing to compare with"),
     ("cluster start", DAEMONS),
     ("cluster enable", DAEMONS),
     ("cluster disable", DAEMONS),
     ("cluster config write", "'cluster config' shows what it writes"),
-    ("cluster destroy", "asks before it begins"),
+    ("cluster destroy", "asks for confirmation"),
     ("cluster kill", DAEMONS),
     ("cluster node clear", "only removes what is left of a node that is gone"),
     ("cluster reload corosync", DAEMONS),
-    ("cluster sync", SAME),
-    ("cluster sync corosync", SAME),
+    ("cluster sync", COPIES_A_FILE),
+    ("cluster sync corosync", COPIES_A_FILE),
     ("cluster authkey corosync", "the new key is random"),
     ("qdevice setup", DAEMONS),
     ("qdevice destroy", DAEMONS),
@@ -195,24 +195,24 @@ const ACTS: &[(&str, &str)] = &[
     ("resource refresh", HISTORY),
     ("stonith refresh", HISTORY),
     ("stonith test", "without --really it changes nothing"),
-    ("stonith confirm", "asks before it begins"),
+    ("stonith confirm", "asks for confirmation"),
 ];
 
-const TOKEN: &str = "who may speak to whom is no configuration of the cluster";
+const TOKEN: &str = "tokens and permissions are not part of the cluster's configuration";
 const TICKET_STATE: &str = "the state of a ticket is status, not configuration";
 const TICKET: &str = "booth decides";
-const SITES: &str = "two clusters are told of each other, and neither is changed";
-const BESIDE: &str = "only writes a file beside the cluster";
+const SITES: &str = "only records the other site; neither cluster's configuration changes";
+const ONLY_A_FILE: &str = "only writes a local file";
 const DAEMONS: &str = "acts on the daemons, not on a configuration";
-const SAME: &str = "the other nodes get the file that is here; 'cluster config' shows it";
+const COPIES_A_FILE: &str = "the other nodes get the file that is here; 'cluster config' shows it";
 const AGENT: &str = "runs an agent on this host";
-const HISTORY: &str = "the history of the cluster is forgotten, and no configuration is changed";
+const HISTORY: &str = "clears history, and changes no configuration";
 
 #[test]
-fn what_changes_something_can_be_tried() {
-    let question =
-        |noun: &str, verb: &str| QUESTIONS.iter().any(|(name, verbs)| *name == noun && verbs.contains(&verb));
-    let act = |line: &str| ACTS.iter().any(|(name, _)| *name == line);
+fn every_changing_command_has_a_dry_run_or_a_reason() {
+    let is_read_only =
+        |noun: &str, verb: &str| READ_ONLY.iter().any(|(name, verbs)| *name == noun && verbs.contains(&verb));
+    let is_exempt = |line: &str| WITHOUT_DRY_RUN.iter().any(|(name, _)| *name == line);
     let mut wrong = Vec::new();
     for noun in NOUNS {
         for (verb, words) in
@@ -220,23 +220,24 @@ fn what_changes_something_can_be_tried() {
         {
             let words = words.join(" ");
             let line = format!("{} {words}", noun.name);
-            let kinds = [verb.options.contains(&"--dry-run"), question(noun.name, &words), act(&line)];
+            let kinds =
+                [verb.options.contains(&"--dry-run"), is_read_only(noun.name, &words), is_exempt(&line)];
             if kinds.iter().filter(|is| **is).count() != 1 {
                 wrong.push(line);
             }
         }
     }
     assert!(wrong.is_empty(), "in no list, or in two: {wrong:#?}");
-    // Nothing is listed that is not there.
+    // Every listed command exists.
     let is = |noun: &str, verb: &str| {
         NOUNS.iter().any(|n| {
             n.name == noun && n.verbs.iter().flat_map(Verb::spellings).any(|words| words.join(" ") == verb)
         })
     };
-    for (noun, verbs) in QUESTIONS {
+    for (noun, verbs) in READ_ONLY {
         verbs.iter().for_each(|verb| assert!(is(noun, verb), "there is no '{noun} {verb}'"));
     }
-    for (line, why) in ACTS {
+    for (line, why) in WITHOUT_DRY_RUN {
         let (noun, verb) = line.split_once(' ').expect("a noun and a verb");
         assert!(is(noun, verb) && !why.is_empty(), "there is no '{line}'");
     }

@@ -1,10 +1,10 @@
-//! Commands change what they must and keep everything else as it was written: comments, unknown
-//! elements, order, blanks, quotes.
+//! Checks that commands change only what they must, and preserve comments, unknown elements, order, white space and
+//! quotes.
 
 use super::Runner;
 use rhapsody_cib::Cib;
 
-/// A CIB as people write it.
+/// A manually edited CIB with irregular formatting.
 const ODD: &str = r##"<?xml version="1.0"?>
 <!-- made by hand -->
 <cib validate-with='pacemaker-3.9'   epoch="7"  num_updates="0" admin_epoch="0" x-note="ours">
@@ -38,7 +38,7 @@ const ODD: &str = r##"<?xml version="1.0"?>
 <!-- the end -->
 "##;
 
-/// Lines that are gone, leaving the rest in its order; None when the order is another.
+/// Returns the lines of `before` that `after` lacks, or has in a different order.
 fn lost<'a>(before: &'a str, after: &str) -> Vec<&'a str> {
     let mut after = after.lines();
     let mut lost = Vec::new();
@@ -53,8 +53,8 @@ fn lost<'a>(before: &'a str, after: &str) -> Vec<&'a str> {
 }
 
 #[test]
-fn what_a_command_does_not_touch_stays_as_it_was_written() {
-    // The command, and the lines that it may rewrite.
+fn untouched_lines_keep_their_formatting() {
+    // Each case has a command, and substrings of the lines that it may rewrite.
     for (command, rewritten) in [
         ("property set maintenance-mode=true", &[][..]),
         ("property set no-quorum-policy=ignore", &["o2"]),
@@ -63,7 +63,7 @@ fn what_a_command_does_not_touch_stays_as_it_was_written() {
         ("resource create c ocf:test:Service config=x", &[]),
         ("resource meta b priority=1", &[]),
         ("resource update b port=81", &["b-c"]),
-        // The last constraint goes too, and nothing is left between the tags.
+        // This also removes the last constraint, so the section's tags are rewritten.
         ("resource delete a --force", &["\"a\"", "constraints>"]),
         ("constraint location a prefers n2", &[]),
         ("constraint delete l1", &["l1", "constraints>"]),
@@ -96,7 +96,7 @@ fn what_a_command_does_not_touch_stays_as_it_was_written() {
 }
 
 #[test]
-fn a_refused_command_leaves_every_byte() {
+fn a_refused_command_changes_no_byte() {
     for command in [
         "property unset nothing",
         "resource create a ocf:test:Service",

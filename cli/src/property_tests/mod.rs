@@ -1,4 +1,4 @@
-//! What holds for every command: proved with many of them, in this process and in memory.
+//! Properties that hold for every command. The tests run many commands in this process, on a CIB in memory.
 
 mod cluster_file;
 mod dry_runs;
@@ -15,7 +15,7 @@ use crate::target::Target;
 use crate::target_file::FileTarget;
 use rhapsody_cib::Cib;
 
-/// A CIB with something of everything.
+/// A CIB that contains every kind of object.
 const RICH: &str = include_str!("rich.xml");
 
 /// Runs commands on a CIB that is never written.
@@ -27,7 +27,7 @@ impl Runner {
     fn new(cib: Cib) -> Runner {
         let agents = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/agents");
         let mut context = Context::new(Options::default());
-        // Commands see that they are on a file.
+        // Commands behave as they do on a file.
         context.options.set("-f", Some("cib.xml"));
         let agents = Box::new(RecordedAgents::open(agents.into()));
         context.target = Some(Target::File(Box::new(FileTarget::in_memory(cib, agents))));
@@ -38,7 +38,7 @@ impl Runner {
         Runner::new(Cib::parse(RICH).unwrap())
     }
 
-    /// What the command printed; the failure is told on stderr, which tests do not show.
+    /// Runs a command and returns its output. A failure is printed on stderr.
     fn run(&mut self, words: &[String]) -> Result<String, ()> {
         let before = self.cib().clone();
         let done = batch::command(&mut self.context, words.to_vec());
@@ -52,18 +52,18 @@ impl Runner {
         match done {
             Ok(()) => Ok(printed),
             Err(failure) => {
-                failure.tell();
+                failure.report();
                 Err(())
             }
         }
     }
 
-    /// A line of words without quotes.
+    /// Runs a command line that has no quotes.
     fn line(&mut self, line: &str) -> Result<String, ()> {
         self.run(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
     }
 
-    /// `apply --force` of a file with this text; returns its commands.
+    /// Runs `apply --force` on a file with this text, and returns the plan's commands.
     fn apply(&mut self, text: &str) -> Result<Vec<String>, Failure> {
         let wanted = rhapsody_ops::plan::Wanted::parse(text).map_err(Failure::Message)?;
         crate::commands::plan::carry_out(&mut self.context, &wanted, "".as_ref(), true)
@@ -79,7 +79,7 @@ impl Runner {
     }
 }
 
-/// Does the real validator of schemas take this? None where it is not installed.
+/// Validates the CIB's schema with Pacemaker's `crm_verify`. Returns `None` if that is not installed.
 fn crm_verify(cib: &Cib) -> Option<Result<(), String>> {
     let file = std::env::temp_dir().join(format!(
         "rhapsody-verify-{}-{:?}.xml",
@@ -89,10 +89,10 @@ fn crm_verify(cib: &Cib) -> Option<Result<(), String>> {
     std::fs::write(&file, cib.to_xml()).unwrap();
     let out = std::process::Command::new("crm_verify").arg("-V").arg("-x").arg(&file).output();
     std::fs::remove_file(&file).unwrap();
-    let told = String::from_utf8_lossy(&out.ok()?.stderr).into_owned();
-    // Everything else that it says is about the sense of a configuration, not about its form.
-    let bad = told.contains("schema validation")
-        || told.contains("validity error")
-        || told.contains("parser error");
-    Some(if bad { Err(told) } else { Ok(()) })
+    let stderr = String::from_utf8_lossy(&out.ok()?.stderr).into_owned();
+    // Its other messages concern the meaning of the configuration, not its schema.
+    let bad = stderr.contains("schema validation")
+        || stderr.contains("validity error")
+        || stderr.contains("parser error");
+    Some(if bad { Err(stderr) } else { Ok(()) })
 }

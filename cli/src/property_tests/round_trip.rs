@@ -1,4 +1,4 @@
-//! What `--output-format cmd` prints makes the same thing again.
+//! Checks that the commands printed by `--output-format cmd` rebuild the same configuration.
 
 use super::{RICH, Runner};
 use crate::commands::NOUNS;
@@ -9,7 +9,7 @@ use rhapsody_cib::Cib;
 use serde_json::Value::{self, Array, Null, Object};
 use std::collections::BTreeSet;
 
-/// Sections whose content the commands of a noun make.
+/// The CIB sections that each noun's commands create.
 const SECTIONS: &[(&str, &[&str])] = &[
     ("acl", &["acls"]),
     ("alert", &["alerts"]),
@@ -30,13 +30,13 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("constraint", &["constraints"]),
     ("node", &[]),
     ("property", &["crm_config"]),
-    // What names resources cannot stay without them.
+    // Sections that refer to resources must be cleared together with them.
     ("resource", &["resources", "constraints", "rsc_defaults", "op_defaults", "fencing-topology", "tags"]),
     ("stonith", &["resources", "constraints", "fencing-topology", "tags"]),
     ("tag", &["tags"]),
 ];
 
-/// The rich CIB without what the commands are to make.
+/// Returns the rich CIB without the objects that the noun's commands create.
 pub fn without(noun: &str) -> Cib {
     let mut cib = Cib::parse(RICH).unwrap();
     let (_, sections) = SECTIONS
@@ -57,15 +57,16 @@ pub fn without(noun: &str) -> Cib {
     cib
 }
 
-/// Runs the printed commands on a CIB without those things and compares what is there then.
+/// Runs the printed commands on a CIB that lacks their objects, and compares the result with the original. Returns
+/// false if the command has no `cmd` format.
 fn check(noun: &str, command: &str) -> Result<bool, String> {
     let mut original = Runner::rich();
     let Ok(mut commands) = original.line(&format!("{command} --output-format cmd")) else {
-        // It knows JSON and no commands.
+        // The command supports JSON but not `cmd`.
         return Ok(false);
     };
     if noun == "node" {
-        // Each prints its half, and both halves as data.
+        // `node attribute` and `node utilization` each print only their own commands, but their JSON contains both.
         let other = if command.contains("utilization") { "attribute" } else { "utilization" };
         commands.push_str(&original.line(&format!("node {other} --output-format cmd")).unwrap_or_default());
     }
@@ -90,8 +91,8 @@ fn check(noun: &str, command: &str) -> Result<bool, String> {
     }
 }
 
-/// Paths at which two values differ, except for what no command could say: ids of sets and pairs,
-/// the order of kinds of resources, what the cluster writes itself.
+/// Returns the paths at which two values differ. It ignores what commands cannot express: the ids of sets and pairs,
+/// the order of kinds of resources, and properties that the cluster sets itself.
 fn differences(wanted: &Value, found: &Value, path: &str) -> Vec<String> {
     match (wanted, found) {
         (Object(left), Object(right)) => {
@@ -104,13 +105,13 @@ fn differences(wanted: &Value, found: &Value, path: &str) -> Vec<String> {
                 .filter(|name| !(name.as_str() == "id" && in_pairs || name.as_str() == "set_id"))
                 .flat_map(|name| {
                     let (left, right) = (left.get(name).unwrap_or(&Null), right.get(name).unwrap_or(&Null));
-                    // Who gives one role of a colocation gives both.
+                    // A command that sets one role of a colocation also sets the other.
                     let role = name == "resource_role" && left.is_null() && right == "Started";
                     if role { Vec::new() } else { differences(left, right, &format!("{path}.{name}")) }
                 })
                 .collect()
         }
-        // A resource is not made without a monitor.
+        // A new resource always gets a monitor operation.
         (Array(left), Array(right)) if path.ends_with(".operations") && !left.iter().any(is_monitor) => {
             let right = right.iter().filter(|op| !is_monitor(op)).cloned().collect();
             differences(wanted, &Array(right), path.trim_end_matches("s"))
@@ -134,14 +135,14 @@ fn is_monitor(op: &Value) -> bool {
     op["name"] == "monitor"
 }
 
-/// What has names has no order, except for members, which are only names.
+/// Sorts lists of named objects, whose order does not matter. Lists of members are plain strings, and keep their order.
 fn sorted(values: &[Value]) -> Vec<Value> {
     let key = |value: &Value| {
         let name = value.get("name").or_else(|| value.get("id"))?.as_str()?;
         Some(format!("{name} {}", value.get("interval").unwrap_or_default()))
     };
     let own = |value: &&Value| value["name"].as_str().is_none_or(|name| !NOT_IN_COMMANDS.contains(&name));
-    // A set of nothing says nothing.
+    // An empty set of attributes has no effect.
     let filled = |value: &&Value| value["nvpairs"].as_array().is_none_or(|pairs| !pairs.is_empty());
     let mut values: Vec<Value> = values.iter().filter(own).filter(filled).cloned().collect();
     if values.iter().all(|value| key(value).is_some()) {
@@ -150,7 +151,8 @@ fn sorted(values: &[Value]) -> Vec<Value> {
     values
 }
 
-/// The whole configuration, made again by commands; what they say they cannot do is no difference.
+/// Rebuilds the whole configuration from its commands, and compares it. The check is skipped if the export warns of
+/// omissions.
 pub fn whole(original: &mut Runner) -> Result<(), String> {
     let json = "config --output-format json";
     let read = |text: String| -> Value { serde_json::from_str(&text).unwrap_or_default() };
@@ -163,7 +165,7 @@ pub fn whole(original: &mut Runner) -> Result<(), String> {
     for lines in &made.commands {
         let text = lines.join("\n").replace('\n', " ");
         for line in shell::commands(&text).map_err(|(_, problem)| problem)? {
-            // What had to be forced must be forced again.
+            // A command that needed `--force` originally needs it again.
             let forced: Vec<String> =
                 std::iter::once("--force".to_owned()).chain(line.words.iter().skip(1).cloned()).collect();
             let done = again.run(&line.words).or_else(|()| again.run(&forced));
@@ -176,12 +178,12 @@ pub fn whole(original: &mut Runner) -> Result<(), String> {
 }
 
 #[test]
-fn commands_that_are_printed_make_the_same_again() {
+fn printed_commands_rebuild_the_same_configuration() {
     let mut wrong = Vec::new();
     let mut tried = Vec::new();
     for noun in NOUNS {
         for verb in noun.verbs {
-            // One thing by its name, or another noun's command under a second name.
+            // Skip commands that need an id, and aliases of other commands.
             let named = verb.words.is_empty()
                 || crate::help::synopsis(noun.name, verb).starts_with('<')
                 || crate::help::synopsis(noun.name, verb) == "[<command>]";
@@ -201,18 +203,18 @@ fn commands_that_are_printed_make_the_same_again() {
 }
 
 #[test]
-fn a_plan_finds_nothing_to_do_where_it_comes_from() {
+fn applying_an_export_is_idempotent() {
     let mut original = Runner::rich();
     let wanted = original.line("config --output-format json").unwrap();
     let commands = original.apply(&wanted).unwrap();
     assert!(commands.is_empty(), "{commands:#?}");
-    // And from nothing to all of it, and then nothing again.
+    // Applying the export to an empty CIB creates everything, and a second run changes nothing.
     let mut empty = Runner::new(without("config"));
     let commands = empty.apply(&wanted).unwrap();
     assert!(!commands.is_empty());
     let commands = empty.apply(&wanted).unwrap();
     assert!(commands.is_empty(), "{commands:#?}");
-    // And back.
+    // Applying an empty configuration removes everything again.
     let mut runner = Runner::new(without("config"));
     let nothing = runner.line("config --output-format json").unwrap();
     empty.apply(&nothing).unwrap();

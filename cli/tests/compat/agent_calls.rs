@@ -41,7 +41,7 @@ impl Scanner {
         }
     }
 
-    /// The calls in one file, each as its words; what is only known at run time is `1`.
+    /// Returns the calls in one file, each as its words. Values that are known only at run time become `1`.
     fn calls(&self, text: &str) -> BTreeSet<Vec<String>> {
         let text = text.replace("\\\\\n", " ").replace("\\\n", " ").replace('\0', "\n");
         let text = self.python_call.replace_all(&text, |call: &regex::Captures| {
@@ -71,7 +71,7 @@ impl Scanner {
         calls
     }
 
-    /// `None` for a mention without options, as in a message.
+    /// Parses the call at offset `at`. Returns `None` for a mention without options, as in a message.
     fn call_at(&self, line: &str, at: usize) -> Option<Vec<String>> {
         let rest = self.value.replace_all(&line[at..], |value: &regex::Captures| {
             if value[0].starts_with('=') {
@@ -120,7 +120,7 @@ fn every_call_in_debians_agents_is_understood() {
         }
     }
 
-    // One call for each way of writing one: Perl, a variable, a function, Python, a compiled program.
+    // The scanner must find a known call in each style: Perl, a variable, a function, Python, and a compiled program.
     let lines: BTreeSet<String> = calls.keys().map(|call| call.join(" ")).collect();
     for known in [
         "crm_master --lifetime 1 --quiet --get-value",

@@ -1,13 +1,14 @@
-//! What pcs, crmsh and Ansible rely on beyond a tool's printed answer. `make clients` runs those programs themselves.
+//! Tests the behaviour that pcs, crmsh and Ansible rely on, apart from the tools' output. `make clients` runs those
+//! programs themselves.
 
-use super::{CIBS, folder};
+use super::{CIBS, directory};
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-/// Calls the program by a name, on `cib.xml` in the directory that is also its root.
+/// Runs the program as `name` on `root/cib.xml`, with `root` as its root directory.
 fn call(root: &Path, name: &str, arguments: &[&str]) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_rhapsody"));
     command.arg0(name).args(arguments).env("CIB_file", root.join("cib.xml")).env("RHAPSODY_ROOT", root);
@@ -19,7 +20,7 @@ fn call(root: &Path, name: &str, arguments: &[&str]) -> String {
 
 #[test]
 fn a_change_is_seen_through_a_descriptor_that_was_open_before() {
-    let root = folder("descriptor");
+    let root = directory("descriptor");
     let path = root.join("cib.xml");
     fs::write(&path, CIBS[0].1).unwrap();
     for (change, is_there) in [("--update=1", true), ("--delete", false)] {
@@ -34,7 +35,7 @@ fn a_change_is_seen_through_a_descriptor_that_was_open_before() {
 
 #[test]
 fn an_upgrade_raises_the_schema_even_if_nothing_else_changes() {
-    let root = folder("upgrade");
+    let root = directory("upgrade");
     let old = call(&root, "cibadmin", &["--empty"]).replace(rhapsody_cib::VALIDATE_WITH, "pacemaker-3.1");
     fs::write(root.join("cib.xml"), old).unwrap();
     call(&root, "cibadmin", &["--upgrade", "--force"]);
@@ -44,7 +45,7 @@ fn an_upgrade_raises_the_schema_even_if_nothing_else_changes() {
 
 #[test]
 fn the_first_shadow_copy_creates_its_directory() {
-    let root = folder("shadow");
+    let root = directory("shadow");
     call(&root, "crm_shadow", &["--batch", "--create-empty", "draft"]);
     assert!(root.join(".cib/shadow.draft").is_file());
     fs::remove_dir_all(root).unwrap();
@@ -68,7 +69,7 @@ fn status_is_valid_by_the_installed_schema() {
     if !schemas.join("api").exists() || !Path::new("/usr/bin/xmllint").exists() {
         return rhapsody_needs::missing("Pacemaker's schemas or xmllint are not installed");
     }
-    let root = folder("schema");
+    let root = directory("schema");
     for (link, target) in
         [("usr/share/pacemaker", schemas), ("usr/sbin/crm_mon", Path::new("../bin/rhapsody"))]
     {

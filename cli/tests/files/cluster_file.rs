@@ -1,34 +1,38 @@
-//! Cluster files as users meet them: exit codes, secrets, errors, and the shipped examples.
+//! Tests `plan`, `apply` and `config export` through the program: exit codes, secrets, errors, and the shipped
+//! examples.
 
-use super::{CIB, Place, rhapsody, run, stderr, stdout};
+use super::{CIB, TestDir, rhapsody, run, stderr, stdout};
 use std::fs;
 
 const DEVICE: &str = "[fence_devices.f]\nagent = 'fence_test'\nparameters = { ip = 'x', password = ";
 
 #[test]
 fn the_exit_code_of_plan_shows_drift() {
-    let place = Place::new("drift");
-    let file = stdout(&place, "config export");
-    let code = |line: &str, file: &str| run(&place, line, file.as_bytes()).status.code();
+    let dir = TestDir::new("drift");
+    let file = stdout(&dir, "config export");
+    let code = |line: &str, file: &str| run(&dir, line, file.as_bytes()).status.code();
     assert_eq!(code("plan input --exit-code", &file), Some(0));
-    stdout(&place, "tag create t a");
+    stdout(&dir, "tag create t a");
     assert_eq!((code("plan input --exit-code", &file), code("plan input", &file)), (Some(2), Some(0)));
     assert_eq!(code("plan input --exit-code", "x = 1"), Some(1));
 }
 
 #[test]
 fn secrets_are_references_and_are_never_printed() {
-    let place = Place::new("references");
+    let dir = TestDir::new("references");
     let with_variable = |line: &str, value: &str| {
         let output =
-            rhapsody(&place.file(), line).current_dir(&place.0).env("F_PASSWORD", value).output().unwrap();
+            rhapsody(&dir.file(), line).current_dir(&dir.0).env("F_PASSWORD", value).output().unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
         String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output)
     };
-    fs::write(place.0.join("key"), "lion\n").unwrap();
+    fs::write(dir.0.join("key"), "lion\n").unwrap();
     let file = format!("{DEVICE}{{ env = 'F_PASSWORD' }}, key = {{ file = 'key' }} }}");
-    let said = stderr(&run(&place, "apply input --force", file.as_bytes()));
-    assert!(said.contains("line 3, fence_devices.f.parameters.password: F_PASSWORD is not set"), "{said}");
+    let message = stderr(&run(&dir, "apply input --force", file.as_bytes()));
+    assert!(
+        message.contains("line 3, fence_devices.f.parameters.password: F_PASSWORD is not set"),
+        "{message}"
+    );
     for line in ["plan input", "plan input --output-format json", "apply input --dry-run", "apply input"] {
         let shown = with_variable(&format!("{line} --force"), "tiger");
         assert!(
@@ -36,19 +40,19 @@ fn secrets_are_references_and_are_never_printed() {
             "{shown}"
         );
     }
-    assert!(place.text().contains("value=\"tiger\"") && place.text().contains("value=\"lion\""));
+    assert!(dir.text().contains("value=\"tiger\"") && dir.text().contains("value=\"lion\""));
 
-    let file = stdout(&place, "config export");
+    let file = stdout(&dir, "config export");
     assert!(file.contains("password = { env = \"F_PASSWORD\" }") && !file.contains("tiger"), "{file}");
-    let kept = run(&place, "plan input --exit-code", file.as_bytes());
+    let kept = run(&dir, "plan input --exit-code", file.as_bytes());
     assert!(kept.status.success() && stderr(&kept).contains("not set: F_PASSWORD"), "{}", stderr(&kept));
     with_variable("apply input", "puma");
-    assert!(place.text().contains("value=\"puma\""));
+    assert!(dir.text().contains("value=\"puma\""));
 }
 
 #[test]
 fn a_refusal_names_the_line_and_the_field() {
-    let place = Place::new("refused-file");
+    let dir = TestDir::new("refused-file");
     let service = "[resources.s]\nagent = 'ocf:test:Service'\n";
     for (file, expected) in [
         ("\n[resources.s]\nagent = 'ocf:test:Servise'".to_owned(), "line 3, resources.s.agent: "),
@@ -62,13 +66,13 @@ fn a_refusal_names_the_line_and_the_field() {
         ("[groups.g]\nmembers = ['b']".to_owned(), "line 1, groups.g: "),
         ("[nodes.n9]".to_owned(), "line 1, nodes.n9: there is no node"),
     ] {
-        let output = run(&place, "apply input", file.as_bytes());
+        let output = run(&dir, "apply input", file.as_bytes());
         assert!(
             !output.status.success() && stderr(&output).contains(expected),
             "{file}: {}",
             stderr(&output)
         );
-        assert_eq!(place.text(), CIB);
+        assert_eq!(dir.text(), CIB);
     }
 }
 
@@ -78,7 +82,7 @@ fn recipe(page: &str, title: &str) -> String {
     let section = section.split("### Switch over").next().unwrap().replace("\\\n", " ");
     let configures =
         |line: &&str| ["rhapsody resource ", "rhapsody constraint "].iter().any(|it| line.starts_with(it));
-    // The agents need not be installed.
+    // `--force` lets the test run without the agents installed.
     let force = |line: &str| if line.contains(" create ") { " --force" } else { "" };
     section.lines().filter(configures).map(|line| format!("{line}{}\n", force(line))).collect()
 }
@@ -95,7 +99,7 @@ fn each_example_is_the_configuration_of_its_recipe() {
     };
     let boards =
         first.lines().filter(|line| line.contains(" fence_ipmilan ")).map(|line| format!("{line} --force\n"));
-    let place = Place::new("examples");
+    let dir = TestDir::new("examples");
     for (name, commands) in [
         ("first-cluster", boards.collect::<String>() + &recipe(&first, "4. Add the service")),
         ("web", lab("n1 n2", 100) + &recipe(&recipes, "Web server")),
@@ -108,16 +112,16 @@ fn each_example_is_the_configuration_of_its_recipe() {
         let example = read(&format!("examples/{name}.toml"));
         assert!(name != "first-cluster" || example.lines().count() < 50);
         let exports = [("batch", &commands), ("apply input --force", &example)].map(|(line, input)| {
-            fs::write(place.file(), super::exports::EMPTY).unwrap();
-            fs::write(place.0.join("input"), input).unwrap();
-            let mut command = rhapsody(&place.file(), line);
+            fs::write(dir.file(), super::exports::EMPTY).unwrap();
+            fs::write(dir.0.join("input"), input).unwrap();
+            let mut command = rhapsody(&dir.file(), line);
             command.envs(
                 ["FENCE_N1_PASSWORD", "FENCE_N2_PASSWORD", "FENCE_N3_PASSWORD"].map(|it| (it, "secret")),
             );
-            command.env("MARIADB_REPLICATION_PASSWD", "change-me").current_dir(&place.0);
-            let output = command.stdin(fs::File::open(place.0.join("input")).unwrap()).output().unwrap();
+            command.env("MARIADB_REPLICATION_PASSWD", "change-me").current_dir(&dir.0);
+            let output = command.stdin(fs::File::open(dir.0.join("input")).unwrap()).output().unwrap();
             assert!(output.status.success(), "{name}, {line}: {}", stderr(&output));
-            stdout(&place, "config export --show-secrets")
+            stdout(&dir, "config export --show-secrets")
         });
         assert_eq!(exports[0], exports[1], "{name}");
     }

@@ -1,8 +1,8 @@
-//! Every export rebuilds the same values, whatever they are.
+//! Checks that every export format preserves arbitrary values when it is imported again.
 //!
 //! RHAPSODY_FUZZ_SEED=N starts with that seed; RHAPSODY_FUZZ_ROUNDS=N runs that many.
 
-use super::{Place, run, stderr, stdout};
+use super::{TestDir, run, stderr, stdout};
 use rhapsody_xml::{Document, Element};
 use std::fs;
 
@@ -43,7 +43,7 @@ fn free_text(doc: &Document) -> Vec<(Element, &'static str)> {
     found
 }
 
-/// A CIB with something of everything, and `value` in some or `all` of the attributes that hold free text.
+/// Returns a CIB with every kind of object, and with `value` in some or `all` of the attributes that hold free text.
 pub fn with_values(mut value: impl FnMut() -> String, all: bool) -> String {
     let mut doc = Document::parse(RICH).unwrap();
     for (e, attribute) in free_text(&doc) {
@@ -73,12 +73,12 @@ pub const EMPTY: &str =
     <resources/><constraints/></configuration><status/></cib>";
 
 /// Exports `cib` and imports the result into an empty CIB, which is returned.
-fn rebuilt(place: &Place, cib: &str, (export, import): (&str, &str)) -> Result<String, String> {
-    fs::write(place.file(), cib).unwrap();
-    let exported = stdout(place, export);
-    fs::write(place.file(), EMPTY).unwrap();
-    let output = run(place, import, exported.as_bytes());
-    if output.status.success() { Ok(place.text()) } else { Err(stderr(&output)) }
+fn rebuilt(dir: &TestDir, cib: &str, (export, import): (&str, &str)) -> Result<String, String> {
+    fs::write(dir.file(), cib).unwrap();
+    let exported = stdout(dir, export);
+    fs::write(dir.file(), EMPTY).unwrap();
+    let output = run(dir, import, exported.as_bytes());
+    if output.status.success() { Ok(dir.text()) } else { Err(stderr(&output)) }
 }
 
 const EXPORTS: [(&str, &str); 4] = [
@@ -92,14 +92,14 @@ const EXPORTS: [(&str, &str); 4] = [
 fn every_export_rebuilds_any_value() {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let first = number("RHAPSODY_FUZZ_SEED").unwrap_or(1);
-    let place = Place::new("exports");
+    let dir = TestDir::new("exports");
     for seed in first..first + number("RHAPSODY_FUZZ_ROUNDS").unwrap_or(12) {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut below = |n: usize| random.usize(..n);
         let cib = with_values(|| (0..=below(3)).map(|_| PARTS[below(PARTS.len())]).collect(), seed % 3 == 0);
         for export in EXPORTS {
-            let again = rebuilt(&place, &cib, export)
-                .unwrap_or_else(|said| panic!("seed {seed}, {export:?}: {said}"));
+            let again = rebuilt(&dir, &cib, export)
+                .unwrap_or_else(|message| panic!("seed {seed}, {export:?}: {message}"));
             let (mut lost, mut found) = (values(&cib), values(&again));
             lost.retain(|value| {
                 found.iter().position(|other| other == value).map(|at| found.remove(at)).is_none()
@@ -113,21 +113,21 @@ fn every_export_rebuilds_any_value() {
 }
 
 /// The CIB that a crm script makes.
-fn from_crm(place: &Place, script: &str) -> String {
-    fs::write(place.file(), EMPTY).unwrap();
-    let output = run(place, EXPORTS[2].1, script.as_bytes());
+fn from_crm(dir: &TestDir, script: &str) -> String {
+    fs::write(dir.file(), EMPTY).unwrap();
+    let output = run(dir, EXPORTS[2].1, script.as_bytes());
     assert!(output.status.success(), "{}", stderr(&output));
-    place.text()
+    dir.text()
 }
 
 #[test]
 fn defaults_that_crm_leaves_out_keep_their_meaning() {
-    let place = Place::new("defaults");
+    let dir = TestDir::new("defaults");
     let script = "primitive a ocf:test:Service params config=x note=\"\"\nprimitive b systemd:daemon\n\
                   order plain Mandatory: a b\norder stops Mandatory: b:stop a\n";
-    let cib = from_crm(&place, script);
+    let cib = from_crm(&dir, script);
     for export in &EXPORTS[..2] {
-        let again = Document::parse(&rebuilt(&place, &cib, *export).unwrap()).unwrap();
+        let again = Document::parse(&rebuilt(&dir, &cib, *export).unwrap()).unwrap();
         let then = |id| again.attr(again.by_id(id).unwrap(), "then-action");
         assert_eq!((then("plain"), then("stops")), (Some("start"), Some("stop")));
         assert!(again.to_xml().contains("name=\"note\" value=\"\""));
@@ -136,19 +136,19 @@ fn defaults_that_crm_leaves_out_keep_their_meaning() {
 
 #[test]
 fn what_commands_cannot_express_is_reported() {
-    let place = Place::new("omitted");
-    let cib = from_crm(&place, "primitive a systemd:daemon\ngroup g a params x=1\n");
+    let dir = TestDir::new("omitted");
+    let cib = from_crm(&dir, "primitive a systemd:daemon\ngroup g a params x=1\n");
     let warning = "Commands cannot express the instance attributes of resource 'g'";
-    assert!(stderr(&run(&place, EXPORTS[0].0, b"")).contains(warning));
-    assert!(rebuilt(&place, &cib, EXPORTS[1]).unwrap_err().contains(warning));
-    fs::write(place.file(), &cib).unwrap();
-    let export = run(&place, EXPORTS[3].0, b"");
+    assert!(stderr(&run(&dir, EXPORTS[0].0, b"")).contains(warning));
+    assert!(rebuilt(&dir, &cib, EXPORTS[1]).unwrap_err().contains(warning));
+    fs::write(dir.file(), &cib).unwrap();
+    let export = run(&dir, EXPORTS[3].0, b"");
     assert!(export.stdout.is_empty() && stderr(&export).contains("'g-instance_attributes' in group 'g'"));
 }
 
 #[test]
 fn crm_reads_the_permissions_that_it_shows() {
-    let place = Place::new("permissions");
-    let cib = from_crm(&place, "role r read type:node attribute:uname\n");
-    assert!(rebuilt(&place, &cib, EXPORTS[2]).unwrap().contains("object-type=\"node\" attribute=\"uname\""));
+    let dir = TestDir::new("permissions");
+    let cib = from_crm(&dir, "role r read type:node attribute:uname\n");
+    assert!(rebuilt(&dir, &cib, EXPORTS[2]).unwrap().contains("object-type=\"node\" attribute=\"uname\""));
 }

@@ -1,31 +1,31 @@
-//! Files as people save them, and values that are hard to quote.
+//! Tests input files with unusual encodings, line ends and quotes, and values that are hard to quote.
 
 mod cluster_file;
 mod exports;
 
-use super::{CIB, Place, rhapsody};
+use super::{CIB, TestDir, rhapsody};
 use std::fs;
 use std::process::Output;
 
 /// Runs a command in the directory of the CIB, with `input` as the file `input` and as standard input.
-fn run(place: &Place, line: &str, input: &[u8]) -> Output {
-    let path = place.0.join("input");
+fn run(dir: &TestDir, line: &str, input: &[u8]) -> Output {
+    let path = dir.0.join("input");
     fs::write(&path, input).unwrap();
-    let mut command = rhapsody(&place.file(), line);
-    command.current_dir(&place.0).stdin(fs::File::open(path).unwrap()).output().unwrap()
+    let mut command = rhapsody(&dir.file(), line);
+    command.current_dir(&dir.0).stdin(fs::File::open(path).unwrap()).output().unwrap()
 }
 
 fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-fn stdout(place: &Place, line: &str) -> String {
-    let output = run(place, line, b"");
+fn stdout(dir: &TestDir, line: &str) -> String {
+    let output = run(dir, line, b"");
     assert!(output.status.success(), "{line}: {}", stderr(&output));
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Each reader with an input that sets the property `site` to Zürich.
+/// Each command that reads a file, with an input that sets the property `site` to Zürich.
 const READERS: [(&str, &str); 5] = [
     ("apply input --force", "# first\n[properties]\nsite = \"Zürich\"\n"),
     ("batch", "# first\nproperty set --force \\\n site=Zürich\n"),
@@ -42,7 +42,7 @@ const READERS: [(&str, &str); 5] = [
 ];
 
 #[test]
-fn every_reader_takes_marks_utf_16_and_any_line_end() {
+fn every_reader_accepts_boms_utf_16_and_any_line_end() {
     for (line, text) in READERS {
         for bytes in [
             format!("\u{feff}{}", text.replace('\n', "\r")).into_bytes(),
@@ -51,9 +51,9 @@ fn every_reader_takes_marks_utf_16_and_any_line_end() {
                 .flat_map(u16::to_le_bytes)
                 .collect(),
         ] {
-            let place = Place::new("saved");
-            let output = run(&place, line, &bytes);
-            assert!(place.text().contains("value=\"Zürich\""), "{line}: {}", stderr(&output));
+            let dir = TestDir::new("saved");
+            let output = run(&dir, line, &bytes);
+            assert!(dir.text().contains("value=\"Zürich\""), "{line}: {}", stderr(&output));
         }
     }
 }
@@ -61,58 +61,58 @@ fn every_reader_takes_marks_utf_16_and_any_line_end() {
 #[test]
 fn every_reader_names_typographic_quotes() {
     for (line, text) in READERS {
-        let place = Place::new("pasted");
+        let dir = TestDir::new("pasted");
         let text = ["=Zürich", "'Zürich'", "\"Zürich\""].iter().fold(text.to_owned(), |text, plain| {
             text.replace(plain, if plain.starts_with('=') { "=“Zürich”" } else { "“Zürich”" })
         });
-        let said = stderr(&run(&place, line, text.as_bytes()));
+        let message = stderr(&run(&dir, line, text.as_bytes()));
         assert!(
-            said.contains("line ") && said.contains("column ") && said.contains("U+201C"),
-            "{line}: {said}"
+            message.contains("line ") && message.contains("column ") && message.contains("U+201C"),
+            "{line}: {message}"
         );
-        assert_eq!(place.text(), CIB);
+        assert_eq!(dir.text(), CIB);
     }
 }
 
 #[test]
 fn a_batch_past_the_limit_applies_nothing() {
-    let place = Place::new("too-long");
+    let dir = TestDir::new("too-long");
     let mut batch = b"resource disable a\n".to_vec();
     batch.resize((64 << 20) + 1, b'\n');
-    let output = run(&place, "batch", &batch);
+    let output = run(&dir, "batch", &batch);
     assert!(!output.status.success() && stderr(&output).contains("limit of 64 MiB"), "{}", stderr(&output));
-    assert_eq!(place.text(), CIB);
+    assert_eq!(dir.text(), CIB);
 }
 
 #[test]
 fn a_batch_names_the_line_that_makes_the_cib_invalid() {
-    let place = Place::new("invalid");
+    let dir = TestDir::new("invalid");
     let batch = "resource disable a\nresource op add a start record-pending=true on-fail=x --force\nresource enable a\n";
-    let output = run(&place, "batch", batch.as_bytes());
+    let output = run(&dir, "batch", batch.as_bytes());
     assert!(!output.status.success() && stderr(&output).contains("line 2: "), "{}", stderr(&output));
-    assert_eq!(place.text(), CIB);
+    assert_eq!(dir.text(), CIB);
 }
 
 #[test]
 fn a_fence_device_takes_no_value_with_a_line_break() {
-    let place = Place::new("line-break");
-    let said = stderr(&run(&place, "batch", b"stonith create f fence_test 'ip=hunter2\n' --force"));
-    assert!(said.contains("the value of 'ip' has a line break"), "{said}");
-    assert_eq!(place.text(), CIB);
+    let dir = TestDir::new("line-break");
+    let message = stderr(&run(&dir, "batch", b"stonith create f fence_test 'ip=hunter2\n' --force"));
+    assert!(message.contains("the value of 'ip' has a line break"), "{message}");
+    assert_eq!(dir.text(), CIB);
 }
 
 #[test]
 fn crm_reads_the_options_of_a_clone_without_a_keyword() {
-    let place = Place::new("clone");
-    let output = run(&place, "crm -F configure load update input", b"clone c a notify=true\n");
-    assert!(place.text().contains("name=\"notify\" value=\"true\""), "{}", stderr(&output));
+    let dir = TestDir::new("clone");
+    let output = run(&dir, "crm -F configure load update input", b"clone c a notify=true\n");
+    assert!(dir.text().contains("name=\"notify\" value=\"true\""), "{}", stderr(&output));
 }
 
 #[test]
-fn a_value_makes_no_line_of_its_own_in_any_text() {
-    let place = Place::new("forged");
-    fs::write(place.file(), exports::with_values(|| "x\nFORGED\r\u{9b}".to_owned(), true)).unwrap();
-    fs::write(place.0.join("conf"), "totem {\ncluster_name: a\n}\n").unwrap();
+fn a_value_cannot_forge_a_line_of_output() {
+    let dir = TestDir::new("forged");
+    fs::write(dir.file(), exports::with_values(|| "x\nFORGED\r\u{9b}".to_owned(), true)).unwrap();
+    fs::write(dir.0.join("conf"), "totem {\ncluster_name: a\n}\n").unwrap();
     for line in [
         "config",
         "status --full --corosync_conf conf",
@@ -125,7 +125,7 @@ fn a_value_makes_no_line_of_its_own_in_any_text() {
         "acl config",
         "crm configure show",
     ] {
-        let text = stdout(&place, line);
+        let text = stdout(&dir, line);
         assert!(text.contains("FORGED"), "{line}: {text}");
         assert!(!text.contains("\nFORGED") && !text.contains('\r'), "{line}: {text}");
         // The XML that crm shows is exact when it does not go to a terminal.
@@ -135,13 +135,13 @@ fn a_value_makes_no_line_of_its_own_in_any_text() {
 
 #[test]
 fn corosync_conf_may_be_old_or_saved_by_another_editor() {
-    let place = Place::new("corosync");
+    let dir = TestDir::new("corosync");
     let show = |conf: &[u8]| {
-        fs::write(place.0.join("conf"), conf).unwrap();
+        fs::write(dir.0.join("conf"), conf).unwrap();
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_rhapsody"));
         command
             .args(["cluster", "config", "show", "--corosync_conf"])
-            .arg(place.0.join("conf"))
+            .arg(dir.0.join("conf"))
             .output()
             .unwrap()
     };

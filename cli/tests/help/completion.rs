@@ -1,4 +1,4 @@
-//! The bash script with the real program behind it.
+//! Tests the bash completion script together with the real program.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +8,7 @@ const CIB: &str = r#"<cib epoch="1" num_updates="0" admin_epoch="0" validate-wit
 <nodes><node id="1" uname="n1"/><node id="2" uname="$(touch${IFS}ran)"/><node id="3" uname="n3&#10;forged"/></nodes>
 <resources><primitive id="vip" class="ocf" provider="test" type="Service"/></resources><constraints/></configuration><status/></cib>"#;
 
-/// What bash offers at the end of a line; `words` is the line as bash splits it.
+/// Returns the candidates that bash offers at the end of `line`. `words` is the line as bash splits it.
 fn offered(directory: &Path, line: &str, words: &[&str]) -> Vec<String> {
     let script = r#"rhapsody() { "$PROGRAM" "$@"; }; source <(rhapsody completion bash)
         COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _rhapsody; printf '%s\n' "${COMPREPLY[@]}""#;
@@ -55,7 +55,7 @@ fn bash_completes_commands_names_agents_parameters_and_properties() {
     );
     assert_eq!(after("rhapsody -f cib.xml resource update vip "), ["config=", "meta", "op", "port="]);
 
-    // The position decides.
+    // The candidates depend on the position in the synopsis.
     let on_file = |line: &str| after(&format!("rhapsody -f cib.xml {line}"));
     assert_eq!(on_file("resource create a ocf:test:Service op mo"), ["monitor"]);
     assert_eq!(on_file("resource op add vip monitor on-fail=b"), ["block"]);
@@ -67,7 +67,7 @@ fn bash_completes_commands_names_agents_parameters_and_properties() {
     assert_eq!(on_file("log --resource "), ["vip"]);
     assert_eq!(on_file("status --output-format "), ["json", "text"]);
 
-    // Names from a CIB are quoted text: none is run, and none forges a second candidate.
+    // Names from a CIB are quoted, so that none is executed and none can forge a second candidate.
     assert_eq!(after("rhapsody -f cib.xml node standby "), [r"\$\(touch\$\{IFS\}ran\)", "n1"]);
     assert!(!directory.join("ran").exists());
     fs::remove_dir_all(&directory).unwrap();

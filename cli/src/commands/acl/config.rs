@@ -1,4 +1,4 @@
-//! `acl config`
+//! `acl config`: prints the ACLs as text, JSON or commands.
 
 use crate::Done;
 use crate::commands::usage;
@@ -22,7 +22,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// Roles, then users and groups, as the commands that make them.
+/// Returns the commands that create the roles, and then the users and groups.
 pub fn commands(acls: &Acls) -> Vec<Vec<String>> {
     let mut commands = Vec::new();
     let mut later = Vec::new();
@@ -32,7 +32,7 @@ pub fn commands(acls: &Acls) -> Vec<Vec<String>> {
             head.push_str(&format!(" {}", pair("description", text)));
         }
         let mut lines = vec![head];
-        // Permissions on roles wait until all roles are there.
+        // A permission that refers to a role can be added only after all roles exist.
         let on_role = |value: &str| acls.roles.iter().any(|role| role.id == value);
         match role.permissions.iter().any(|found| found.scope.as_ref().is_some_and(|(_, v)| on_role(v))) {
             true => {

@@ -1,4 +1,4 @@
-//! `rhapsody acl ...`
+//! `acl`: the table of verbs, and the commands for users and groups and for enabling ACLs.
 
 pub mod config;
 mod role;
@@ -10,33 +10,41 @@ use rhapsody_ops::acl::{GroupRequest, RemoveGroup, RemovePermissionRequest, Remo
 use rhapsody_ops::property::set;
 use rhapsody_ops::table;
 
-const F: &[&str] = &["-f", "--dry-run"];
+const CHANGE: &[&str] = &["-f", "--dry-run"];
 
 pub const NOUN: Noun = Noun {
     name: "acl",
     verbs: &[
         Verb { words: "", options: &["-f", "--output-format"], run: config::run },
         Verb { words: "config|list", options: &["-f", "--output-format"], run: config::run },
-        Verb { words: "enable", options: F, run: |context, words| switch(context, words, true) },
-        Verb { words: "disable", options: F, run: |context, words| switch(context, words, false) },
-        Verb { words: "role create", options: F, run: role::create },
+        Verb { words: "enable", options: CHANGE, run: |context, words| set_enabled(context, words, true) },
+        Verb { words: "disable", options: CHANGE, run: |context, words| set_enabled(context, words, false) },
+        Verb { words: "role create", options: CHANGE, run: role::create },
         Verb {
             words: "role delete|remove",
             options: &["-f", "--autodelete", "--dry-run"],
             run: role::remove,
         },
-        Verb { words: "role assign", options: F, run: role::assign },
+        Verb { words: "role assign", options: CHANGE, run: role::assign },
         Verb { words: "role unassign", options: &["-f", "--autodelete", "--dry-run"], run: role::unassign },
-        Verb { words: "user create", options: F, run: |context, words| create(context, words, false) },
-        Verb { words: "user delete|remove", options: F, run: |context, words| remove(context, words, false) },
-        Verb { words: "group create", options: F, run: |context, words| create(context, words, true) },
-        Verb { words: "group delete|remove", options: F, run: |context, words| remove(context, words, true) },
-        Verb { words: "permission add", options: F, run: role::permit },
-        Verb { words: "permission delete|remove", options: F, run: forbid },
+        Verb { words: "user create", options: CHANGE, run: |context, words| create(context, words, false) },
+        Verb {
+            words: "user delete|remove",
+            options: CHANGE,
+            run: |context, words| remove(context, words, false),
+        },
+        Verb { words: "group create", options: CHANGE, run: |context, words| create(context, words, true) },
+        Verb {
+            words: "group delete|remove",
+            options: CHANGE,
+            run: |context, words| remove(context, words, true),
+        },
+        Verb { words: "permission add", options: CHANGE, run: role::add_permission },
+        Verb { words: "permission delete|remove", options: CHANGE, run: remove_permission },
     ],
 };
 
-fn switch(context: &mut Context, words: &[String], on: bool) -> Done {
+fn set_enabled(context: &mut Context, words: &[String], on: bool) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
@@ -64,7 +72,7 @@ fn remove(context: &mut Context, words: &[String], group: bool) -> Done {
     Ok(())
 }
 
-fn forbid(context: &mut Context, words: &[String]) -> Done {
+fn remove_permission(context: &mut Context, words: &[String]) -> Done {
     let [id] = words else { return Err(usage()) };
     context.change(table::ACL_REMOVE_PERMISSION, &RemovePermissionRequest { permission_id: id.clone() })
 }

@@ -1,4 +1,4 @@
-//! `acl role ...`, `acl permission add`
+//! `acl role ...` and `acl permission add`: create, delete and assign roles, and add permissions to them.
 
 use crate::Done;
 use crate::commands::usage;
@@ -9,7 +9,7 @@ use rhapsody_ops::acl::{
 };
 use rhapsody_ops::{Call, table};
 
-/// `read xpath //resources deny id x ...`
+/// Parses triples such as `read xpath //resources deny id x`.
 fn permissions(words: &[String]) -> Result<Vec<PermissionInfo>, Failure> {
     if !words.len().is_multiple_of(3) {
         return Err(usage());
@@ -32,7 +32,7 @@ pub fn create(context: &mut Context, words: &[String]) -> Done {
     context.change(table::ACL_CREATE_ROLE, &request)
 }
 
-pub fn permit(context: &mut Context, words: &[String]) -> Done {
+pub fn add_permission(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
     if rest.is_empty() {
         return Err(usage());
@@ -56,7 +56,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
     context.change(table::ACL_REMOVE_ROLE, &request)
 }
 
-/// The operations for a user, a group, and whichever of them has this name.
+/// The operations for a user, for a group, and for a name that may be either.
 struct Operations {
     user: Call<AssignTarget, ()>,
     group: Call<AssignGroup, ()>,

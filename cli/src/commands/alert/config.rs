@@ -1,4 +1,4 @@
-//! `alert config`
+//! `alert config`: prints the alerts as text, JSON or commands.
 
 use crate::Done;
 use crate::commands::usage;
@@ -24,12 +24,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// Alerts as the commands that make them.
+/// Returns the commands that create the alerts.
 pub fn commands(found: &Alerts) -> Vec<Vec<String>> {
     found.alerts.iter().flat_map(as_commands).collect()
 }
 
-/// Alerts for people.
+/// Formats the alerts as text.
 pub fn lines(found: &Alerts) -> Vec<String> {
     found.alerts.iter().flat_map(text).collect()
 }
@@ -49,19 +49,19 @@ fn text(alert: &Alert) -> Vec<String> {
                 lines.push(format!("Description: {text}"));
             }
             lines.push(format!("Value: {}", recipient.value));
-            lines.extend(blocks("Attributes", &filled(&recipient.instance_attributes)));
-            lines.extend(blocks("Meta Attributes", &filled(&recipient.meta_attributes)));
+            lines.extend(blocks("Attributes", &non_empty(&recipient.instance_attributes)));
+            lines.extend(blocks("Meta Attributes", &non_empty(&recipient.meta_attributes)));
             inner.extend(indent(indent(lines)));
         }
     }
-    inner.extend(blocks("Attributes", &filled(&alert.instance_attributes)));
-    inner.extend(blocks("Meta Attributes", &filled(&alert.meta_attributes)));
+    inner.extend(blocks("Attributes", &non_empty(&alert.instance_attributes)));
+    inner.extend(blocks("Meta Attributes", &non_empty(&alert.meta_attributes)));
     let mut lines = vec![format!("Alert: {}", alert.id)];
     lines.extend(indent(inner));
     lines
 }
 
-fn filled(all: &[Nvset]) -> Vec<Nvset> {
+fn non_empty(all: &[Nvset]) -> Vec<Nvset> {
     all.iter().filter(|block| !block.nvpairs.is_empty()).cloned().collect()
 }
 

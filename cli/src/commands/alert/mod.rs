@@ -1,4 +1,4 @@
-//! `rhapsody alert ...`
+//! `alert`: the table of verbs, and the commands that change or test alerts and their recipients.
 
 pub mod config;
 
@@ -12,7 +12,7 @@ use rhapsody_ops::table;
 use rhapsody_rest::services::AlertTest;
 
 const CONFIG: &[&str] = &["-f", "--output-format"];
-const F: &[&str] = &["-f", "--dry-run"];
+const CHANGE: &[&str] = &["-f", "--dry-run"];
 const FORCE: &[&str] = &["-f", "--dry-run", "--force"];
 
 pub const NOUN: Noun = Noun {
@@ -21,13 +21,13 @@ pub const NOUN: Noun = Noun {
         Verb { words: "", options: CONFIG, run: config::run },
         Verb { words: "config", options: CONFIG, run: config::run },
         Verb { words: "show", options: CONFIG, run: config::run },
-        Verb { words: "create", options: F, run: create },
-        Verb { words: "update", options: F, run: update },
-        Verb { words: "delete|remove", options: F, run: remove },
+        Verb { words: "create", options: CHANGE, run: create },
+        Verb { words: "update", options: CHANGE, run: update },
+        Verb { words: "delete|remove", options: CHANGE, run: remove },
         Verb { words: "test", options: &["--request-timeout"], run: test },
         Verb { words: "recipient add", options: FORCE, run: recipient_add },
         Verb { words: "recipient update", options: FORCE, run: recipient_update },
-        Verb { words: "recipient delete|remove", options: F, run: recipient_remove },
+        Verb { words: "recipient delete|remove", options: CHANGE, run: recipient_remove },
     ],
 };
 

@@ -1,4 +1,4 @@
-//! `booth destroy`: the files of an instance are removed from this host.
+//! `booth destroy`: removes the files of an instance from this host.
 
 use super::file::{instance, read};
 use super::resource;
@@ -25,7 +25,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let key = match read(&path) {
         Ok(conf) => conf.get("authfile").map(PathBuf::from),
-        // A file that cannot be read names no key that could be removed with it.
+        // The key's path is in the unreadable file, so the key is not removed.
         Err(_) if context.options.force() => None,
         Err(failure) => return Err(failure),
     };

@@ -1,4 +1,5 @@
-//! The commands on booth's own files: of an instance in /etc/booth, or those that are named.
+//! The commands that edit booth's files: those of an instance in /etc/booth, or those given with `--booth-conf` and
+//! `--booth-key`.
 
 use crate::Done;
 use crate::commands::usage;
@@ -15,7 +16,7 @@ use rhapsody_ops::work::Stop;
 use std::fs;
 use std::path::Path;
 
-/// As booth recommends, and the most it takes.
+/// The key length that booth recommends, which is also its maximum.
 const KEY_BYTES: usize = 64;
 
 pub fn setup(context: &mut Context, words: &[String]) -> Done {
@@ -29,9 +30,9 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
     let request =
         setup::Request { sites, arbitrators: groups.flat("arbitrators"), authfile: paths.key.clone() };
     let conf = with_reports(context, |reports| setup::run(&request, reports))?;
-    // An empty file is nothing that could be lost.
-    let there = |path: &String| fs::metadata(path).is_ok_and(|file| file.len() > 0);
-    if let Some(path) = [&paths.conf, &paths.key].into_iter().find(|path| there(path))
+    // An empty file may be overwritten without `--force`.
+    let has_content = |path: &String| fs::metadata(path).is_ok_and(|file| file.len() > 0);
+    if let Some(path) = [&paths.conf, &paths.key].into_iter().find(|path| has_content(path))
         && !context.options.force()
     {
         return Err(Failure::Message(format!("Booth file '{path}' already exists, use --force to override")));
@@ -72,7 +73,7 @@ pub fn ticket_remove(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn enable_authfile(context: &mut Context, words: &[String]) -> Done {
-    switchable(words, "booth_enable_authfile_set_enabled")?;
+    check_enabled(words, "booth_enable_authfile_set_enabled")?;
     edit(context, |conf, _| {
         conf.set_first("enable-authfile", "yes");
         Ok(())
@@ -80,15 +81,15 @@ pub fn enable_authfile(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn clean_enable_authfile(context: &mut Context, words: &[String]) -> Done {
-    switchable(words, "booth_enable_authfile_unset_enabled")?;
+    check_enabled(words, "booth_enable_authfile_unset_enabled")?;
     edit(context, |conf, _| {
         conf.remove("enable-authfile");
         Ok(())
     })
 }
 
-/// Distributions whose booth does not know the option have the command switched off.
-fn switchable(words: &[String], setting: &str) -> Done {
+/// Fails if a setting disables the command, as it does for distributions whose booth lacks `enable-authfile`.
+fn check_enabled(words: &[String], setting: &str) -> Done {
     if words.is_empty() && settings::setting(setting).is_none_or(|value| value != "False") {
         Ok(())
     } else {
@@ -96,7 +97,7 @@ fn switchable(words: &[String], setting: &str) -> Done {
     }
 }
 
-/// The name of the instance: `--name`, or the default one.
+/// Returns the name of the instance: the value of `--name`, or the default.
 pub fn instance(context: &Context) -> Result<String, Failure> {
     let name = context.options.value("--name").unwrap_or(booth::DEFAULT_NAME);
     with_reports(context, |reports| {
@@ -137,7 +138,7 @@ fn with_reports<T>(
 ) -> Result<T, Failure> {
     let mut gathered = Reports::default();
     let result = run(&mut gathered);
-    reports::tell(gathered.list(), context.options.has("--debug"));
+    reports::print(gathered.list(), context.options.has("--debug"));
     result.map_err(|Stop| Failure::Reported)
 }
 
@@ -157,7 +158,7 @@ fn edit(
     write(&paths.conf, &conf)
 }
 
-/// What a dry run would have written.
+/// Prints the difference that a dry run would have written.
 fn show_change(context: &mut Context, path: &str, before: &str, conf: &BoothConf) {
     let lines = text_diff::lines(before, &conf.to_text());
     if lines.is_empty() {
@@ -178,30 +179,32 @@ pub fn read(path: &str) -> Result<BoothConf, Failure> {
 }
 
 fn write(path: &str, conf: &BoothConf) -> Done {
-    make_folder(path);
+    create_booth_directory(path);
     text_file::replace(Path::new(path), &conf.to_text())
         .map_err(|error| Failure::Message(format!("Unable to write Booth configuration '{path}': {error}")))
 }
 
-/// A new key that only its owner can read.
+/// Writes a new random key that only its owner can read.
 fn write_key(path: &str) -> Done {
-    make_folder(path);
+    create_booth_directory(path);
     let unable = |error: &dyn std::fmt::Display| {
         Failure::Message(format!("Unable to write Booth key '{path}': {error}"))
     };
     let mut key = [0u8; KEY_BYTES];
     getrandom::fill(&mut key).map_err(|error| unable(&error))?;
-    // The folder of a key is nobody's to make but ours.
-    let folder = Path::new(path).parent().filter(|folder| !folder.as_os_str().is_empty());
-    folder.map_or(Ok(()), |folder| fs::metadata(folder).map(drop)).map_err(|error| unable(&error))?;
+    // `write_whole` would create a missing directory, but only /etc/booth may be created.
+    let directory = Path::new(path).parent().filter(|directory| !directory.as_os_str().is_empty());
+    directory
+        .map_or(Ok(()), |directory| fs::metadata(directory).map(drop))
+        .map_err(|error| unable(&error))?;
     files::write_whole(Path::new(path), &key, 0o600).map_err(|error| unable(&error))
 }
 
-/// /etc/booth may not be there yet; what cannot be made is told when the file cannot be written.
-fn make_folder(path: &str) {
-    if let Some(folder) =
-        Path::new(path).parent().filter(|folder| *folder == rhapsody_host::Paths::from_env().booth())
+/// Creates /etc/booth if `path` is in it. Errors are ignored here, because writing the file then reports them.
+fn create_booth_directory(path: &str) {
+    if let Some(directory) =
+        Path::new(path).parent().filter(|directory| *directory == rhapsody_host::Paths::from_env().booth())
     {
-        let _ = fs::create_dir_all(folder);
+        let _ = fs::create_dir_all(directory);
     }
 }

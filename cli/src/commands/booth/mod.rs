@@ -1,4 +1,4 @@
-//! `booth`: tickets between clusters.
+//! `booth`: the table of the commands that manage booth, which grants tickets among the clusters of several sites.
 
 mod destroy;
 mod file;
@@ -11,7 +11,7 @@ use super::{Noun, Verb};
 
 pub use service::status;
 
-/// Files that are named instead of those in /etc/booth.
+/// The options of commands that can work on given files instead of those in /etc/booth.
 const FILES: &[&str] = &["--booth-conf", "--booth-key", "--dry-run", "--name", "--force"];
 
 pub const NOUN: Noun = Noun {

@@ -16,7 +16,7 @@ use rhapsody_rest::resource::Restart;
 pub fn create(context: &mut Context, words: &[String]) -> Done {
     let ["ip", ip] = words.iter().map(String::as_str).collect::<Vec<_>>()[..] else { return Err(usage()) };
     let name = instance(context)?;
-    // A resource without its file could not be started anywhere.
+    // Without its configuration file the resource could not start on any node.
     read(&config_path(&name))?;
     let request = cib::Create {
         instance_name: name,
@@ -45,14 +45,14 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::Message(format!("booth instance '{name}' not found in cib")));
     }
     for daemon in found {
-        // With its address, which is before it in the group.
+        // Restart the whole group, so that the address before the daemon is restarted too.
         let id = group_of(&resources, &daemon.id).map_or(&daemon.id, |(id, _)| id);
         context.run(rest::RESOURCE_RESTART, &Restart { resource_id: id.clone(), ..Restart::default() })?;
     }
     Ok(())
 }
 
-/// Of this cluster: where its booth resource is reached.
+/// Returns the IP address of this cluster's booth resource.
 pub fn site_address(context: &mut Context) -> Result<String, Failure> {
     let name = instance(context)?;
     let resources = export::get(context)?.resources.unwrap_or_default();
@@ -60,15 +60,15 @@ pub fn site_address(context: &mut Context) -> Result<String, Failure> {
     address.ok_or_else(|| Failure::message("cannot determine local site ip, please specify site parameter"))
 }
 
-/// Where no cluster runs here, nothing of it uses the instance.
+/// Returns whether a cluster resource uses the instance. It is false if no cluster runs here.
 pub fn is_used(context: &mut Context, name: &str) -> bool {
-    let answer = context.ask(table::CONFIGURATION_GET, &Default::default());
+    let answer = context.run_raw(table::CONFIGURATION_GET, &Default::default());
     let all = answer.ok().and_then(|answer| table::CONFIGURATION_GET.answer(answer.result).ok());
     let resources = all.and_then(|all| all.resources).unwrap_or_default();
     daemons(&resources, name).next().is_some()
 }
 
-/// The daemons that run with the configuration of an instance.
+/// Returns the `booth-site` resources that use the instance's configuration.
 fn daemons<'a>(all: &'a Resources, name: &str) -> impl Iterator<Item = &'a Primitive> {
     let config = config_path(name);
     all.primitives.iter().filter(move |found| {
@@ -102,7 +102,7 @@ mod tests {
     use crate::target_file::FileTarget;
 
     #[test]
-    fn the_site_is_where_the_group_of_the_daemon_has_its_address() {
+    fn site_address_is_the_ip_in_the_daemons_group() {
         let cib = r#"<cib epoch="1"><configuration><crm_config/><nodes/><resources>
             <group id="g"><primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
             <instance_attributes id="v"><nvpair id="v-ip" name="ip" value="10.0.0.9"/></instance_attributes></primitive>

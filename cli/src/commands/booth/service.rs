@@ -1,4 +1,5 @@
-//! Booth's own daemon on this host: what it knows, and whether it runs as an arbitrator.
+//! The commands for booth's daemon on this host: its status, granting and revoking tickets, and the arbitrator's
+//! service.
 
 use super::file::instance;
 use crate::Done;
@@ -15,9 +16,9 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     }
     let conf = config_path(&instance(context)?);
     for (title, what) in [("DAEMON STATUS:", "status"), ("TICKETS:", "list"), ("PEERS:", "peers")] {
-        let told = booth(&[what, "-c", &conf])
+        let output = booth(&[what, "-c", &conf])
             .map_err(|error| Failure::Message(format!("unable to get status of booth daemon: {error}")))?;
-        context.line(format!("{title}\n{}\n", told.trim_end()));
+        context.line(format!("{title}\n{}\n", output.trim_end()));
     }
     Ok(())
 }
@@ -38,7 +39,7 @@ fn ticket(context: &mut Context, words: &[String], action: &str) -> Done {
     };
     let conf = config_path(&instance(context)?);
     booth(&[action, "-s", &site, ticket, "-c", &conf])
-        .map(|told| told.lines().for_each(|line| context.line(line)))
+        .map(|output| output.lines().for_each(|line| context.line(line)))
         .map_err(|error| {
             Failure::Message(format!(
                 "unable to {action} booth ticket '{ticket}' for site '{site}', reason: {error}"
@@ -50,7 +51,7 @@ fn booth(words: &[&str]) -> Result<String, String> {
     run("booth", words)
 }
 
-/// `systemctl` for the unit of an instance.
+/// Runs `systemctl ACTION` on the instance's unit.
 pub fn switch(context: &mut Context, words: &[String], action: &str) -> Done {
     if !words.is_empty() {
         return Err(usage());

@@ -1,4 +1,4 @@
-//! `rhapsody cib ...`
+//! `cib element description`: shows or sets the description of a CIB element.
 
 use super::{Noun, Verb, usage};
 use crate::Done;

@@ -1,4 +1,4 @@
-//! `client`: this user and the local rhapsody-pcsd.
+//! `client local-auth`: authenticates a user other than root to the local rhapsody-pcsd.
 
 use super::host::auth::{Hosts, as_user, ask_name, ask_password};
 use super::{Noun, Verb, usage};

@@ -1,4 +1,4 @@
-//! `cluster auth`: authenticate to the nodes of this cluster, by the names they have in it.
+//! `cluster auth`: authenticates to all nodes of this cluster, by their names in corosync.conf.
 
 use crate::Done;
 use crate::commands::host::auth;
@@ -24,7 +24,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let hosts = nodes
         .into_iter()
         .map(|name| {
-            // Where a node was reached until now; a new one is reached by its name.
+            // A known node keeps its addresses. With an empty list, pcsd connects to the node's name.
             let dest_list = known.get(&name).map(|host| host.dest_list.clone()).unwrap_or_default();
             let host = Credentials { username: username.clone(), password: password.clone(), dest_list };
             (name, host)

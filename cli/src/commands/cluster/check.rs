@@ -1,4 +1,4 @@
-//! `cluster check`: what each failure would do to the services.
+//! `cluster check`: predicts the effect of each possible failure on the services.
 
 use crate::Done;
 use crate::commands::status::model;
@@ -25,7 +25,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let names = context.options.value("--fail").into_iter().flat_map(|names| names.split(','));
     let fail = names.map(|name| name.trim().to_owned()).collect();
     let probe = !context.options.has("--no-probes");
-    let readiness = ask(context, Check { fail, probe, cached: false })?;
+    let readiness = get_readiness(context, Check { fail, probe, cached: false })?;
     let verdict = Verdict::of(&readiness);
     let report = if context.options.has("--full") { text::full_report } else { text::report };
     match format {
@@ -41,7 +41,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if passes { Ok(()) } else { Err(Failure::Code(NOT_READY)) }
 }
 
-fn ask(context: &mut Context, request: Check) -> Result<Readiness, Failure> {
+fn get_readiness(context: &mut Context, request: Check) -> Result<Readiness, Failure> {
     let conf = context.options.value("--corosync_conf").map(target_conf::read).transpose()?;
     if !context.options.has("-f") {
         return match conf {
@@ -62,7 +62,7 @@ pub fn acknowledge(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("give the reason why it is acceptable"));
     }
     if !context.options.force() {
-        let known = acknowledged::candidates(&ask(context, Check::default())?);
+        let known = acknowledged::candidates(&get_readiness(context, Check::default())?);
         if !known.contains(id) {
             let known = if known.is_empty() { "nothing".to_owned() } else { known.join(", ") };
             return Err(Failure::Message(format!(
@@ -88,12 +88,12 @@ fn set(context: &mut Context, id: &str, reason: &str) -> Done {
         .change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &Request { cluster_properties, ..Request::default() })
 }
 
-/// For a dry run: the lines about the failures that lose a service only after the change.
+/// Returns, for a dry run, the lines about failures that lose a service after the change but not before it.
 pub fn regressions(context: &Context, before: &Cib, after: &Cib) -> Vec<String> {
     let found = match context.origin {
-        // An older pcsd does not know the question, and a user with ACLs gets no answer.
+        // Errors are ignored: an older pcsd lacks this command, and a user who is subject to ACLs gets no result.
         Some(_) => LiveTarget::new(&context.options)
-            .and_then(|mut live| live.ask(CLUSTER_CHECK_CHANGE, &CheckChange { cib: after.to_xml() }))
+            .and_then(|mut live| live.run_raw(CLUSTER_CHECK_CHANGE, &CheckChange { cib: after.to_xml() }))
             .ok()
             .and_then(|answer| CLUSTER_CHECK_CHANGE.answer(answer.result).ok())
             .unwrap_or_default(),

@@ -1,4 +1,4 @@
-//! `cluster cib` and `cluster cib-push`: the whole document, or one section.
+//! `cluster cib`, `cib-push` and `cib-upgrade`: read, replace or upgrade the CIB as XML.
 
 use crate::Done;
 use crate::commands::wait;
@@ -22,12 +22,12 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
         .map_err(|e| Failure::Message(format!("Unable to write to file '{path}', {e}")))
 }
 
-/// The whole CIB of a file or of the cluster.
+/// Returns the whole CIB of the file or of the cluster.
 pub fn whole_text(context: &mut Context) -> Result<String, Failure> {
     text(context, None)
 }
 
-/// The same, or a section of it.
+/// Returns the section `scope` of the CIB, or the whole CIB for `None`.
 pub fn text(context: &mut Context, scope: Option<&str>) -> Result<String, Failure> {
     text_by(context, scope, Context::run)
 }
@@ -82,7 +82,7 @@ pub fn upgrade(context: &mut Context, words: &[String]) -> Done {
     context.change(table::CLUSTER_CIB_UPGRADE, &Default::default())
 }
 
-/// The file, the scope and diff-against.
+/// The file name, and the values of `scope` and `diff-against`.
 pub type Words = (Option<String>, Option<String>, Option<String>);
 
 pub fn parse(context: &Context, words: &[String], known: &[&str]) -> Result<Words, Failure> {
@@ -114,7 +114,7 @@ fn read(path: &str) -> Result<String, Failure> {
         .map_err(|e| Failure::Message(format!("Unable to read '{path}': {e}")))
 }
 
-/// As it will be written when it is changed.
+/// Parses and serializes the file, so that it is shown as a change would write it.
 fn whole(text: &str, path: &str) -> Result<String, Failure> {
     let cib = rhapsody_xml::Document::parse(text)
         .map_err(|e| Failure::Message(format!("'{path}' is not a CIB: {e}")))?;

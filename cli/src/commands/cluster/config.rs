@@ -1,4 +1,4 @@
-//! `cluster config`: corosync.conf shown as text, JSON or the command that makes it.
+//! `cluster config`: shows corosync.conf as text, JSON or a `cluster setup` command, and updates its options.
 
 use crate::Done;
 use crate::context::Context;
@@ -109,7 +109,7 @@ fn titled(context: &mut Context, indent: usize, title: &str, options: &Options) 
     }
 }
 
-/// One a line, by name.
+/// Prints one option on each line, sorted by name.
 fn lines(context: &mut Context, indent: usize, options: &Options) {
     for (name, value) in sorted(options) {
         context.line(format!("{:indent$}{name}: {value}", ""));
@@ -134,7 +134,7 @@ fn sorted_links(conf: &CorosyncConf) -> Vec<(&String, &Options)> {
     links
 }
 
-/// `cluster setup` as it would be written to get this file.
+/// Returns the `cluster setup` command that would create this configuration.
 fn command(conf: &CorosyncConf) -> String {
     let mut out = vec![format!("pcs cluster setup {}", cmd::quote(&conf.cluster_name))];
     for node in sorted_nodes(conf) {

@@ -1,4 +1,4 @@
-//! `cluster config get`, `set` and `edit`: corosync.conf by what is written in it.
+//! `cluster config get`, `set` and `edit`: read and change corosync.conf by key path or in an editor.
 
 use super::edit::{edited, editor, remove, write_copy};
 use crate::Done;
@@ -48,7 +48,7 @@ pub fn edit(context: &mut Context, words: &[String]) -> Done {
     replaced
 }
 
-/// On all nodes, as every change of this file; a running cluster takes it.
+/// Replaces the file on all nodes, as every change of it does. A running cluster applies the new file.
 fn replace(context: &mut Context, was: String, text: String) -> Done {
     let request = config_replace::Request { text, was };
     target_conf::run(context, conf::CLUSTER_CONFIG_REPLACE, &request)

@@ -1,4 +1,4 @@
-//! `cluster corosync`: the membership configuration as it is.
+//! `cluster corosync`: prints the corosync.conf of this node or of another one.
 
 use crate::Done;
 use crate::context::Context;

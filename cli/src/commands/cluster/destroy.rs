@@ -1,4 +1,4 @@
-//! `cluster destroy`: no way back, so it asks.
+//! `cluster destroy`: stops the cluster and removes its configuration, after a confirmation.
 
 use crate::Done;
 use crate::commands::confirm;
@@ -15,12 +15,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let all = context.options.has("--all");
     let where_ = if all { "all nodes" } else { "the local node" };
     let sure = context.options.force() || context.options.has("--yes");
-    // A script that says `cluster destroy` means it; pcs asks people only.
+    // Like pcs, ask only on a terminal, so that scripts need no `--yes`.
     let warning = format!(
         "WARNING: the cluster will be stopped on {where_} and its configuration removed \
                  permanently."
     );
-    if !sure && std::io::stdin().is_terminal() && !confirm::answered(&warning)? {
+    if !sure && std::io::stdin().is_terminal() && !confirm::prompt(&warning)? {
         return Err(Failure::message("destroy was not confirmed, nothing was changed"));
     }
     context.run(rest::CLUSTER_DESTROY, &Where { all, ..Where::default() })

@@ -1,4 +1,4 @@
-//! `cluster edit`: a copy of the CIB in the user's editor, and back what was changed.
+//! `cluster edit`: opens a copy of the CIB in the user's editor, and pushes the changes.
 
 use super::cib;
 use crate::Done;
@@ -27,13 +27,13 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let pushed = push(context, scope, before, edited);
     match &pushed {
         Ok(()) => remove(&copy),
-        // An hour of work is not thrown away for a typo.
+        // Keep the copy, so that a typo does not lose the user's work.
         Err(_) => eprintln!("The edited copy is kept in '{}'", copy.display()),
     }
     pushed
 }
 
-/// Of the whole only the difference: what others changed meanwhile stays.
+/// Without a scope only the difference is pushed, so concurrent changes are preserved.
 fn push(context: &mut Context, scope: Option<String>, before: String, edited: String) -> Done {
     let diff_against = if scope.is_none() { Some(before) } else { None };
     let request = Request { cib: edited, scope, diff_against, force_flags: context.force_flags() };
@@ -48,13 +48,13 @@ pub(super) fn editor() -> Result<String, Failure> {
     editor.ok_or_else(|| Failure::message("$EDITOR environment variable is not set"))
 }
 
-/// What the editor has made of the copy.
+/// Runs the editor on the copy and returns the new text.
 pub(super) fn edited(editor: &str, copy: &Path) -> Result<String, Failure> {
     edit(editor, copy)?;
     rhapsody_host::text_file::read(copy).map_err(|error| unable("read the edited copy", copy, &error))
 }
 
-/// In a file that only this user can read: a CIB may hold passwords.
+/// Writes `text` to a temporary file that only this user can read, because a CIB may contain passwords.
 pub(super) fn write_copy(text: &str, name: &str, end: &str) -> Result<PathBuf, Failure> {
     let mut random = [0u8; 8];
     getrandom::fill(&mut random)
@@ -71,7 +71,7 @@ pub(super) fn write_copy(text: &str, name: &str, end: &str) -> Result<PathBuf, F
     Ok(path)
 }
 
-/// The variable may hold options, as other programs allow it.
+/// Runs the editor through a shell, because `$EDITOR` may include options.
 fn edit(editor: &str, copy: &Path) -> Done {
     let ended =
         Command::new("/bin/sh").args(["-c", &format!("{editor} \"$1\""), "sh"]).arg(copy).status().map_err(
@@ -79,7 +79,7 @@ fn edit(editor: &str, copy: &Path) -> Done {
         )?;
     match ended.code() {
         Some(0) => Ok(()),
-        // What a shell answers for a program that is not there or cannot be run.
+        // A shell returns these codes for a program that is missing or not executable.
         Some(126 | 127) => Err(Failure::Message(format!("unable to open file with $EDITOR: {editor}"))),
         _ => Err(Failure::Message(format!("the editor ended with an error ({ended}), nothing was changed"))),
     }

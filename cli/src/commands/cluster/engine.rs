@@ -1,4 +1,4 @@
-//! `cluster engine`, and the switch to the other one.
+//! `cluster engine`: shows the engine in use, or switches to the other one.
 
 use crate::Done;
 use crate::commands::usage;
@@ -7,7 +7,8 @@ use crate::failure::Failure;
 use rhapsody_rest::cluster::engine::EngineSwitch;
 use rhapsody_rest::{self as rest, Nothing};
 
-/// Far more than a switch has. Two commands that switch in opposite directions would never end.
+/// Far more steps than a switch needs. Without a limit, two commands that switch in opposite directions would never
+/// end.
 const STEPS_MAX: usize = 20;
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
@@ -24,7 +25,7 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// Step by step, so that each one's reports are shown as it is taken.
+/// Requests one step at a time, so that each step's reports are shown as it completes.
 pub fn switch(context: &mut Context, words: &[String]) -> Done {
     let [engine] = words else { return Err(usage()) };
     let mut request = EngineSwitch {

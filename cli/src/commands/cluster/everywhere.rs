@@ -1,5 +1,5 @@
-//! Files of all nodes as a whole (`sync`, `reload`, `authkey`), names that all nodes must change
-//! together (`rename`), and the end of this one (`kill`).
+//! The commands that distribute or reload files on all nodes (`sync`, `reload`, `authkey`), or rename the cluster or a
+//! node on all of them (`rename`). `kill`, which kills this node's daemons, is also here.
 
 use crate::Done;
 use crate::commands::usage;

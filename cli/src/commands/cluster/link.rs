@@ -1,4 +1,4 @@
-//! `cluster link`: the networks between the nodes.
+//! `cluster link`: adds, removes and updates the links between the nodes.
 
 use crate::Done;
 use crate::context::Context;
@@ -9,7 +9,7 @@ use rhapsody_ops::cluster::link;
 use rhapsody_ops::conf;
 
 pub fn add(context: &mut Context, words: &[String]) -> Done {
-    let (addresses, options) = described(words)?;
+    let (addresses, options) = parse_link(words)?;
     if addresses.is_empty() {
         return Err(super::super::usage());
     }
@@ -28,7 +28,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
     let [number, words @ ..] = words else { return Err(super::super::usage()) };
-    let (addresses, options) = described(words)?;
+    let (addresses, options) = parse_link(words)?;
     if addresses.is_empty() && options.is_empty() {
         return Err(super::super::usage());
     }
@@ -41,8 +41,8 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     target_conf::run(context, conf::CLUSTER_LINK_UPDATE, &request)
 }
 
-/// `<node>=<address>... [options <name>=<value>...]`
-fn described(words: &[String]) -> Result<(Pairs, Pairs), Failure> {
+/// Parses `<node>=<address>... [options <name>=<value>...]`.
+fn parse_link(words: &[String]) -> Result<(Pairs, Pairs), Failure> {
     let groups = Groups::split(words, &["options"]);
     Ok((grammar::pairs(&groups.head)?, grammar::pairs(&groups.flat("options"))?))
 }

@@ -1,4 +1,4 @@
-//! `cluster`: making, starting, stopping and removing clusters; the CIB as a whole.
+//! `cluster`: the table of the commands that create, start, stop, check and remove clusters, or act on the whole CIB.
 
 mod auth;
 mod check;

@@ -1,4 +1,4 @@
-//! `cluster node`: remote and guest nodes, and new names for nodes.
+//! `cluster node`: adds, removes and renames cluster nodes, remote nodes and guest nodes.
 
 use crate::Done;
 use crate::commands::{usage, wait};
@@ -57,7 +57,7 @@ pub fn remove_guest(context: &mut Context, words: &[String]) -> Done {
     context.change(table::CLUSTER_NODE_REMOVE_GUEST, &request)
 }
 
-/// The dry run shows the file alone.
+/// Adds a cluster node. A dry run shows only the change of corosync.conf.
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
     let mut node = NewNode { name: name.clone(), ..NewNode::default() };

@@ -1,4 +1,4 @@
-//! `cluster start`, `stop`, `enable`, `disable`: the same words, four commands.
+//! `cluster start`, `stop`, `enable` and `disable`, which all take a list of nodes.
 
 use crate::Done;
 use crate::context::Context;
@@ -35,7 +35,7 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::CLUSTER_DISABLE, &request)
 }
 
-/// All nodes, the named ones, or (neither) the local one.
+/// Selects all nodes with `--all`, or the named nodes, or by default the local node.
 fn targets(context: &Context, words: &[String]) -> Result<Where, Failure> {
     let all = context.options.has("--all");
     if all && !words.is_empty() {

@@ -1,4 +1,5 @@
-//! `cluster reboot`. The nodes carry it out; this shows the progress, and runs the command of `--run`.
+//! `cluster reboot`: a rolling reboot. The nodes perform it. This module shows the progress, and runs the command of
+//! `--run`.
 
 use crate::Done;
 use crate::commands::node::drain::timeout;
@@ -141,7 +142,7 @@ fn line(run: &RollingReboot) -> String {
 fn await_state(context: &mut Context, timeout_s: u64) -> Result<RollingReboot, Failure> {
     let since = Instant::now();
     while since.elapsed().as_secs() < timeout_s {
-        if let Ok(answer) = context.ask(rest::CLUSTER_REBOOT_STATUS, &Nothing {})
+        if let Ok(answer) = context.run_raw(rest::CLUSTER_REBOOT_STATUS, &Nothing {})
             && answer.done
         {
             let run = rest::CLUSTER_REBOOT_STATUS.answer(answer.result).map_err(Failure::Message)?;

@@ -1,4 +1,4 @@
-//! `cluster rehearse`
+//! `cluster rehearse`: moves services to their spare nodes and back, and reports each outage.
 
 use crate::Done;
 use crate::commands::confirm;
@@ -52,8 +52,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         }
         began_at = unix_seconds() as i64;
         moves = carry_out(context, planned, wait_timeout);
-        // So that the status knows the proofs.
-        let _ = context.ask(rest::CLUSTER_CHECK, &Check { probe: true, ..Check::default() });
+        // Run the readiness check again, so that the status includes the results of the rehearsal.
+        let _ = context.run_raw(rest::CLUSTER_CHECK, &Check { probe: true, ..Check::default() });
     }
     let result = if request.dry_run { "planned" } else { result(&moves) };
     let report = Report { cluster, began_at, ended_at: unix_seconds() as i64, result, moves };
@@ -65,7 +65,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if ["planned", "passed"].contains(&result) { Ok(()) } else { Err(Failure::Code(NOT_PASSED)) }
 }
 
-/// After a failure the other moves stay planned.
+/// Performs the moves in order. After a failure the remaining moves are left as planned.
 fn carry_out(context: &mut Context, planned: Vec<RehearsedMove>, wait_timeout: u64) -> Vec<RehearsedMove> {
     let mut moves: Vec<RehearsedMove> = Vec::new();
     for mut next in planned {
@@ -77,8 +77,8 @@ fn carry_out(context: &mut Context, planned: Vec<RehearsedMove>, wait_timeout: u
         let mut request = Rehearse::default();
         (request.resource, request.node, request.wait_timeout) =
             (next.resource.clone(), next.to.clone(), wait_timeout);
-        // The report must also have the moves before an error.
-        let error = match context.ask(rest::CLUSTER_REHEARSE, &request) {
+        // An error is recorded instead of returned, so that the report also lists the earlier moves.
+        let error = match context.run_raw(rest::CLUSTER_REHEARSE, &request) {
             Ok(answer) if answer.done => {
                 rest::CLUSTER_REHEARSE.answer(answer.result).map(|made| moves.extend(made)).err()
             }

@@ -1,4 +1,4 @@
-//! `cluster report`: what all nodes know of the time in question, in one tarball.
+//! `cluster report`: collects the diagnostic data of all nodes for a period into one tarball.
 
 use crate::Done;
 use crate::commands::config::tarball;
@@ -29,11 +29,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let path = format!("{}.tar.bz2", destination.trim_end_matches(".tar.bz2"));
     let force = context.options.force() || context.options.has("--overwrite");
     tarball::check_free(&path, force)?;
-    let folder = Path::new(path.trim_end_matches(".tar.bz2")).file_name().unwrap_or_default();
+    let top_directory = Path::new(path.trim_end_matches(".tar.bz2")).file_name().unwrap_or_default();
     let request = ReportOf {
         from: since_1970(from),
         to: since_1970(to),
-        folder: folder.to_string_lossy().into_owned(),
+        folder: top_directory.to_string_lossy().into_owned(),
     };
     let answer = context.run(rest::CLUSTER_REPORT, &request)?;
     tarball::write(&path, &tarball::decode(&answer)?, force)?;

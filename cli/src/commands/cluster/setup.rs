@@ -1,4 +1,5 @@
-//! `cluster setup`: words to one request; checks of values are made where the file is made.
+//! `cluster setup`: parses the arguments into one request. The operation that generates corosync.conf validates the
+//! values.
 
 use crate::Done;
 use crate::context::Context;
@@ -26,7 +27,7 @@ pub const OPTIONS: &[&str] = &[
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let mut words = words.to_vec();
-    // The name of a cluster was an option once.
+    // Older versions of pcs take the cluster's name as an option.
     if let Some(name) = context.options.value("--name").map(str::to_owned) {
         deprecated!(
             "'cluster setup --name {name}' is the old spelling, please use 'cluster setup {name}' \
@@ -58,7 +59,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::CLUSTER_SETUP, &request)
 }
 
-/// Only makes corosync.conf: no host is asked for anything.
+/// Writes only corosync.conf, without contacting any host.
 fn to_file(context: &mut Context, request: &Request, path: &str) -> Done {
     const LIVE: &[&str] = &["--enable", "--no-keys-sync", "--start", "--wait"];
     if LIVE.iter().any(|option| context.options.has(option)) {
@@ -69,7 +70,7 @@ fn to_file(context: &mut Context, request: &Request, path: &str) -> Done {
         )));
     }
     if !context.options.has("--overwrite") && std::path::Path::new(path).exists() {
-        // What is wrong with the request is worth telling first.
+        // Report errors in the request before the existing file.
         target_conf::check_new(context, conf::CLUSTER_SETUP_FILE, request)?;
         return Err(Failure::Message(format!(
             "Corosync configuration file '{path}' already exists, use --overwrite to overwrite existing file(s)"
@@ -78,7 +79,7 @@ fn to_file(context: &mut Context, request: &Request, path: &str) -> Done {
     target_conf::run_new(context, conf::CLUSTER_SETUP_FILE, request, path)
 }
 
-/// The request of `cluster.setup` but for what the options say.
+/// Builds the request from the arguments. The caller adds the fields that come from options.
 fn request(words: &[String]) -> Result<Setup, Failure> {
     let groups = Groups::split(words, &["transport", "totem", "quorum"]);
     groups.once(&["transport", "totem", "quorum"])?;
@@ -149,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn every_group_of_words_finds_its_place() {
+    fn each_keyword_group_fills_its_field() {
         let request = parse(
             "linuxha n1 addr=10.0.0.1 addr=10.1.0.1 n2 transport knet ip_version=ipv4 link mcastport=5405 \
              link linknumber=1 crypto cipher=aes256 hash=sha256 totem token=1000 quorum wait_for_all=1",
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_meant_is_refused() {
+    fn invalid_arguments_are_refused() {
         for line in [
             "",
             "linuxha",

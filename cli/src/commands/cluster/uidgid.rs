@@ -1,6 +1,6 @@
-//! `cluster uidgid`: which users and groups may speak to Corosync, one small file each.
+//! `cluster uidgid`: manages the users and groups that may connect to Corosync, with one file for each entry.
 //!
-//! The files belong to this host, as pcs has it; they are read when the cluster starts.
+//! As in pcs, the files are local to this host. They are read when the cluster starts.
 
 use crate::Done;
 use crate::commands::usage;
@@ -34,15 +34,15 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
 
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let entry = Entry::parse(words)?;
-    let folder = settings::corosync_uidgid()
+    let directory = settings::corosync_uidgid()
         .ok_or_else(|| Failure::message("this host has no directory for uidgid files"))?;
-    if entries()?.iter().any(|(_, there)| *there == entry) {
+    if entries()?.iter().any(|(_, existing)| *existing == entry) {
         return Err(Failure::Message(format!(
             "uidgid file with uid={} and gid={} already exists",
             entry.uid, entry.gid
         )));
     }
-    let path = folder.join(format!("pcs-uidgid-{}-{}", entry.uid, entry.gid));
+    let path = directory.join(format!("pcs-uidgid-{}-{}", entry.uid, entry.gid));
     let text = format!("uidgid {{\n  uid: {}\ngid: {}\n}}\n", entry.uid, entry.gid);
     if context.options.has("--dry-run") {
         context.line(format!("'{}' would be written.", path.display()));
@@ -55,7 +55,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     let entry = Entry::parse(words)?;
     let found: Vec<PathBuf> =
-        entries()?.into_iter().filter(|(_, there)| *there == entry).map(|(path, _)| path).collect();
+        entries()?.into_iter().filter(|(_, existing)| *existing == entry).map(|(path, _)| path).collect();
     if found.is_empty() {
         return Err(Failure::Message(format!(
             "no uidgid files with uid={} and gid={} found",
@@ -96,9 +96,9 @@ impl Entry {
         if entry == Entry::default() {
             return Err(Failure::message("you must set either uid or gid"));
         }
-        let named = |c: char| c.is_ascii_alphanumeric() || "_-.$".contains(c);
+        let is_name_char = |c: char| c.is_ascii_alphanumeric() || "_-.$".contains(c);
         for value in [&entry.uid, &entry.gid] {
-            if !value.chars().all(named) || value.starts_with('.') {
+            if !value.chars().all(is_name_char) || value.starts_with('.') {
                 return Err(Failure::Message(format!(
                     "'{}' is neither a user nor a group",
                     value.escape_debug()
@@ -109,15 +109,15 @@ impl Entry {
     }
 }
 
-/// None where a test says that there is none.
-/// Files and what they say, by file name; what is no uidgid file is passed over.
+/// Returns each file with its entry, sorted by file name. Files without a uidgid section are skipped. The list is empty
+/// if the directory does not exist, or if a test has disabled it.
 fn entries() -> Result<Vec<(PathBuf, Entry)>, Failure> {
-    let Some(folder) = settings::corosync_uidgid() else { return Ok(Vec::new()) };
-    let list = match fs::read_dir(&folder) {
+    let Some(directory) = settings::corosync_uidgid() else { return Ok(Vec::new()) };
+    let list = match fs::read_dir(&directory) {
         Ok(list) => list,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => {
-            return Err(Failure::Message(format!("unable to read '{}': {error}", folder.display())));
+            return Err(Failure::Message(format!("unable to read '{}': {error}", directory.display())));
         }
     };
     let mut paths: Vec<PathBuf> = list.filter_map(|entry| Some(entry.ok()?.path())).collect();

@@ -1,4 +1,4 @@
-//! `cluster verify`: what the scheduler thinks of a configuration.
+//! `cluster verify`: validates the configuration, and reports the scheduler's errors and warnings.
 
 use crate::Done;
 use crate::commands::usage;
@@ -21,33 +21,34 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if found.is_empty() && dropped.is_empty() {
         return Ok(());
     }
-    let mut told = String::from("invalid cib:");
+    let mut message = String::from("invalid cib:");
     for text in dropped {
-        let _ = write!(told, "\n{text}");
+        let _ = write!(message, "\n{text}");
     }
     if context.options.has("--full") {
         for (severity, text) in found {
-            let _ = write!(told, "\n{severity}: {text}");
+            let _ = write!(message, "\n{severity}: {text}");
         }
     } else {
         let errors = found.iter().filter(|(severity, _)| *severity == "error").count();
         let warnings = found.len() - errors;
-        let _ = write!(told, "\n{errors} errors, {warnings} warnings\nUse --full for more details.");
+        let _ = write!(message, "\n{errors} errors, {warnings} warnings\nUse --full for more details.");
     }
-    Err(Failure::Message(told))
+    Err(Failure::Message(message))
 }
 
-/// These do not change the exit code, because Pacemaker calls such a CIB valid.
+/// Warns of settings that the cluster would misread. They do not change the exit code, because Pacemaker accepts such a
+/// CIB.
 pub fn warn_of_misread(cib: &Cib) {
     rhapsody_cib::misread::all(cib).iter().for_each(|found| eprintln!("Warning: {found}"));
 }
 
-/// What the newest schema has no words for, as Pacemaker's tools say it before all else.
+/// Returns warnings for settings that the upgrade to the newest schema drops. Pacemaker's tools print these first.
 pub fn dropped(cib: &Cib) -> Vec<String> {
     cib.upgrade_warnings().into_iter().map(|text| format!("WARNING: {text}")).collect()
 }
 
-/// Severity and text of everything that is wrong or doubtful.
+/// Returns the severity and the text of every error and warning.
 pub fn problems(cib: &Cib) -> Vec<(&'static str, String)> {
     let now = super::super::status::now();
     let options = Options { now, ..Options::default() };
@@ -55,7 +56,7 @@ pub fn problems(cib: &Cib) -> Vec<(&'static str, String)> {
     let mut found: Vec<(&str, String)> =
         cib.errors().into_iter().map(|problem| ("error", problem.to_string())).collect();
     let options = &outcome.model.config.settings;
-    for issue in outcome.issues.iter().filter(|issue| !waits_for_node(cib, issue.id.as_deref())) {
+    for issue in outcome.issues.iter().filter(|issue| !is_on_unknown_node(cib, issue.id.as_deref())) {
         found.push((if issue.is_error { "error" } else { "warning" }, issue.text.clone()));
     }
     if cib.descendants(cib.root()).any(|e| cib.name(e) == "rsc_order" && cib.attr(e, "score").is_some()) {
@@ -69,14 +70,15 @@ pub fn problems(cib: &Cib) -> Vec<(&'static str, String)> {
         }
     }
     if found.iter().any(|(severity, _)| *severity == "error") {
-        // The peer's last word on any mistake, which is looked for by its sound.
+        // Pacemaker ends with this line after any error, and callers search for its exact text.
         found.push(("error", "CIB did not pass schema validation".to_owned()));
     }
     found
 }
 
-/// A constraint about a node that is not there is no mistake: the node may come.
-fn waits_for_node(cib: &Cib, id: Option<&str>) -> bool {
+/// Returns whether `id` is a location constraint on an unknown node. That is not an error, because the node may be
+/// added later.
+fn is_on_unknown_node(cib: &Cib, id: Option<&str>) -> bool {
     let Some(id) = id else { return false };
     let nodes: Vec<&str> = cib
         .descendants(cib.root())

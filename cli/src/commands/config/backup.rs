@@ -1,4 +1,4 @@
-//! `config backup`: a tarball of what makes this node one.
+//! `config backup`: writes a tarball of this node's cluster configuration.
 
 use super::tarball::{check_free, decode, write};
 use crate::Done;
@@ -9,13 +9,13 @@ use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use std::io::{self, IsTerminal, Write};
 
-const ENDING: &str = ".tar.bz2";
+const EXTENSION: &str = ".tar.bz2";
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let path = match words {
         [] => None,
-        [path] if path.ends_with(ENDING) => Some(path.clone()),
-        [path] => Some(format!("{path}{ENDING}")),
+        [path] if path.ends_with(EXTENSION) => Some(path.clone()),
+        [path] => Some(format!("{path}{EXTENSION}")),
         _ => return Err(usage()),
     };
     let force = context.options.force();

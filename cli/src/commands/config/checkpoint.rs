@@ -1,4 +1,4 @@
-//! `config checkpoint`: the configurations that this node has kept.
+//! `config checkpoint`: lists, shows, compares and restores the earlier configurations that this node has saved.
 
 use super::{export, show};
 use crate::Done;
@@ -17,7 +17,7 @@ use rhapsody_rest::files::{Checkpoint, CheckpointOf};
 use similar::{Algorithm, ChangeTag, capture_diff_slices};
 use std::collections::BTreeMap;
 
-/// The newest checkpoints, which are listed with their user and their changes.
+/// The number of recent checkpoints that are listed with their user and their changes.
 const DESCRIBED: usize = 10;
 
 pub fn list(context: &mut Context, words: &[String]) -> Done {
@@ -39,7 +39,7 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
         let mut line =
             format!("checkpoint {number}: date {}", rhapsody_cib::time::format_local(written as i64));
         if described > 0 && index + 1 >= first {
-            let answer = context.ask(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
+            let answer = context.run_raw(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
             let cib = answer.result.as_str().and_then(|text| Cib::parse(text).ok());
             if let Some(cib) = cib.as_ref().filter(|_| index >= first) {
                 line += &describe(previous.as_ref(), cib);
@@ -51,7 +51,7 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// Who wrote a checkpoint, and the objects in which it differs from the one before.
+/// Describes a checkpoint: the user who wrote it, and the objects that differ from the previous checkpoint.
 fn describe(before: Option<&Cib>, after: &Cib) -> String {
     const NAMED_MAX: usize = 4;
     let objects = |cib: &Cib| -> BTreeMap<String, String> {
@@ -111,13 +111,13 @@ pub fn diff(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// The CIB becomes what it was; only its version goes on.
+/// Restores the CIB of a checkpoint under a new, higher version.
 pub fn restore(context: &mut Context, words: &[String]) -> Done {
     let [number] = words else { return Err(usage()) };
     let earlier = checkpoint(context, number)?;
     let mut cib = parse(&earlier)?;
     let present = parse(&cluster::cib_text(context)?)?;
-    // All that was changed until now is to be undone, but nothing that is changed from here on.
+    // Copy the current CIB's last-write attributes, so that the push undoes all earlier changes but no concurrent one.
     let root = cib.root();
     for name in Cib::LAST_WRITE {
         match present.attr(present.root(), name) {
@@ -132,7 +132,7 @@ pub fn restore(context: &mut Context, words: &[String]) -> Done {
     context.change(table::CLUSTER_CIB_PUSH, &request).map(|_| ())
 }
 
-/// The CIB of a checkpoint. They belong to a node, also where `-f` names a file.
+/// Returns the CIB of a checkpoint. Checkpoints belong to a node, so pcsd is used even with `-f`.
 fn checkpoint(context: &mut Context, word: &str) -> Result<String, Failure> {
     let number: u64 = word.parse().map_err(|_| {
         Failure::Message(format!(
@@ -146,15 +146,15 @@ fn parse(text: &str) -> Result<Cib, Failure> {
     Cib::parse(text).map_err(|error| Failure::Message(format!("unable to parse the checkpoint: {error}")))
 }
 
-/// As `config` shows a CIB.
+/// Formats a CIB as `config` shows it.
 fn lines(cib: &str) -> Result<Vec<String>, Failure> {
-    let mut beside = Context::new(Options::default());
-    beside.target = Some(Target::File(Box::new(FileTarget::to_be_read(parse(cib)?))));
-    let all = export::get(&mut beside)?;
-    Ok(show::spaced(show::of_cib(&mut beside, all)?))
+    let mut context = Context::new(Options::default());
+    context.target = Some(Target::File(Box::new(FileTarget::to_be_read(parse(cib)?))));
+    let all = export::get(&mut context)?;
+    Ok(show::join_sections(show::cib_sections(&mut context, all)?))
 }
 
-/// All lines, with what happened to each in front.
+/// Returns a diff with full context: each line begins with `+`, `-` or a space.
 fn difference(before: &[String], after: &[String]) -> Vec<String> {
     let mut lines = Vec::new();
     for op in capture_diff_slices(Algorithm::Myers, before, after) {
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_shows_all_lines_and_what_became_of_them() {
+    fn a_diff_shows_all_lines_with_their_signs() {
         let before = lines(&cib("", "false")).unwrap();
         let after = lines(&cib("<primitive id='a' class='systemd' type='x'/>", "true")).unwrap();
         let shown = difference(&before, &after);

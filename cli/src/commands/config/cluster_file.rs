@@ -1,4 +1,4 @@
-//! `config export`
+//! `config export`: prints the configuration as a cluster file for `plan` and `apply`.
 
 use crate::Done;
 use crate::commands::usage;
@@ -13,7 +13,7 @@ use rhapsody_text::printable;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.first().is_some_and(|word| word.starts_with("pcs-commands")) {
-        return Err(crate::commands::missing::answer(&["config".to_owned(), "export".to_owned()]));
+        return Err(crate::commands::missing::error(&["config".to_owned(), "export".to_owned()]));
     }
     if !words.is_empty() {
         return Err(usage());

@@ -1,7 +1,7 @@
-//! `config`, and the whole as JSON and as commands
+//! `config`: prints the whole configuration as JSON or as commands. The text format is in `show.rs`.
 
 use crate::Done;
-use crate::commands::resource::defaults::{self, Of};
+use crate::commands::resource::defaults::{self, Kind};
 use crate::commands::{acl, alert, node, property, stonith, tag, usage};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -22,11 +22,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             return Err(Failure::message("--show-secrets needs the text format"));
         }
         "json" => {
-            let found = copy(context)?;
+            let found = get_for_export(context)?;
             context.line(json::pretty(&found));
         }
         "cmd" => {
-            let found = copy(context)?;
+            let found = get_for_export(context)?;
             let all = commands(&found);
             for warning in &all.warnings {
                 eprintln!("Warning: {warning}");
@@ -47,22 +47,22 @@ pub fn get(context: &mut Context) -> Result<Configuration, Failure> {
     context.run(table::CONFIGURATION_GET, &Nothing::default())
 }
 
-/// The same for somebody who keeps it.
-fn copy(context: &mut Context) -> Result<Configuration, Failure> {
+/// Like [`get`], for output that the user may save and apply later. Warns if parts are withheld.
+fn get_for_export(context: &mut Context) -> Result<Configuration, Failure> {
     context.run_for_copy(table::CONFIGURATION_GET, &Nothing::default())
 }
 
-/// Commands that make a configuration, in an order in which they can be run.
+/// Returns the commands that create the configuration, in dependency order.
 pub fn commands(all: &Configuration) -> Commands {
     let mut out = Commands { commands: Vec::new(), warnings: omissions::warnings(all) };
     if let Some(found) = &all.properties {
         out.commands.extend(property::config::commands(found));
     }
     if let Some(found) = &all.resource_defaults {
-        out.commands.extend(defaults::commands(found, Of::Resources));
+        out.commands.extend(defaults::commands(found, Kind::Resources));
     }
     if let Some(found) = &all.operation_defaults {
-        out.commands.extend(defaults::commands(found, Of::Operations));
+        out.commands.extend(defaults::commands(found, Kind::Operations));
     }
     if let Some(found) = &all.nodes {
         out.commands.extend(node::attribute::commands(found, false));
@@ -77,7 +77,7 @@ pub fn commands(all: &Configuration) -> Commands {
     if let Some(found) = &all.fencing_levels {
         out.commands.extend(stonith::level::commands(found));
     }
-    // A constraint may name a tag.
+    // Tags come before constraints, which may refer to them.
     if let Some(found) = &all.tags {
         out.commands.extend(tag::commands(found));
     }
@@ -87,7 +87,7 @@ pub fn commands(all: &Configuration) -> Commands {
     if let Some(found) = &all.alerts {
         out.commands.extend(alert::config::commands(found));
     }
-    // A permission may name anything.
+    // ACLs come last, because a permission may refer to any element.
     if let Some(found) = &all.acls {
         out.commands.extend(acl::config::commands(found));
     }

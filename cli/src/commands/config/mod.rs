@@ -1,4 +1,4 @@
-//! `rhapsody config ...`: the whole configuration, now, earlier, and in a safe place.
+//! `config`: the table of the commands that show, export, back up and restore the whole configuration.
 
 mod backup;
 mod checkpoint;

@@ -1,4 +1,4 @@
-//! `config restore`: the tarball of a backup, back on the nodes.
+//! `config restore`: restores the nodes' configuration from a backup tarball.
 
 use crate::Done;
 use crate::commands::usage;
@@ -9,7 +9,7 @@ use rhapsody_rest as rest;
 use rhapsody_rest::files::Restore;
 use rhapsody_text::input;
 
-/// No backup is longer; the daemon has a bound of its own for what it takes.
+/// The size limit for reading a backup. pcsd has its own limit for requests.
 const BYTES_MAX: u64 = 64 << 20;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {

@@ -1,4 +1,4 @@
-//! `config` as text: the cluster, its nodes, and every section that has something in it.
+//! The text format of `config`: the cluster, its nodes, and every section that is not empty.
 
 use crate::Done;
 use crate::commands::resource::defaults;
@@ -14,7 +14,7 @@ use rhapsody_ops::dto::resources::Resources;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 
-/// Options of the quorum that people set.
+/// The quorum options that users configure.
 const QUORUM: &[&str] =
     &["auto_tie_breaker", "last_man_standing", "last_man_standing_window", "wait_for_all"];
 
@@ -25,20 +25,20 @@ pub fn run(context: &mut Context) -> Done {
         *resources = resource::config::with_secrets(context, "text", resources)?;
     }
     let mut sections = vec![head(conf.as_ref(), &all)];
-    sections.extend(of_cib(context, all)?);
+    sections.extend(cib_sections(context, all)?);
     sections.push(quorum(conf.as_ref()));
-    spaced(sections).iter().for_each(|line| context.line(rhapsody_text::printable::line(line)));
+    join_sections(sections).iter().for_each(|line| context.line(rhapsody_text::printable::line(line)));
     Ok(())
 }
 
-/// The sections one after the other, an empty line between them.
-pub fn spaced(sections: Vec<Vec<String>>) -> Vec<String> {
+/// Joins the non-empty sections, with an empty line between them.
+pub fn join_sections(sections: Vec<Vec<String>>) -> Vec<String> {
     let sections: Vec<_> = sections.into_iter().filter(|section| !section.is_empty()).collect();
     sections.join(&String::new())
 }
 
-/// What the CIB says, a section each; those that have nothing in them are empty.
-pub fn of_cib(context: &mut Context, all: Configuration) -> Result<Vec<Vec<String>>, Failure> {
+/// Returns the lines of each section of the CIB. A section without content has no lines.
+pub fn cib_sections(context: &mut Context, all: Configuration) -> Result<Vec<Vec<String>>, Failure> {
     let all = context.for_display(all);
     let mut sections = Vec::new();
     let resources = all.resources.clone().unwrap_or_default();
@@ -72,7 +72,7 @@ fn titled(title: &str, lines: Vec<String>) -> Vec<String> {
     std::iter::once(title.to_owned()).chain(indent(lines)).collect()
 }
 
-/// corosync.conf: of the cluster, or for a file the one named or that of this machine.
+/// Reads the cluster's corosync.conf. When files are used, reads the `--corosync_conf` file, or else this machine's.
 fn corosync(context: &mut Context) -> Result<Option<Conf>, Failure> {
     let named = context.options.value("--corosync_conf").map(str::to_owned);
     if !context.options.has("-f") && named.is_none() {

@@ -1,4 +1,4 @@
-//! Tarballs that the daemon makes, as files of this user.
+//! Saves the tarballs that pcsd creates as files of the calling user.
 
 use crate::Done;
 use crate::failure::Failure;
@@ -8,12 +8,12 @@ use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
-/// A tarball of an answer.
+/// Decodes the base64 tarball in pcsd's response.
 pub fn decode(answer: &str) -> Result<Vec<u8>, Failure> {
     BASE64_STANDARD.decode(answer).map_err(|_| Failure::message("the answer is no tarball"))
 }
 
-/// Nothing that is there is lost.
+/// Refuses to overwrite an existing file without `force`.
 pub fn check_free(path: &str, force: bool) -> Done {
     if !force && Path::new(path).exists() {
         return Err(Failure::Message(format!("'{path}' already exists, use --force to overwrite")));
@@ -21,7 +21,7 @@ pub fn check_free(path: &str, force: bool) -> Done {
     Ok(())
 }
 
-/// For its owner only: there are secrets in it.
+/// Writes the file with access for its owner only, because it contains secrets.
 pub fn write(path: &str, bytes: &[u8], force: bool) -> Done {
     let write = || -> io::Result<()> {
         let mut options = OpenOptions::new();

@@ -1,4 +1,4 @@
-//! `constraint colocation`
+//! `constraint colocation add` and `remove`, for constraints between two resources.
 
 use crate::Done;
 use crate::commands::usage;

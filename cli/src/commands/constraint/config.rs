@@ -1,4 +1,4 @@
-//! `constraint config` and the listings of each kind
+//! `constraint config`, and the listing of each kind of constraint.
 
 use crate::Done;
 use crate::context::Context;
@@ -116,7 +116,7 @@ fn print(context: &mut Context, pick: impl FnOnce(&mut Constraints)) -> Done {
     Ok(())
 }
 
-/// `location config resources|nodes [ID...]`.
+/// Runs `location config resources|nodes [ID...]`, which groups the constraints by resource or by node.
 fn grouped(context: &mut Context, nodes: bool, ids: &[String]) -> Done {
     let mut found = get(context)?;
     if !context.options.has("--all") {

@@ -1,4 +1,4 @@
-//! `constraint location`
+//! `constraint location`: the forms `prefers`, `avoids` and `add`. Rules are in `rule.rs`.
 
 use crate::Done;
 use crate::commands::usage;
@@ -19,7 +19,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
 }
 
-/// `regexp%PATTERN`, `resource%ID` or an id.
+/// Parses `regexp%PATTERN`, `resource%ID` or a plain id. The flag is true for a pattern.
 pub fn target(word: &str) -> Result<(String, bool), Failure> {
     match word.split_once('%') {
         Some(("regexp", pattern)) => Ok((pattern.to_owned(), true)),

@@ -1,4 +1,4 @@
-//! `rhapsody constraint ...`
+//! `constraint`: the table of the commands for location, order, colocation and ticket constraints.
 
 mod colocation;
 mod config;
@@ -14,7 +14,7 @@ pub use rule::warn_many_words;
 use super::{Noun, Verb};
 
 const CONFIG: &[&str] = &["-f", "--all", "--full", "--output-format"];
-const BOTH: &[&str] = &["-f", "--all", "--dry-run", "--force", "--full", "--output-format"];
+const CONFIG_OR_CHANGE: &[&str] = &["-f", "--all", "--dry-run", "--force", "--full", "--output-format"];
 const CHANGE: &[&str] = &["-f", "--dry-run", "--force"];
 
 pub const NOUN: Noun = Noun {
@@ -23,11 +23,11 @@ pub const NOUN: Noun = Noun {
         Verb { words: "", options: CONFIG, run: config::all },
         Verb { words: "config", options: CONFIG, run: config::all },
         Verb { words: "list", options: CONFIG, run: config::list },
-        Verb { words: "location", options: BOTH, run: location::run },
+        Verb { words: "location", options: CONFIG_OR_CHANGE, run: location::run },
         Verb { words: "location add", options: CHANGE, run: location::add },
         Verb { words: "location config", options: CONFIG, run: config::location },
         Verb { words: "location remove|delete", options: CHANGE, run: remove::location },
-        Verb { words: "order", options: BOTH, run: order::run },
+        Verb { words: "order", options: CONFIG_OR_CHANGE, run: order::run },
         Verb { words: "order config", options: CONFIG, run: config::order },
         Verb { words: "order remove|delete", options: CHANGE, run: remove::order },
         Verb { words: "colocation add", options: CHANGE, run: colocation::add },

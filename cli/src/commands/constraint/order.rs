@@ -1,4 +1,4 @@
-//! `constraint order`
+//! `constraint order`: creates an order constraint between two resources.
 
 use crate::Done;
 use crate::commands::usage;
@@ -41,7 +41,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     context.change(table::CONSTRAINT_ORDER_ADD, &request)
 }
 
-/// `[action] resource` and what follows.
+/// Parses `[action] resource`, and returns the remaining words too.
 fn side(words: &[String]) -> Result<(Option<String>, String, &[String]), Failure> {
     match words {
         [action, id, rest @ ..] if !id.contains('=') => Ok((Some(action.clone()), id.clone(), rest)),

@@ -1,4 +1,4 @@
-//! `constraint ref`: where a resource occurs
+//! `constraint ref`: lists the constraints that refer to a resource.
 
 use crate::Done;
 use crate::commands::usage;

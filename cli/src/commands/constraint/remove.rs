@@ -1,4 +1,4 @@
-//! `constraint remove`, `order remove`, `location remove`
+//! `constraint remove`, `order remove` and `location remove`: delete constraints by id or by resource.
 
 use crate::Done;
 use crate::commands::usage;

@@ -1,4 +1,5 @@
-//! `constraint location RESOURCE rule ...`; with `constraint%ID` for the resource, a further rule of that constraint.
+//! `constraint location RESOURCE rule ...`. With `constraint%ID` in place of the resource, it adds a rule to that
+//! constraint.
 
 use super::location::target;
 use crate::Done;
@@ -28,7 +29,7 @@ pub fn run(context: &mut Context, resource: &str, words: &[String]) -> Done {
     )
 }
 
-/// The options and the expression of a rule.
+/// Parses the options and the expression of a rule.
 fn request(context: &Context, words: &[String]) -> Result<Request, Failure> {
     let mut rule_options = Options::new();
     let mut constraint_options = Options::new();
@@ -58,7 +59,7 @@ fn request(context: &Context, words: &[String]) -> Result<Request, Failure> {
     })
 }
 
-/// A rule is best written as one word.
+/// Warns if a rule is given as several arguments, which pcs deprecates.
 pub fn warn_many_words(rule: &[String]) {
     if rule.len() > 1 {
         deprecated!("A rule in several arguments is deprecated; quote it as one");

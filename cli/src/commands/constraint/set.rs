@@ -1,4 +1,4 @@
-//! `constraint order set`, `colocation set`, `ticket set`, `ticket add`, `ticket remove`
+//! The commands for constraints with resource sets, and `constraint ticket add` and `remove`.
 
 use crate::Done;
 use crate::commands::usage;
@@ -9,7 +9,7 @@ use rhapsody_ops::constraint::set::{Request, Set};
 use rhapsody_ops::constraint::ticket;
 use rhapsody_ops::{Call, table};
 
-/// `set A B role=Started set C setoptions id=x`: the word `set` has been taken already.
+/// Parses `set A B role=Started set C setoptions id=x`. `words` lacks the first `set`, which is part of the verb.
 fn parse(context: &Context, words: &[String]) -> Result<Request, Failure> {
     let parts = Groups::split(words, &["setoptions"]);
     parts.once(&["setoptions"])?;

@@ -1,4 +1,4 @@
-//! `dr`: the cluster that takes over when this one is lost.
+//! `dr`: disaster recovery. Configures and shows the recovery site that takes over if this cluster is lost.
 
 use super::{Noun, Verb, usage};
 use crate::Done;
@@ -19,7 +19,7 @@ pub const NOUN: Noun = Noun {
     ],
 };
 
-fn word(role: Role) -> &'static str {
+fn role_name(role: Role) -> &'static str {
     match role {
         Role::Primary => "Primary",
         Role::Recovery => "Recovery",
@@ -27,17 +27,17 @@ fn word(role: Role) -> &'static str {
 }
 
 fn config(context: &mut Context, words: &[String]) -> Done {
-    none(words)?;
+    no_arguments(words)?;
     let sites = context.run(rest::DR_CONFIG, &Nothing {})?;
     lines(&sites).iter().for_each(|line| context.line(line));
     Ok(())
 }
 
 fn lines(sites: &Sites) -> Vec<String> {
-    let mut lines = vec!["Local site:".to_owned(), format!("  Role: {}", word(sites.local.role))];
+    let mut lines = vec!["Local site:".to_owned(), format!("  Role: {}", role_name(sites.local.role))];
     for site in &sites.remote_sites {
         lines.push("Remote site:".to_owned());
-        lines.push(format!("  Role: {}", word(site.role)));
+        lines.push(format!("  Role: {}", role_name(site.role)));
         lines.push("  Nodes:".to_owned());
         let mut names: Vec<&str> = site.nodes.iter().map(|node| node.name.as_str()).collect();
         names.sort_unstable();
@@ -46,28 +46,28 @@ fn lines(sites: &Sites) -> Vec<String> {
     lines
 }
 
-/// The exit code is 2 when a site did not tell its status.
+/// Prints the status of each site. The exit code is 2 if a site did not report its status.
 fn status(context: &mut Context, words: &[String]) -> Done {
-    none(words)?;
+    no_arguments(words)?;
     let request = StatusOf {
         full: context.options.has("--full"),
         hide_inactive: context.options.has("--hide-inactive"),
     };
     let both = context.run(rest::DR_STATUS, &request)?;
-    let mut all = true;
+    let mut all_reported = true;
     let sites =
         std::iter::once(("Local", &both.local)).chain(both.remote.iter().map(|site| ("Remote", site)));
     for (at, (place, SiteStatus { role, text })) in sites.enumerate() {
         if at > 0 {
             context.line("\n");
         }
-        context.line(format!("--- {place} cluster - {} site ---", word(*role)));
-        all &= text.is_some();
+        context.line(format!("--- {place} cluster - {} site ---", role_name(*role)));
+        all_reported &= text.is_some();
         context.line(
             text.as_deref().unwrap_or("Error: Unable to get status of the cluster from any node").trim_end(),
         );
     }
-    if all { Ok(()) } else { Err(Failure::Code(2)) }
+    if all_reported { Ok(()) } else { Err(Failure::Code(2)) }
 }
 
 fn set_recovery_site(context: &mut Context, words: &[String]) -> Done {
@@ -76,11 +76,11 @@ fn set_recovery_site(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn destroy(context: &mut Context, words: &[String]) -> Done {
-    none(words)?;
+    no_arguments(words)?;
     context.run(rest::DR_DESTROY, &Nothing {})
 }
 
-fn none(words: &[String]) -> Done {
+fn no_arguments(words: &[String]) -> Done {
     if words.is_empty() { Ok(()) } else { Err(usage()) }
 }
 

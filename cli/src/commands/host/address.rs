@@ -1,10 +1,10 @@
-//! `addr=ADDRESS[:PORT]`: names, IPv4, IPv6 with and without brackets.
+//! Parses the value of `addr=ADDRESS[:PORT]`: a name, an IPv4 address, or an IPv6 address with or without brackets.
 
 use crate::live::PORT;
 
 pub use crate::live::known_hosts::Destination;
 
-/// Splits an address; says what is wrong with it.
+/// Splits `text` into an address and a port.
 pub fn parse(text: &str) -> Result<Destination, String> {
     let bad_port = |port: &str| {
         format!(
@@ -19,7 +19,7 @@ pub fn parse(text: &str) -> Result<Destination, String> {
         }
     } else {
         match text.split_once(':') {
-            // More than one colon without brackets is an IPv6 address, and no port.
+            // Without brackets, more than one colon means an IPv6 address that has no port.
             Some((_, port)) if port.contains(':') => (text, None),
             Some((addr, port)) => (addr, Some(port)),
             None => (text, None),

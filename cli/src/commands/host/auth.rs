@@ -1,4 +1,4 @@
-//! `host auth`: give a password once, keep a token.
+//! `host auth`: logs in to hosts with a password, and stores their tokens.
 
 use super::address::{self, Destination};
 use crate::Done;
@@ -27,7 +27,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         Some(word) => word.to_owned(),
         None => ask_password()?,
     };
-    // Root authenticates the machine: pcsd keeps the tokens and shares them within the cluster.
+    // Root authenticates the machine: pcsd stores the tokens and shares them within the cluster.
     if live::is_root() && context.options.value("--host").is_none() {
         let hosts = hosts
             .into_iter()
@@ -42,7 +42,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     as_user(&hosts, &username, &password, context.options.force())
 }
 
-/// A token that the hosts have been told to accept; no password goes over the wire.
+/// Stores a token that the hosts already accept (`pcsd accept_token`), so that no password is sent.
 fn with_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
     if !live::is_root() || context.options.value("--host").is_some() {
         return Err(Failure::message("--token is for root, who authenticates this machine"));
@@ -55,10 +55,10 @@ fn with_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
     context.run(rest::HOST_AUTH_TOKEN, &request)
 }
 
-/// Another user gets tokens of his own, in his own file.
+/// Logs in from this process, and stores the tokens in the calling user's own known-hosts file.
 pub fn as_user(hosts: &Hosts, username: &str, password: &str, force: bool) -> Done {
-    let told = |e: LiveError| Failure::Message(e.to_string());
-    let mut known = known_hosts::load().map_err(told)?;
+    let to_failure = |e: LiveError| Failure::Message(e.to_string());
+    let mut known = known_hosts::load().map_err(to_failure)?;
     let mut failed = false;
     for (name, destinations) in hosts {
         let pin = known.known_hosts.get(name).and_then(|host| host.cert_sha256.clone()).filter(|_| !force);
@@ -74,7 +74,7 @@ pub fn as_user(hosts: &Hosts, username: &str, password: &str, force: bool) -> Do
             }
         }
     }
-    known_hosts::save(known).map_err(told)?;
+    known_hosts::save(known).map_err(to_failure)?;
     if failed { Err(Failure::Reported) } else { Ok(()) }
 }
 
@@ -85,7 +85,7 @@ fn parse(words: &[String]) -> Result<Hosts, Failure> {
         match word.split_once('=') {
             None => {
                 let destination = address::parse(word).map_err(Failure::Message)?;
-                // `n1:3000` is a mistake pcs users make; a host name has no colon.
+                // pcs users often write `n1:3000` by mistake. A host name has no colon.
                 if word.contains(':') && !word.contains("::") {
                     return Err(Failure::Message(format!(
                         "'{word}' is not a host name, write the address after it: NAME addr={word}"
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_refused() {
+    fn invalid_arguments_are_refused() {
         for line in ["", "addr=1.2.3.4", "n1 n1", "n1 foo=bar", "n1 addr=a:b", "n1:2224"] {
             assert!(hosts(line).is_err(), "{line}");
         }

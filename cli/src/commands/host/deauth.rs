@@ -1,4 +1,4 @@
-//! `host deauth`: forget tokens.
+//! `host deauth`: deletes the stored tokens of hosts.
 
 use crate::Done;
 use crate::context::Context;
@@ -14,8 +14,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if live::is_root() && context.options.value("--host").is_none() {
         return context.run(rest::HOST_DEAUTH, &Deauth { hosts: words.to_vec() });
     }
-    let told = |e: LiveError| Failure::Message(e.to_string());
-    let mut file = known_hosts::load().map_err(told)?;
+    let to_failure = |e: LiveError| Failure::Message(e.to_string());
+    let mut file = known_hosts::load().map_err(to_failure)?;
     let known = &mut file.known_hosts;
     let named: Vec<String> = if words.is_empty() { known.keys().cloned().collect() } else { words.to_vec() };
     let unknown: Vec<&str> =
@@ -31,5 +31,5 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     for name in &named {
         known.remove(name);
     }
-    known_hosts::save(file).map_err(told)
+    known_hosts::save(file).map_err(to_failure)
 }

@@ -1,4 +1,4 @@
-//! `host`: which machines may be spoken to, and how.
+//! `host`: the table of the commands that manage authentication to other hosts.
 
 mod address;
 pub mod auth;

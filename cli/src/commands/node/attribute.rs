@@ -1,4 +1,4 @@
-//! `node attribute`, `node utilization`
+//! `node attribute` and `node utilization`: show or set the nodes' attributes and capacities.
 
 use crate::Done;
 use crate::commands::usage;
@@ -23,7 +23,7 @@ pub fn utilization(context: &mut Context, words: &[String]) -> Done {
     run(context, words, true)
 }
 
-/// Utilization means nothing while placement does not look at it.
+/// Warns if `placement-strategy` makes the scheduler ignore utilization.
 pub fn warn_placement(context: &mut Context) -> Done {
     let properties: rhapsody_ops::property::config::Properties =
         context.run(table::CLUSTER_PROPERTY_GET_PROPERTIES, &Default::default())?;
@@ -71,9 +71,9 @@ fn change(context: &mut Context, request: &Request, utilization: bool) -> Done {
         context.change(table::NODE_UTILIZATION, request)?;
         return Ok(());
     }
-    let answer = context.ask(table::NODE_ATTRIBUTE, request)?;
+    let answer = context.run_raw(table::NODE_ATTRIBUTE, request)?;
     let absent = answer.reports.iter().any(|report| report.message.code == "ATTRIBUTE_DOES_NOT_EXIST");
-    crate::output::reports::tell(&answer.reports, false);
+    crate::output::reports::print(&answer.reports, false);
     match (answer.done, absent) {
         (true, _) => Ok(()),
         (false, true) => Err(Failure::Code(2)),
@@ -85,7 +85,7 @@ fn blocks(node: &Node, utilization: bool) -> &[Nvset] {
     if utilization { &node.utilization } else { &node.instance_attributes }
 }
 
-/// What nodes have, as the commands that give it to them.
+/// Returns the commands that set the nodes' attributes or utilization.
 pub fn commands(found: &Nodes, utilization: bool) -> Vec<Vec<String>> {
     found.nodes.iter().filter_map(|node| as_command(node, utilization)).map(|line| vec![line]).collect()
 }

@@ -1,4 +1,4 @@
-//! `node drain` and `node return`
+//! `node drain` and `node return`: move all services off a node, and bring the node back into service.
 
 use crate::commands::usage;
 use crate::context::Context;
@@ -8,7 +8,8 @@ use crate::{Done, dry_run};
 use rhapsody_rest as rest;
 use rhapsody_rest::rolling::{NodeDrain, NodeReturn, TIMEOUT_S};
 
-/// The limit of each step. It must be known before the first request, which waits for as long as `--wait` says.
+/// Returns the timeout of each step, and raises `--wait` to cover a whole request. Call it before the first request,
+/// because the target takes its timeout from `--wait` when it is created.
 pub fn timeout(context: &mut Context) -> Result<u64, Failure> {
     let seconds = context.wait_seconds()?.filter(|seconds| *seconds > 0).unwrap_or(TIMEOUT_S);
     // A rehearsal has four steps in one request.
@@ -26,12 +27,13 @@ pub fn drain(context: &mut Context, words: &[String]) -> Done {
     request.reason = context.options.value("--reason").map(str::to_owned);
     request.force_flags = context.force_flags();
     if !context.options.has("--dry-run") {
-        // Reports come only with the answer, and the wait for another node can be long.
+        // Reports arrive only with the response, and the wait for another node can be long. So a preview shows first
+        // which nodes the drain will wait for.
         let params = serde_json::from_value(rest::NODE_DRAIN.params(&request)).unwrap_or_default();
         let preview = rest::preview::Request { command: rest::NODE_DRAIN.name.to_owned(), params };
-        let mut waits = context.ask(rest::PREVIEW, &preview)?.reports;
+        let mut waits = context.run_raw(rest::PREVIEW, &preview)?.reports;
         waits.retain(|report| report.message.code == "NODE_IS_OUT");
-        reports::tell(&waits, false);
+        reports::print(&waits, false);
     }
     dry_run::run_or_preview(context, rest::NODE_DRAIN, &request)
 }

@@ -1,4 +1,4 @@
-//! `rhapsody node ...`
+//! `node`: the table of the commands for node attributes, standby, maintenance and draining.
 
 pub mod attribute;
 pub mod drain;

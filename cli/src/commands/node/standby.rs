@@ -1,4 +1,4 @@
-//! `node standby`, `unstandby`, `maintenance`, `unmaintenance`
+//! `node standby`, `unstandby`, `maintenance` and `unmaintenance`: set or clear those modes on nodes.
 
 use crate::Done;
 use crate::commands::wait;
@@ -51,7 +51,7 @@ pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -
 }
 
 fn with_reason(context: &mut Context, words: &[String], attribute: &str) -> Done {
-    // In a batch the other commands change only a copy.
+    // This acts on the live cluster, while the other commands of a batch change only a copy.
     if context.target()?.is_file() {
         return Err(Failure::message("--reason and --until cannot be used in a batch"));
     }
@@ -67,7 +67,7 @@ fn with_reason(context: &mut Context, words: &[String], attribute: &str) -> Done
     }
 }
 
-/// Without a name the node that is asked is meant.
+/// Returns the name of the node that handles the request, which is the default node.
 fn own_name(context: &mut Context) -> Result<String, Failure> {
     Ok(context.run(rest::CORE_MEMBERS, &Nothing {})?.local)
 }

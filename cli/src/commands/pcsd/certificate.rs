@@ -1,4 +1,4 @@
-//! `pcsd certkey` and `pcsd sync-certificates`.
+//! `pcsd certkey` and `pcsd sync-certificates`: replace pcsd's certificate, and send it to the other nodes.
 
 use crate::Done;
 use crate::commands::usage;
@@ -27,8 +27,8 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    // pcsd serves the nodes that answer in any case.
-    let mut answer = context.ask(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})?;
+    // pcsd always updates the nodes that respond, so `--skip-offline` only turns the other nodes' errors into warnings.
+    let mut answer = context.run_raw(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})?;
     if context.options.has("--skip-offline") {
         const OFFLINE: [&str; 2] =
             ["NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT", "NODE_COMMUNICATION_ERROR_TIMED_OUT"];
@@ -37,5 +37,5 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
         offline.for_each(|report| report.severity.level = Level::Warning);
         answer.done = !answer.reports.iter().any(Report::is_error);
     }
-    context.told(answer).map(drop)
+    context.finish(answer).map(drop)
 }

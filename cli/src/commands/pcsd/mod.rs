@@ -1,4 +1,4 @@
-//! `pcsd`: the management daemons.
+//! `pcsd`: the table of the commands that manage rhapsody-pcsd, and `pcsd status`.
 
 mod certificate;
 mod tokens;
@@ -23,13 +23,13 @@ pub const NOUN: Noun = Noun {
     ],
 };
 
-/// Also `status pcsd`. The exit code is 2 when any node is not fine, as automation expects.
+/// Also runs `status pcsd`. The exit code is 2 if any node is not online, as automation expects.
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     let nodes = context.run(rest::PCSD_STATUS, &PcsdStatus { nodes: words.to_vec() })?;
-    let mut fine = true;
+    let mut all_online = true;
     for (node, state) in &nodes {
-        fine &= state == "Online";
+        all_online &= state == "Online";
         context.line(format!("{node}: {state}"));
     }
-    if fine { Ok(()) } else { Err(Failure::Code(2)) }
+    if all_online { Ok(()) } else { Err(Failure::Code(2)) }
 }

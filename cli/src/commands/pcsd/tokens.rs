@@ -1,4 +1,4 @@
-//! `pcsd deauth` and `pcsd accept_token`.
+//! `pcsd deauth` and `pcsd accept_token`: remove or add the tokens that this host accepts.
 
 use crate::Done;
 use crate::context::Context;
@@ -21,7 +21,7 @@ pub fn accept_token(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token })
 }
 
-/// As in pcs.
+/// The size limit of a binary token file, which is the same in pcs.
 const FILE_BYTES_MAX: usize = 256;
 
 pub fn read_token(path: &str) -> Result<String, Failure> {
@@ -31,7 +31,7 @@ pub fn read_token(path: &str) -> Result<String, Failure> {
     token_of(&bytes).ok_or_else(|| unreadable(format!("a token has at most {FILE_BYTES_MAX} bytes")))
 }
 
-/// A line that fits into a cookie is the token itself. Other bytes are encoded as pcs encodes them.
+/// Text that is valid in a cookie is used as the token. Other bytes are encoded in base64, as pcs does.
 fn token_of(bytes: &[u8]) -> Option<String> {
     match input::stream(bytes, Kind::Settings) {
         Ok(text) if text.trim().chars().all(|c| c.is_ascii_graphic() && c != ';') => {

@@ -1,4 +1,4 @@
-//! `property config`, `defaults`, `describe`
+//! `property config`, `defaults` and `describe`: show the cluster properties, their defaults and their descriptions.
 
 use crate::Done;
 use crate::context::Context;
@@ -11,7 +11,7 @@ use rhapsody_ops::table;
 use rhapsody_ops::work::Nothing;
 use serde_json::{Value, json};
 
-/// Properties whose values come from the cluster are not written as commands.
+/// Properties that the cluster sets itself, and that exported commands therefore omit.
 pub const NOT_IN_COMMANDS: &[&str] =
     &["cluster-infrastructure", "cluster-name", "dc-version", "have-watchdog", "last-lrm-refresh"];
 
@@ -34,7 +34,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let mut properties: Properties =
         context.run_for_display(table::CLUSTER_PROPERTY_GET_PROPERTIES, &Request::default())?;
-    // Others belong to rules and tools; this command reads and writes the first.
+    // The `property` commands read and write only the first set. Further sets belong to rules and other tools.
     properties.nvsets.truncate(1);
     for block in &mut properties.nvsets {
         block.nvpairs.sort_by(|left, right| left.name.cmp(&right.name));
@@ -47,7 +47,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// The first set as the command that makes it.
+/// Returns the command that creates the first property set.
 pub fn commands(properties: &Properties) -> Vec<Vec<String>> {
     let pairs = properties.nvsets.first().map(|block| block.nvpairs.as_slice()).unwrap_or_default();
     let mut pairs: Vec<String> = pairs
@@ -159,7 +159,7 @@ pub fn defaults(context: &mut Context, words: &[String]) -> Done {
     print_defaults(context, &shown)
 }
 
-/// Short and long description in one; none where the long one only says the short one again.
+/// Joins the short and the long description. Returns `None` if the long one is missing or equals the short one.
 pub(super) fn long_description(parameter: &Parameter) -> Option<String> {
     let long = parameter.longdesc.as_ref()?;
     let Some(short) = parameter.shortdesc.as_ref() else { return Some(long.clone()) };
@@ -170,7 +170,7 @@ pub(super) fn long_description(parameter: &Parameter) -> Option<String> {
     Some(format!("{short}{dot}\n{long}"))
 }
 
-/// One option, as `describe` shows it.
+/// Formats one option for `describe`.
 pub fn describe_lines(parameter: &Parameter, description: &str) -> Vec<String> {
     let mut notes: Vec<String> = Vec::new();
     if parameter.advanced {

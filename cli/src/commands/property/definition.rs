@@ -1,5 +1,5 @@
-//! `property get_cluster_properties_definition`: the properties in the JSON that the web interface of
-//! older pcs reads; nothing new should.
+//! `property get_cluster_properties_definition`: prints the properties in the JSON format that the web interface of
+//! older pcs versions reads. New clients should not use it.
 
 use super::config::{long_description, metadata};
 use crate::Done;
@@ -9,7 +9,7 @@ use crate::output::json;
 use rhapsody_agents_catalog::Parameter;
 use serde_json::{Map, Value, json};
 
-/// What a form shows at once, and a name for people where there is one.
+/// The properties that have a display name, and whether the form shows each by default.
 const KNOWN: &[(&str, &str, Shown)] = &[
     ("batch-limit", "Batch Limit", Shown::Always),
     ("no-quorum-policy", "No Quorum Policy", Shown::Always),
@@ -40,12 +40,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let known = metadata(context)?;
-    // The cluster writes these two about itself: there is nothing to fill in.
-    let asked = |p: &&Parameter| !matches!(p.name.as_str(), "dc-version" | "cluster-infrastructure");
+    // The cluster sets these two properties itself, so the form has no field for them.
+    let is_editable = |p: &&Parameter| !matches!(p.name.as_str(), "dc-version" | "cluster-infrastructure");
     let all: Map<String, Value> = known
         .properties_metadata
         .iter()
-        .filter(asked)
+        .filter(is_editable)
         .map(|parameter| (parameter.name.clone(), definition(parameter)))
         .collect();
     context.line(json::line(&Value::Object(all)));
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_choice_is_an_enum_and_what_has_no_name_of_its_own_is_advanced() {
+    fn a_select_is_an_enum_and_an_unlisted_property_is_advanced() {
         let choice = Parameter {
             name: "no-quorum-policy".to_owned(),
             shortdesc: Some("What to do".to_owned()),

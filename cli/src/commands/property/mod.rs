@@ -1,4 +1,4 @@
-//! `rhapsody property ...`
+//! `property`: the table of the commands for cluster properties.
 
 pub mod config;
 mod definition;

@@ -1,4 +1,4 @@
-//! `property set`, `property unset`
+//! `property set` and `property unset`: change cluster properties.
 
 use crate::Done;
 use crate::commands::usage;

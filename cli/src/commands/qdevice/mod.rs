@@ -1,4 +1,4 @@
-//! `qdevice`: the server of a quorum device on this host.
+//! `qdevice`: manages the quorum device server on this host, and the certificates of its client.
 
 use super::{Noun, Verb, usage};
 use crate::Done;

@@ -1,4 +1,4 @@
-//! `quorum config`.
+//! `quorum config`: prints the quorum options and the quorum device's configuration.
 
 use crate::Done;
 use crate::context::Context;
@@ -33,7 +33,7 @@ fn show_device(context: &mut Context, device: &Device) {
     }
 }
 
-/// One a line, by name.
+/// Prints one option on each line, sorted by name.
 fn options(context: &mut Context, indent: usize, options: &Options) {
     let mut options: Vec<_> = options.iter().collect();
     options.sort();

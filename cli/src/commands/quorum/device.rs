@@ -1,4 +1,4 @@
-//! `quorum device`: the words of a device and of its heuristics.
+//! `quorum device`: adds, updates, removes and shows the quorum device and its heuristics.
 
 use crate::Done;
 use crate::context::Context;

@@ -1,4 +1,4 @@
-//! `quorum`: votes.
+//! `quorum`: the table of the commands for quorum options, votes and the quorum device.
 
 mod config;
 mod device;

@@ -1,4 +1,4 @@
-//! `quorum status` and `status corosync`: what the running cluster counts.
+//! `quorum status` and `status corosync`: print the votes and the members of the running cluster.
 
 use crate::Done;
 use crate::context::Context;
@@ -14,7 +14,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// `status corosync`: the members alone.
+/// Runs `status corosync`, which prints only the members.
 pub fn membership(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());

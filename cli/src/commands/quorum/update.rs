@@ -1,4 +1,4 @@
-//! `quorum update`.
+//! `quorum update`: changes the quorum options in corosync.conf.
 
 use crate::Done;
 use crate::context::Context;

@@ -1,4 +1,4 @@
-//! `quorum expected-votes` and `quorum unblock`: by hand, in the running cluster alone.
+//! `quorum expected-votes` and `quorum unblock`: manual overrides of quorum. They affect only the running cluster.
 
 use crate::Done;
 use crate::commands::{confirm, usage};

@@ -1,4 +1,4 @@
-//! `resource bundle ...`
+//! `resource bundle create`, `reset` and `update`: configure container bundles.
 
 use crate::Done;
 use crate::commands::{usage, wait};
@@ -78,7 +78,7 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     context.change(table::RESOURCE_BUNDLE_UPDATE, &request)
 }
 
-/// `port-map add ...` and `port-map remove|delete ID...`.
+/// Parses `KEYWORD add ...` and `KEYWORD remove|delete ID...` into the maps to add and the ids to remove.
 fn changes(parts: &Groups, keyword: &str) -> Result<(Vec<Pairs>, Vec<String>), Failure> {
     let mut add = Vec::new();
     let mut remove = Vec::new();

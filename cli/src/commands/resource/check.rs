@@ -1,4 +1,4 @@
-//! `resource check add`, `resource check steer` and `resource create-service`
+//! `resource check add`, `resource check steer` and `resource create-service`, which all take an id and options.
 
 use crate::Done;
 use crate::commands::{usage, wait};

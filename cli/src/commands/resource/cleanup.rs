@@ -1,4 +1,4 @@
-//! `resource cleanup` and `resource refresh`: forget failures, forget everything.
+//! `resource cleanup` clears failures, and `resource refresh` clears the whole operation history.
 
 use crate::Done;
 use crate::commands::usage;

@@ -1,4 +1,4 @@
-//! `resource clone`, `promotable`, `unclone`
+//! `resource clone`, `promotable` and `unclone`: wrap a resource in a clone, or remove the clone.
 
 use crate::Done;
 use crate::commands::{usage, wait};

@@ -1,4 +1,4 @@
-//! `resource config`, `stonith config`
+//! `resource config`: prints resources as text, JSON or commands. `stonith config` shares this code.
 
 use crate::Done;
 use crate::context::Context;
@@ -20,7 +20,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     print(context, format, &all, &all_known, words)
 }
 
-/// Fence devices that stand alone: `stonith config` shows them.
+/// Returns the fence devices that are in no group, clone or bundle. `stonith config` shows those instead.
 pub fn stonith_alone(all: &Resources) -> Vec<String> {
     let inside = inside(all);
     all.primitives
@@ -30,7 +30,7 @@ pub fn stonith_alone(all: &Resources) -> Vec<String> {
         .collect()
 }
 
-/// Ids of what is inside of something else.
+/// Returns the ids of the members of all groups, clones and bundles.
 pub fn inside(all: &Resources) -> Vec<String> {
     let mut inside: Vec<String> = all.groups.iter().flat_map(|group| group.member_ids.clone()).collect();
     inside.extend(all.clones.iter().map(|clone| clone.member_id.clone()));
@@ -42,7 +42,7 @@ fn remove(all: &mut Resources, ids: &[String]) {
     all.primitives.retain(|primitive| !ids.contains(&primitive.id));
 }
 
-/// The named resources with what is inside of them; unknown names are told.
+/// Returns the named resources with their members, and warns of unknown names.
 pub fn select(all: &Resources, words: &[String], what: &str) -> Result<Resources, Failure> {
     let mut wanted: Vec<String> = Vec::new();
     for word in words {
@@ -95,7 +95,7 @@ pub fn with_secrets(
     format: &str,
     resources: &Resources,
 ) -> Result<Resources, Failure> {
-    // Importing the other formats would put the values into the CIB.
+    // Only text may show secrets, because importing the other formats would put the values into the CIB.
     let pairs =
         resources.primitives.iter().flat_map(|it| &it.instance_attributes).flat_map(|set| &set.nvpairs);
     let has_secrets = pairs.into_iter().any(|pair| pair.value == PLACEHOLDER);
@@ -113,7 +113,7 @@ pub fn with_secrets(
     Ok(resources)
 }
 
-/// Prints a selection; `words` are the ids asked for, which stand at the top even when inside.
+/// Prints a selection. `words` are the requested ids, which are shown at the top level even if they have a parent.
 pub fn print(
     context: &mut Context,
     format: &str,
@@ -144,7 +144,7 @@ pub fn print(
     Ok(())
 }
 
-/// The text of a selection.
+/// Formats a selection as text.
 pub fn text(selected: &Resources, all: &Resources, words: &[String]) -> Vec<String> {
     let printer = resources_text::Printer { all };
     let inside = inside(selected);

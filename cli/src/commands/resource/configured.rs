@@ -1,4 +1,4 @@
-//! What is configured, for commands that must know what a word names.
+//! Looks up configured resources, for commands that must know what kind of resource an id names.
 
 use crate::Done;
 use crate::context::Context;
@@ -7,7 +7,7 @@ use rhapsody_ops::dto::resources::Resources;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
 
-/// Ids of everything that is a resource.
+/// Returns the ids of all primitives, groups, clones and bundles.
 pub fn ids(all: &Resources) -> impl Iterator<Item = &str> {
     let primitives = all.primitives.iter().map(|found| found.id.as_str());
     let groups = all.groups.iter().map(|found| found.id.as_str());
@@ -16,13 +16,12 @@ pub fn ids(all: &Resources) -> impl Iterator<Item = &str> {
     primitives.chain(groups).chain(clones).chain(bundles)
 }
 
-/// Is this the id of a fence device?
 pub fn is_stonith(all: &Resources, id: &str) -> bool {
     all.primitives.iter().any(|found| found.id == id && found.agent_name.standard == "stonith")
 }
 
 pub fn configured(context: &mut Context) -> Result<Resources, Failure> {
-    // The CIB at hand is read as it is: as JSON and back it would take longer than all the rest.
+    // Read a local CIB directly. The round trip through JSON would take longer than the rest of the command.
     if let Some(cib) = context.cib()? {
         return Ok(rhapsody_ops::dto::resources::read(cib));
     }
@@ -39,7 +38,7 @@ pub(super) fn has_stonith(context: &mut Context, words: &[String]) -> Result<boo
     })
 }
 
-/// Fence devices have their own commands.
+/// Fails if `words` name a fence device, and suggests the `stonith` verb `instead`.
 pub(super) fn refuse_stonith(context: &mut Context, words: &[String], instead: Option<&str>) -> Done {
     if !has_stonith(context, words)? {
         return Ok(());

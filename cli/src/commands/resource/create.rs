@@ -1,4 +1,4 @@
-//! `resource create`
+//! `resource create`: creates a primitive, alone or in a clone, group or bundle.
 
 use crate::Done;
 use crate::commands::{usage, wait};
@@ -9,7 +9,7 @@ use rhapsody_ops::resource::operations::OperationOptions;
 use rhapsody_ops::resource::{bundle, create, create_as_clone, group};
 use rhapsody_ops::table;
 
-/// Where the new resource goes.
+/// The parent of the new resource.
 enum Place {
     Alone,
     Clone { id: Option<String>, meta: Pairs },
@@ -72,7 +72,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// The words after the agent's name.
+/// Parses the words after the agent's name.
 fn parse(context: &Context, words: &[String]) -> Result<Words, Failure> {
     let future = context.options.has("--future");
     let with_option = context.options.value("--group").is_some();
@@ -122,10 +122,11 @@ fn parse(context: &Context, words: &[String]) -> Result<Words, Failure> {
     })
 }
 
-/// What an article may write behind `clone ID` and still mean for the resource itself.
+/// Keywords that may follow `clone ID`, as in published guides, and still apply to the primitive.
 const INNER: [&str; 2] = ["op", "meta"];
 
-/// `op` and `meta` behind the place are the resource's today; in future `meta` is the clone's.
+/// Warns of `op` and `meta` after the parent's keyword. They apply to the primitive, but with `--future` a clone's
+/// `meta` applies to the clone.
 fn warn_inner(keyword: &str, inner: &Groups) {
     let clone = keyword == "clone" || keyword == "promotable";
     for (word, what) in [("op", "operations"), ("meta", "meta attributes")] {
@@ -181,7 +182,7 @@ fn clone_place(keyword: &str, words: &Groups, future: bool) -> Result<Place, Fai
     Ok(Place::Clone { id, meta: all })
 }
 
-/// `group ID [before|after RESOURCE]`.
+/// Parses `group ID [before|after RESOURCE]`.
 fn group_place(context: &Context, words: &[String]) -> Result<Place, Failure> {
     if context.options.has("--before") || context.options.has("--after") {
         return Err(usage());
@@ -204,7 +205,7 @@ fn group_place(context: &Context, words: &[String]) -> Result<Place, Failure> {
     }
 }
 
-/// `--group ID [--before ID | --after ID]`, as it was written up to now.
+/// Parses the older form `--group ID [--before ID | --after ID]`.
 fn option_group(context: &Context, future: bool) -> Result<Place, Failure> {
     let options = &context.options;
     let Some(id) = options.value("--group") else {
@@ -222,7 +223,7 @@ fn option_group(context: &Context, future: bool) -> Result<Place, Failure> {
     Ok(Place::Group { id: id.to_owned(), adjacent, after })
 }
 
-/// `--group` and what goes with it are on their way out.
+/// Warns that `--group`, `--before` and `--after` are deprecated.
 fn warn_group_options(context: &Context) {
     for (old, new) in [("--group", "group"), ("--before", "before"), ("--after", "after")] {
         if context.options.has(old) {

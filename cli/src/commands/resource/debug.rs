@@ -1,5 +1,5 @@
-//! `resource debug-start`, `debug-stop`, `debug-monitor`, `debug-promote`, `debug-demote`: an agent's
-//! action run on this node, whatever the cluster thinks of it, with what it said.
+//! `resource debug-start`, `debug-stop`, `debug-monitor`, `debug-promote` and `debug-demote`: run an agent's action on
+//! this node, bypassing the cluster, and print its output.
 
 use super::{configured, is_stonith};
 use crate::Done;
@@ -16,7 +16,7 @@ use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::dto::resources::Resources;
 use rhapsody_ops::values;
 
-/// When neither the resource nor its agent says how long.
+/// The timeout of an action for which the resource configures none.
 const TIMEOUT_MS: u64 = 20_000;
 
 pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
@@ -66,7 +66,7 @@ pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Opt
         timeout_ms,
         surroundings: &surroundings,
     };
-    // An agent that calls this for its own resource has the place in the queue already.
+    // An agent that calls this for its own resource already holds the permit.
     let is_nested = std::env::var("OCF_RESOURCE_INSTANCE").is_ok_and(|own| own == *id);
     let permit =
         (!is_nested).then(|| Permit::acquire(&Paths::from_env(), Kind::Manual, id, timeout_ms)).flatten();
@@ -81,7 +81,7 @@ pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Opt
         End::Signaled(signal) => (1, format!("it was ended by signal {signal}")),
         End::Missing(text) | End::Denied(text) | End::NotStarted(text) => (5, text.clone()),
     };
-    // As crm_resource calls it.
+    // These are crm_resource's names for the actions.
     let word = match action {
         "monitor" => "force-check".to_owned(),
         "validate-all" => "validate".to_owned(),
@@ -131,7 +131,7 @@ fn primitive<'a>(
     Err(Failure::Message(format!("Resource '{id}' does not exist")))
 }
 
-/// Attributes of blocks that hold on every node and at every time.
+/// Returns the attributes of the sets that have no rule, and so apply on every node and at all times.
 fn pairs(blocks: &[Nvset]) -> Vec<(String, String)> {
     let plain = blocks.iter().filter(|block| block.rule.is_none());
     plain.flat_map(|block| &block.nvpairs).map(|pair| (pair.name.clone(), pair.value.clone())).collect()

@@ -1,4 +1,4 @@
-//! `resource defaults`, `resource op defaults`
+//! `resource defaults` and `resource op defaults`: show and change the sets of default attributes.
 
 use crate::Done;
 use crate::commands::constraint::warn_many_words;
@@ -14,31 +14,31 @@ use rhapsody_ops::defaults::{ConfigRequest, CreateRequest, Defaults, RemoveReque
 use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::{Call, table};
 
-/// Of resources or of operations.
+/// Selects resource defaults or operation defaults.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Of {
+pub enum Kind {
     Resources,
     Operations,
 }
 
-impl Of {
-    /// One of two operations that differ in nothing else.
+impl Kind {
+    /// Returns the operation for this kind of defaults.
     fn pick<R, T>(self, resources: Call<R, T>, operations: Call<R, T>) -> Call<R, T> {
         match self {
-            Of::Resources => resources,
-            Of::Operations => operations,
+            Kind::Resources => resources,
+            Kind::Operations => operations,
         }
     }
 
     fn noun(self) -> &'static str {
         match self {
-            Of::Resources => "resource defaults",
-            Of::Operations => "resource op defaults",
+            Kind::Resources => "resource defaults",
+            Kind::Operations => "resource op defaults",
         }
     }
 }
 
-pub fn config(context: &mut Context, words: &[String], of: Of) -> Done {
+pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
@@ -51,7 +51,7 @@ pub fn config(context: &mut Context, words: &[String], of: Of) -> Done {
     }
     let evaluate = !context.options.has("--no-expire-check") && settings::rules_are_evaluated();
     let operation =
-        of.pick(table::CIB_OPTIONS_RESOURCE_DEFAULTS_CONFIG, table::CIB_OPTIONS_OPERATION_DEFAULTS_CONFIG);
+        kind.pick(table::CIB_OPTIONS_RESOURCE_DEFAULTS_CONFIG, table::CIB_OPTIONS_OPERATION_DEFAULTS_CONFIG);
     let mut found = context.run_for_display(operation, &ConfigRequest { evaluate_expired: evaluate })?;
     if !context.options.has("--all") {
         let keep = |block: &Nvset| block.rule.as_ref().is_none_or(|rule| rule.in_effect != "EXPIRED");
@@ -60,13 +60,13 @@ pub fn config(context: &mut Context, words: &[String], of: Of) -> Done {
     }
     match format {
         "json" => context.line(json::line(&found)),
-        "cmd" => context.commands(&commands(&found, of)),
+        "cmd" => context.commands(&commands(&found, kind)),
         _ => lines(&found, full).iter().for_each(|line| context.line(line)),
     }
     Ok(())
 }
 
-/// The sets for people.
+/// Formats the sets as text.
 pub fn lines(found: &Defaults, full: bool) -> Vec<String> {
     let instance = found.instance_attributes.iter().flat_map(|block| text("Attributes", block, full));
     let meta = found.meta_attributes.iter().flat_map(|block| text("Meta Attrs", block, full));
@@ -100,13 +100,13 @@ fn text(title: &str, block: &Nvset, full: bool) -> Vec<String> {
     lines
 }
 
-/// The sets as the commands that make them; sets of instance attributes have none.
-pub fn commands(found: &Defaults, of: Of) -> Vec<Vec<String>> {
-    found.meta_attributes.iter().map(|block| as_command(block, of)).collect()
+/// Returns the commands that create the sets. No command creates sets of instance attributes, so those are omitted.
+pub fn commands(found: &Defaults, kind: Kind) -> Vec<Vec<String>> {
+    found.meta_attributes.iter().map(|block| as_command(block, kind)).collect()
 }
 
-fn as_command(block: &Nvset, of: Of) -> Vec<String> {
-    let mut head = format!("rhapsody -- {} set create {}", of.noun(), pair("id", &block.id));
+fn as_command(block: &Nvset, kind: Kind) -> Vec<String> {
+    let mut head = format!("rhapsody -- {} set create {}", kind.noun(), pair("id", &block.id));
     for (name, value) in &block.options {
         head.push_str(&format!(" {}", pair(name, value)));
     }
@@ -123,7 +123,7 @@ fn as_command(block: &Nvset, of: Of) -> Vec<String> {
     lines
 }
 
-pub fn create(context: &mut Context, words: &[String], of: Of) -> Done {
+pub fn create(context: &mut Context, words: &[String], kind: Kind) -> Done {
     let parts = Groups::split(words, &["meta", "rule"]);
     parts.once(&["meta", "rule"])?;
     let rule = parts.flat("rule");
@@ -134,37 +134,37 @@ pub fn create(context: &mut Context, words: &[String], of: Of) -> Done {
         nvset_rule: Some(rule.join(" ")).filter(|rule| !rule.is_empty()),
         force_flags: context.force_flags(),
     };
-    let operation = of.pick(table::DEFAULTS_RESOURCE_CREATE, table::DEFAULTS_OPERATION_CREATE);
+    let operation = kind.pick(table::DEFAULTS_RESOURCE_CREATE, table::DEFAULTS_OPERATION_CREATE);
     context.change(operation, &request)
 }
 
-pub fn remove(context: &mut Context, words: &[String], of: Of) -> Done {
+pub fn remove(context: &mut Context, words: &[String], kind: Kind) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
     let request = RemoveRequest { nvset_id_list: words.to_vec() };
-    let operation = of.pick(table::DEFAULTS_RESOURCE_REMOVE, table::DEFAULTS_OPERATION_REMOVE);
+    let operation = kind.pick(table::DEFAULTS_RESOURCE_REMOVE, table::DEFAULTS_OPERATION_REMOVE);
     context.change(operation, &request)
 }
 
-pub fn set_update(context: &mut Context, words: &[String], of: Of) -> Done {
+pub fn set_update(context: &mut Context, words: &[String], kind: Kind) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
     let parts = Groups::split(rest, &["meta"]);
     if !parts.head.is_empty() {
         return Err(usage());
     }
-    send(context, Some(id.clone()), &parts.flat("meta"), of)
+    send(context, Some(id.clone()), &parts.flat("meta"), kind)
 }
 
-pub fn update(context: &mut Context, words: &[String], of: Of) -> Done {
+pub fn update(context: &mut Context, words: &[String], kind: Kind) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    send(context, None, words, of)
+    send(context, None, words, kind)
 }
 
-fn send(context: &mut Context, nvset_id: Option<String>, words: &[String], of: Of) -> Done {
+fn send(context: &mut Context, nvset_id: Option<String>, words: &[String], kind: Kind) -> Done {
     let request = UpdateRequest { nvset_id, nvpairs: grammar::pairs(words)? };
-    let operation = of.pick(table::DEFAULTS_RESOURCE_UPDATE, table::DEFAULTS_OPERATION_UPDATE);
+    let operation = kind.pick(table::DEFAULTS_RESOURCE_UPDATE, table::DEFAULTS_OPERATION_UPDATE);
     context.change(operation, &request)
 }

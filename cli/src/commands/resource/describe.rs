@@ -1,4 +1,5 @@
-//! `resource describe`, `list`, `standards`, `providers`, `agents`; `stonith describe`, `list`
+//! The commands that list and describe agents: `resource describe`, `list`, `standards`, `providers` and `agents`, and
+//! `stonith describe` and `list`.
 
 use crate::Done;
 use crate::commands::property::describe_lines;
@@ -62,7 +63,7 @@ fn print(context: &mut Context, found: &Metadata, name: &str, title: &str) -> Do
     Ok(())
 }
 
-/// The long description where there is one; fence options have both.
+/// Returns the long description, or else the short one. `pcmk_*` parameters show both.
 fn description(parameter: &Parameter) -> String {
     let flat = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     match (&parameter.shortdesc, &parameter.longdesc) {

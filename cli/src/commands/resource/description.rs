@@ -1,4 +1,4 @@
-//! `resource description`, `stonith description`
+//! `resource description` and `stonith description`: show or set the description of a resource.
 
 use crate::Done;
 use crate::commands::{cib, usage};

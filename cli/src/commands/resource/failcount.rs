@@ -1,4 +1,4 @@
-//! `resource failcount show`: failures the cluster remembers, by resource, node and operation.
+//! `resource failcount show`: prints the fail counts by resource, node and operation.
 
 use crate::Done;
 use crate::commands::status;
@@ -11,7 +11,7 @@ use rhapsody_ops::values;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// Failures of one operation; the cluster stops counting at INFINITY.
+/// The fail count of one operation. It saturates at INFINITY.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Count {
     Times(u64),
@@ -65,7 +65,7 @@ impl Filter {
         Ok(filter)
     }
 
-    /// ` for operation 'monitor' with interval '10' of resource 'vip' on node 'n1'`
+    /// Describes the filter, as in ` for operation 'monitor' with interval '10' of resource 'vip' on node 'n1'`.
     fn text(&self, resource: Option<&str>) -> String {
         let mut text = String::new();
         if let Some(operation) = &self.operation {
@@ -150,7 +150,8 @@ fn counts(cib: &Cib, filter: &Filter, interval_ms: Option<u64>) -> Counts {
     counts
 }
 
-/// `fail-count-vip:0#monitor_10000`: the resource without an instance number, operation, interval.
+/// Parses a name such as `fail-count-vip:0#monitor_10000` into the resource without its instance number, the operation
+/// and the interval.
 fn failed_operation(attribute: &str) -> Option<(&str, &str, u64)> {
     let (resource, key) = attribute.strip_prefix("fail-count-")?.rsplit_once('#')?;
     let (operation, interval) = key.rsplit_once('_')?;

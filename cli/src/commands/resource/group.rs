@@ -1,4 +1,4 @@
-//! `resource group ...`
+//! `resource group add`, `remove` and `list`: manage the members of groups.
 
 use crate::Done;
 use crate::commands::{usage, wait};
@@ -23,7 +23,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     context.change(table::RESOURCE_GROUP_ADD, &request)
 }
 
-/// `--before ID` or `--after ID`.
+/// Returns the id given with `--before` or `--after`, and whether to insert after it.
 pub fn adjacent(context: &Context) -> Result<(Option<String>, bool), crate::failure::Failure> {
     let options = &context.options;
     match (options.value("--before"), options.value("--after")) {

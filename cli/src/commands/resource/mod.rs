@@ -1,4 +1,4 @@
-//! `rhapsody resource ...`
+//! `resource`: the table of the commands for resources.
 
 mod bundle;
 mod check;
@@ -117,62 +117,62 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "defaults",
             options: &["-f", "--all", "--full", "--no-expire-check", "--output-format"],
-            run: |context, words| defaults::config(context, words, defaults::Of::Resources),
+            run: |context, words| defaults::config(context, words, defaults::Kind::Resources),
         },
         Verb {
             words: "defaults config",
             options: &["-f", "--all", "--full", "--no-expire-check", "--output-format"],
-            run: |context, words| defaults::config(context, words, defaults::Of::Resources),
+            run: |context, words| defaults::config(context, words, defaults::Kind::Resources),
         },
         Verb {
             words: "defaults update",
             options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::update(context, words, defaults::Of::Resources),
+            run: |context, words| defaults::update(context, words, defaults::Kind::Resources),
         },
         Verb {
             words: "defaults set create",
             options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::create(context, words, defaults::Of::Resources),
+            run: |context, words| defaults::create(context, words, defaults::Kind::Resources),
         },
         Verb {
             words: "defaults set delete|remove",
             options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::remove(context, words, defaults::Of::Resources),
+            run: |context, words| defaults::remove(context, words, defaults::Kind::Resources),
         },
         Verb {
             words: "defaults set update",
             options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::set_update(context, words, defaults::Of::Resources),
+            run: |context, words| defaults::set_update(context, words, defaults::Kind::Resources),
         },
         Verb {
             words: "op defaults",
             options: &["-f", "--all", "--full", "--no-expire-check", "--output-format"],
-            run: |context, words| defaults::config(context, words, defaults::Of::Operations),
+            run: |context, words| defaults::config(context, words, defaults::Kind::Operations),
         },
         Verb {
             words: "op defaults config",
             options: &["-f", "--all", "--full", "--no-expire-check", "--output-format"],
-            run: |context, words| defaults::config(context, words, defaults::Of::Operations),
+            run: |context, words| defaults::config(context, words, defaults::Kind::Operations),
         },
         Verb {
             words: "op defaults update",
             options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::update(context, words, defaults::Of::Operations),
+            run: |context, words| defaults::update(context, words, defaults::Kind::Operations),
         },
         Verb {
             words: "op defaults set create",
             options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::create(context, words, defaults::Of::Operations),
+            run: |context, words| defaults::create(context, words, defaults::Kind::Operations),
         },
         Verb {
             words: "op defaults set delete|remove",
             options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::remove(context, words, defaults::Of::Operations),
+            run: |context, words| defaults::remove(context, words, defaults::Kind::Operations),
         },
         Verb {
             words: "op defaults set update",
             options: &["-f", "--dry-run", "--force"],
-            run: |context, words| defaults::set_update(context, words, defaults::Of::Operations),
+            run: |context, words| defaults::set_update(context, words, defaults::Kind::Operations),
         },
         Verb {
             words: "bundle create",

@@ -1,4 +1,4 @@
-//! `resource ban`, `move-with-constraint`, `clear`
+//! `resource move`, `move-with-constraint`, `ban`, `clear` and `restart`: the commands that move or restart a resource.
 
 use crate::Done;
 use crate::commands::{usage, wait};
@@ -42,7 +42,7 @@ pub fn ban(context: &mut Context, words: &[String]) -> Done {
     context.change(table::RESOURCE_BAN, &request)
 }
 
-/// Away, and nothing is left behind.
+/// Runs `resource move`, which moves the resource and leaves no constraint behind.
 pub fn move_away(context: &mut Context, words: &[String]) -> Done {
     let (resource, node) = match words {
         [] => return Err(Failure::message("must specify a resource to move")),

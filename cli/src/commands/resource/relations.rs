@@ -1,4 +1,4 @@
-//! `resource relations`
+//! `resource relations`: prints a resource's parents, members and order constraints as a tree.
 
 use crate::Done;
 use crate::commands::usage;
@@ -18,7 +18,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// `first` stands before the node's own line, `rest` before everything below it.
+/// Draws a subtree. `first` is the prefix of the node's own line, and `rest` is the prefix of all lines below it.
 fn draw(node: &Node, full: bool, first: &str, rest: &str, lines: &mut Vec<String>) {
     lines.push(format!("{first}{}", title(node, full)));
     let bar = if node.members.is_empty() { "  " } else { "|  " };

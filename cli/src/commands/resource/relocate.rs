@@ -1,4 +1,4 @@
-//! `resource relocate`: resources back to their best nodes.
+//! `resource relocate`: moves resources to their preferred nodes, ignoring stickiness.
 
 use crate::Done;
 use crate::commands::status;

@@ -1,4 +1,4 @@
-//! `resource delete`, `remove`
+//! `resource delete` and `stonith delete`: check the ids, and remove the resources.
 
 use crate::Done;
 use crate::commands::usage;
@@ -12,7 +12,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     remove(context, words, false)
 }
 
-/// Removes resources, or fence devices.
+/// Removes resources, or fence devices if `stonith` is true.
 pub fn remove(context: &mut Context, words: &[String], stonith: bool) -> Done {
     if words.is_empty() {
         return Err(usage());

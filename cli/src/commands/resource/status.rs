@@ -1,4 +1,4 @@
-//! `resource status`, `stonith status`, `status resources`
+//! `resource status`, `stonith status` and `status resources`: print the state of resources or fence devices.
 
 use crate::Done;
 use crate::colour;
@@ -25,7 +25,7 @@ pub fn stonith(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn text(context: &mut Context, words: &[String], stonith: bool) -> Result<String, Failure> {
-    // One word is the id, wherever it stands; everything else has a name.
+    // The first word without `=` is the id, at any position. All other words are `name=value`.
     let mut named: Vec<String> = words.to_vec();
     let id = named.iter().position(|word| !word.contains('=')).map(|at| named.remove(at));
     let mut pairs = grammar::pairs(&named)?;
@@ -40,15 +40,15 @@ fn text(context: &mut Context, words: &[String], stonith: bool) -> Result<String
     let hide = context.options.has("--hide-inactive");
     let mut model = status::model(context)?;
     if let Some(id) = &id {
-        return about(context, &model, id, hide, node.as_deref());
+        return status_of(context, &model, id, hide, node.as_deref());
     }
     let filtered = hide || node.is_some();
-    if filtered && nothing(&model.pcs_resources_text(hide, None, node.as_deref())) {
+    if filtered && shows_no_resource(&model.pcs_resources_text(hide, None, node.as_deref())) {
         return Ok(NOTHING_ACTIVE.to_owned());
     }
     model.resources.retain(|entry| is_stonith(entry) == stonith);
     let text = model.pcs_resources_text(hide, None, node.as_deref());
-    if nothing(&text) {
+    if shows_no_resource(&text) {
         let none = if stonith { "NO stonith devices configured" } else { "NO resources configured" };
         return Ok(none.to_owned());
     }
@@ -57,8 +57,8 @@ fn text(context: &mut Context, words: &[String], stonith: bool) -> Result<String
 
 const NOTHING_ACTIVE: &str = "No active resources";
 
-/// A status that shows no resource at all.
-fn nothing(text: &str) -> bool {
+/// Returns whether the status text shows no resource.
+fn shows_no_resource(text: &str) -> bool {
     let sentence = text.trim().trim_start_matches("* ");
     matches!(sentence, "" | NOTHING_ACTIVE | "No resources" | "NO resources configured")
 }
@@ -67,8 +67,8 @@ fn is_stonith(entry: &Entry) -> bool {
     matches!(entry, Entry::Resource(resource) if resource.agent.starts_with("stonith:"))
 }
 
-/// One resource, or all that a tag names.
-fn about(
+/// Returns the status of one resource, or of all resources of a tag.
+fn status_of(
     context: &mut Context,
     model: &Status,
     id: &str,
@@ -77,7 +77,7 @@ fn about(
 ) -> Result<String, Failure> {
     if !model.find(id).is_empty() || model.resources.iter().any(|entry| entry.id() == id) {
         let text = model.pcs_resources_text(hide, Some(id), node);
-        return Ok(if nothing(&text) { NOTHING_ACTIVE.to_owned() } else { text });
+        return Ok(if shows_no_resource(&text) { NOTHING_ACTIVE.to_owned() } else { text });
     }
     let tags: Tags = context.run(table::TAG_GET_CONFIG_DTO, &ConfigRequest::default())?;
     let Some(tag) = tags.tags.iter().find(|tag| tag.id == id) else {
@@ -85,9 +85,9 @@ fn about(
     };
     let mut text = String::new();
     for entry in &model.resources {
-        for member in tag.idref_list.iter().filter(|member| holds(entry, member)) {
+        for member in tag.idref_list.iter().filter(|member| contains_id(entry, member)) {
             let part = model.pcs_resources_text(hide, Some(member), node);
-            if !nothing(&part) {
+            if !shows_no_resource(&part) {
                 text.push_str(&part);
             }
         }
@@ -95,6 +95,6 @@ fn about(
     Ok(if text.is_empty() { NOTHING_ACTIVE.to_owned() } else { text })
 }
 
-fn holds(entry: &Entry, id: &str) -> bool {
+fn contains_id(entry: &Entry, id: &str) -> bool {
     entry.id() == id || entry.primitives().iter().any(|resource| resource.id == id || resource.instance == id)
 }

@@ -1,4 +1,4 @@
-//! `resource enable`, `disable`, `manage`, `unmanage`
+//! `resource enable`, `disable`, `manage` and `unmanage`, and the safe and simulated forms of `disable`.
 
 use crate::Done;
 use crate::commands::wait;
@@ -11,14 +11,14 @@ use rhapsody_rest as rest;
 use rhapsody_rest::resource::Disable;
 
 pub fn enable(context: &mut Context, words: &[String]) -> Done {
-    named(words, "enable")?;
+    require_ids(words, "enable")?;
     super::refuse_stonith(context, words, Some("enable"))?;
     wait::refuse_on_file(context)?;
     context.change(table::RESOURCE_ENABLE, &request(context, words))
 }
 
 pub fn disable(context: &mut Context, words: &[String]) -> Done {
-    named(words, "disable")?;
+    require_ids(words, "disable")?;
     let options = &context.options;
     for name in ["--safe", "--simulate"] {
         if options.has(name) && options.has("-f") {
@@ -43,9 +43,9 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
     context.change(table::RESOURCE_DISABLE, &request(context, words))
 }
 
-/// The same as `disable --safe`; `--force` asks nobody.
+/// Like `disable --safe`, except that `--force` skips the check of other resources.
 pub fn safe_disable(context: &mut Context, words: &[String]) -> Done {
-    named(words, "safe-disable")?;
+    require_ids(words, "safe-disable")?;
     super::refuse_stonith(context, words, Some("disable"))?;
     if context.options.has("--simulate") {
         return simulate_disable(context, words);
@@ -64,8 +64,8 @@ fn disable_safely(context: &mut Context, words: &[String]) -> Done {
     let strict = !context.options.has("--no-strict");
     let request = Disable { resource_or_tag_ids: words.to_vec(), strict, ..Disable::default() };
     if context.options.has("--brief") {
-        // Only what is wrong is told.
-        return match context.ask_waiting(rest::RESOURCE_DISABLE_SAFE, &request)? {
+        // Print only the first line of each error.
+        return match context.change_raw(rest::RESOURCE_DISABLE_SAFE, &request)? {
             answer if answer.done => Ok(()),
             answer => {
                 for report in answer.reports.iter().filter(|report| report.is_error()) {
@@ -94,7 +94,7 @@ fn simulate_disable(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-fn named(words: &[String], verb: &str) -> Done {
+fn require_ids(words: &[String], verb: &str) -> Done {
     match words.is_empty() {
         true => Err(Failure::Message(format!("You must specify resource(s) to {verb}"))),
         false => Ok(()),
@@ -119,7 +119,7 @@ fn switch_managed(
     verb: &str,
     operation: Call<ManageRequest, ()>,
 ) -> Done {
-    named(words, verb)?;
+    require_ids(words, verb)?;
     super::refuse_stonith(context, words, None)?;
     let request =
         ManageRequest { resource_or_tag_ids: words.to_vec(), with_monitor: context.options.has("--monitor") };

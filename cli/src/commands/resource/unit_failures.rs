@@ -3,12 +3,12 @@
 use crate::context::Context;
 use rhapsody_rest::services::{UnitFailure, UnitFailuresOf};
 
-/// Empty for a file, and where an older pcsd lacks the command.
+/// Returns the lines about failed units. There are none for a file target, or if an older pcsd lacks the command.
 pub fn lines(context: &mut Context, resource: Option<&str>) -> Vec<String> {
     if context.target().map_or(true, |target| target.is_file()) {
         return Vec::new();
     }
-    let answer = context.ask(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(resource));
+    let answer = context.run_raw(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(resource));
     let failures =
         answer.ok().and_then(|answer| serde_json::from_value::<Vec<UnitFailure>>(answer.result).ok());
     let of_one = |failure: &UnitFailure| {

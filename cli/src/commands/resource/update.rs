@@ -1,4 +1,4 @@
-//! `resource update`, `resource meta`, `resource op add`, `op delete`
+//! `resource update`, `meta`, `op add` and `op delete`: change an existing resource.
 
 use crate::Done;
 use crate::commands::{usage, wait};
@@ -28,7 +28,8 @@ fn warn_of_stonith(context: &mut Context, words: &[String], verb: &str) -> Done 
     Ok(())
 }
 
-/// Scripts give `update` the words of `create`. Another agent is refused, as it would not be applied.
+/// Removes a leading agent name, because scripts give `update` the arguments of `create`. A different agent is refused,
+/// because it would not be applied.
 fn without_agent<'a>(context: &mut Context, id: &str, words: &'a [String]) -> Result<&'a [String], Failure> {
     let Some((word, rest)) = words.split_first().filter(|(word, _)| !word.contains('=')) else {
         return Ok(words);
@@ -51,7 +52,7 @@ fn without_agent<'a>(context: &mut Context, id: &str, words: &'a [String]) -> Re
     Ok(words)
 }
 
-/// The same for resources and fence devices.
+/// Updates a resource or a fence device. `stonith update` also calls this.
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
     if rest.is_empty() {
@@ -74,7 +75,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     context.change(table::RESOURCE_UPDATE, &request)
 }
 
-/// Operations of `update`: those without options change nothing.
+/// Parses the operations of `update`. One without options is skipped, because it changes nothing.
 fn loose_operations(words: &[String]) -> Result<Vec<Pairs>, Failure> {
     let mut operations = Vec::new();
     let mut at = 0;
@@ -113,7 +114,7 @@ pub fn meta(context: &mut Context, words: &[String]) -> Done {
     change_meta(context, id, rest)
 }
 
-/// The same for resources and fence devices.
+/// Sets meta attributes of a resource or a fence device. `stonith meta` also calls this.
 pub fn change_meta(context: &mut Context, id: &str, words: &[String]) -> Done {
     wait::refuse_on_file(context)?;
     let request = MetaRequest {

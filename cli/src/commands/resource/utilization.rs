@@ -1,4 +1,4 @@
-//! `resource utilization`
+//! `resource utilization`: shows or sets the capacities that resources need.
 
 use crate::Done;
 use crate::commands::node;

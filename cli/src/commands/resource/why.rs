@@ -1,4 +1,4 @@
-//! `resource why`: every score, ban and obstacle behind where a resource is, from the scheduler's own run.
+//! `resource why`: runs the scheduler, and prints every score, ban and obstacle that determines a resource's placement.
 
 use crate::Done;
 use crate::commands::status::model;
@@ -63,7 +63,7 @@ fn lines(r: &Reasons) -> Vec<String> {
     };
     let mut lines = vec![format!("{} ({}): {now}; wanted: {next}", r.id, r.agent)];
     lines.extend(r.conditions.iter().map(|c| format!("  {c}")));
-    // The conditions have said already why it is disabled or everything is stopped.
+    // The conditions above already cover a disabled resource and `stop-all-resources`.
     match r.role_reason.as_deref() {
         Some("stop-all-resources") => {}
         Some("target-role") if r.next_role == Role::Stopped => {}
@@ -91,7 +91,7 @@ fn change_text(change: &ResourceChange) -> String {
     let Some(reason) = &change.reason else { return format!("{action}{blocked}") };
     match reason.split(' ').collect::<Vec<_>>()[..] {
         ["unrunnable", other, task] => {
-            // A collection reports the end of its start as "running".
+            // A collective resource, such as a group, calls the end of its start "running".
             let task = if task == "running" { "start" } else { task };
             format!("{action}{blocked}, because it needs the {task} of '{other}', which is not possible")
         }
@@ -104,11 +104,11 @@ fn node_lines(n: &NodeReasons, lines: &mut Vec<String>) {
     let chosen = if n.is_chosen { " (chosen)" } else { "" };
     lines.push(format!("  * {}: {score}{chosen}", n.node));
     lines.extend(n.obstacles.iter().map(|o| format!("      {o}")));
-    // That another resource is not on an unavailable node explains nothing.
+    // On an unavailable node, a negative score that only comes from another resource's absence adds no information.
     let is_implied = |part: &Part| {
         !n.obstacles.is_empty() && part.other.is_some() && part.score < 0 && part.origins.is_empty()
     };
-    let mut told = Vec::new();
+    let mut score_lines = Vec::new();
     for part in n.parts.iter().filter(|part| !is_implied(part)) {
         let origins = part.origins.iter().map(|origin| {
             format!("      {:<10} '{}' cannot run here: {}", "", origin.resource, origin.part.text)
@@ -116,10 +116,10 @@ fn node_lines(n: &NodeReasons, lines: &mut Vec<String>) {
         // One failed start can ban twice: by its exit status and by the fail count.
         for line in [format!("      {:<10} {}", part_text(part.score), part.text)].into_iter().chain(origins)
         {
-            if !told.contains(&line) {
-                told.push(line);
+            if !score_lines.contains(&line) {
+                score_lines.push(line);
             }
         }
     }
-    lines.extend(told);
+    lines.extend(score_lines);
 }

@@ -3,7 +3,7 @@
 use rhapsody_scheduler::explain::{FailedOperation, NodeReasons};
 use rhapsody_status::words;
 
-/// Each failure once, with all the nodes on which it happened in the same way.
+/// Lists each distinct failure once, with all the nodes on which it happened.
 pub fn failure_lines(nodes: &[NodeReasons]) -> Vec<String> {
     let mut alike: Vec<(FailedOperation, Vec<&str>)> = Vec::new();
     for failure in nodes.iter().flat_map(|node| &node.failures) {
@@ -17,7 +17,7 @@ pub fn failure_lines(nodes: &[NodeReasons]) -> Vec<String> {
     let mut lines = Vec::new();
     for (failure, nodes) in alike {
         let FailedOperation { resource, operation, rc, execution, exit_reason, stderr, .. } = failure;
-        // The exit status is the agent's only if it ran to its end.
+        // The exit status is meaningful only if the agent ran to completion.
         let result = match execution {
             0 => format!("exit status {rc} ({})", words::exit(rc)),
             _ => words::execution(execution).to_lowercase(),

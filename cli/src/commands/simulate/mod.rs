@@ -1,4 +1,4 @@
-//! `rhapsody simulate`: crm_simulate's flags on our own scheduler, for a CIB in a file or the live one.
+//! `rhapsody simulate`: runs our scheduler on a CIB file or on the live CIB, with crm_simulate's options.
 
 mod options;
 mod profile;
@@ -8,7 +8,7 @@ use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;
-use options::{Asked, Source, USAGE};
+use options::{Config, Source, USAGE};
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::simulate::{Request, read_cib, simulate};
 use rhapsody_status::simulation::{SimulationXml, Text};
@@ -17,14 +17,14 @@ use rhapsody_xml::Document;
 use std::io::Read;
 use std::path::Path;
 
-/// What crm_simulate says of a CIB that asks not to be checked.
+/// crm_simulate's warning for a CIB that disables schema validation.
 const UNCHECKED: &str = "Schema validation of configuration is disabled (support for validate-with set to \
                          \"none\" is deprecated and will be removed in a future release)";
 
 /// Runs crm_simulate's command line.
 pub fn run(words: &[String]) -> u8 {
-    let asked = match options::parse(words) {
-        Ok(Some(asked)) => asked,
+    let config = match options::parse(words) {
+        Ok(Some(config)) => config,
         Ok(None) => {
             say!("{USAGE}");
             return 0;
@@ -34,14 +34,16 @@ pub fn run(words: &[String]) -> u8 {
             return 1;
         }
     };
-    let done = match &asked.profile {
+    let done = match &config.profile {
         Some(profile) => profile::run(profile).map(|()| true),
-        None => read(&asked.source).and_then(|cib| perform(asked, cib, &request("rhapsody simulate", words))),
+        None => {
+            read(&config.source).and_then(|cib| perform(config, cib, &request("rhapsody simulate", words)))
+        }
     };
     match done {
         Ok(true) => 0,
         Ok(false) => 1,
-        Err(failure) => failure.tell(),
+        Err(failure) => failure.report(),
     }
 }
 
@@ -49,23 +51,24 @@ fn request(program: &str, words: &[String]) -> String {
     format!("{program} {}", words.join(" "))
 }
 
-/// The same for who calls crm_simulate, which looks at no configuration that is not valid.
+/// The entry point when the program is called as `crm_simulate`. Like the original, it refuses an invalid
+/// configuration.
 pub fn as_tool(words: &[String]) -> Outcome {
-    let Some(asked) = options::parse(words).map_err(Problem::usage)? else {
+    let Some(config) = options::parse(words).map_err(Problem::usage)? else {
         say!("{}", USAGE.replace("rhapsody simulate", "crm_simulate"));
         return Ok(Exit::Ok);
     };
     let failed = |failure: Failure| match failure {
         Failure::Message(text) => Problem::new(Exit::Error, text),
         other => {
-            other.tell();
+            other.report();
             Problem::new(Exit::Error, "")
         }
     };
-    if let Some(profile) = &asked.profile {
+    if let Some(profile) = &config.profile {
         return profile::run(profile).map(|()| Exit::Ok).map_err(failed);
     }
-    let (name, text) = read(&asked.source).map_err(failed)?;
+    let (name, text) = read(&config.source).map_err(failed)?;
     let cib = Cib::parse(&text).map_err(|error| Problem::new(Exit::Config, format!("{name}: {error}")))?;
     let mut errors: Vec<String> = cib.errors().iter().map(ToString::to_string).collect();
     if cib.schema().is_none() {
@@ -74,68 +77,68 @@ pub fn as_tool(words: &[String]) -> Outcome {
     if !errors.is_empty() {
         return Err(Problem::new(Exit::Config, errors.join("\n")));
     }
-    let done = perform(asked, (name, text), &request("crm_simulate", words)).map_err(failed)?;
+    let done = perform(config, (name, text), &request("crm_simulate", words)).map_err(failed)?;
     Ok(if done { Exit::Ok } else { Exit::Error })
 }
 
-/// False if the transition could not be carried out to its end.
-fn perform(asked: Asked, (name, xml): (String, String), line: &str) -> Result<bool, Failure> {
+/// Runs the simulation and writes its output. Returns false if the transition could not be completed.
+fn perform(config: Config, (name, xml): (String, String), line: &str) -> Result<bool, Failure> {
     let named = |e: String| Failure::Message(format!("{name}: {e}"));
     let doc = read_cib(xml).map_err(named)?;
     if doc.attr(doc.root(), "validate-with") == Some("none") {
         eprintln!("{UNCHECKED}");
     }
-    let request = Request { now: model::now(), ..asked.request };
-    let (text, answer) = if asked.xml {
+    let request = Request { now: model::now(), ..config.request };
+    let (text, answer) = if config.xml {
         let mut out = SimulationXml::new(line, request.show_scores, request.show_utilization)
-            .with(asked.show_attrs, asked.show_failcounts);
+            .with(config.show_attrs, config.show_failcounts);
         let answer = simulate(&doc, &request, &mut out).map_err(named)?;
         (out.finish(), answer)
     } else {
         let mut out = Text {
-            quiet: asked.quiet,
+            quiet: config.quiet,
             show_scores: request.show_scores,
             show_utilization: request.show_utilization,
-            attributes: asked.show_attrs,
-            failcounts: asked.show_failcounts,
+            attributes: config.show_attrs,
+            failcounts: config.show_failcounts,
             ..Text::default()
         };
         let answer = simulate(&doc, &request, &mut out).map_err(named)?;
         (out.text, answer)
     };
-    for issue in answer.issues.iter().filter(|_| asked.verbose) {
+    for issue in answer.issues.iter().filter(|_| config.verbose) {
         let about = issue.id.as_ref().filter(|id| !issue.text.contains(id.as_str()));
         let about = about.map_or(String::new(), |id| format!("'{id}': "));
         let severity = if issue.is_error { "error" } else { "warning" };
         eprintln!("Configuration {severity}: {about}{}", issue.text);
     }
-    match &asked.to {
+    match &config.to {
         Some(path) => write(path, &text)?,
         None => say_part!("{text}"),
     }
     let as_xml = |doc: &Document| doc.to_xml();
-    if let Some(path) = &asked.input {
+    if let Some(path) = &config.input {
         write(path, &as_xml(answer.input.as_ref().unwrap_or(&doc)))?;
     }
-    if let (Some(path), Some(graph)) = (&asked.graph, &answer.graph) {
+    if let (Some(path), Some(graph)) = (&config.graph, &answer.graph) {
         write(path, graph)?;
     }
-    if let (Some(path), Some(dot)) = (&asked.dot, &answer.dot) {
+    if let (Some(path), Some(dot)) = (&config.dot, &answer.dot) {
         write(path, dot)?;
     }
     if let Some(after) = &answer.document {
-        let in_place = match (&asked.source, asked.in_place) {
+        let in_place = match (&config.source, config.in_place) {
             (Source::File(path), true) => Some(path),
             _ => None,
         };
-        for path in asked.output.iter().chain(in_place) {
+        for path in config.output.iter().chain(in_place) {
             write(path, &as_xml(after))?;
         }
     }
     Ok(!answer.is_stuck)
 }
 
-/// The CIB and what to call it in a message.
+/// Returns a name of the source for messages, and the text of the CIB.
 fn read(source: &Source) -> Result<(String, String), Failure> {
     match source {
         Source::Live => {
@@ -157,13 +160,13 @@ fn read(source: &Source) -> Result<(String, String), Failure> {
     }
 }
 
-/// A CIB as it is, or compressed.
+/// Reads a CIB file, which may be compressed.
 pub fn read_file(path: &Path) -> Result<String, String> {
     let text = std::fs::File::open(path).and_then(unpack);
     text.map_err(|e| format!("cannot read {}: {e}", path.display()))
 }
 
-/// The text of a file that may be compressed as inputs of transitions are.
+/// Reads text that may be compressed with bzip2, as the saved inputs of transitions are.
 fn unpack(mut from: impl Read) -> std::io::Result<String> {
     const BZIP2: &[u8] = b"BZh";
     let mut start = Vec::new();

@@ -1,4 +1,4 @@
-//! crm_simulate's options, and what they ask for.
+//! Parses crm_simulate's options.
 
 use super::profile::Profile;
 use crate::compat::args::{Arg, Args, Opt};
@@ -90,7 +90,7 @@ Examples:
     rhapsody simulate --run --node-fail n1
     rhapsody simulate --xml-file cib.xml --show-scores";
 
-/// Where the CIB is.
+/// The source of the CIB.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Source {
     Live,
@@ -98,9 +98,9 @@ pub enum Source {
     Stdin,
 }
 
-/// What one command line asks for.
+/// The parsed command line.
 #[derive(Debug)]
-pub struct Asked {
+pub struct Config {
     pub source: Source,
     pub profile: Option<Profile>,
     pub request: Request,
@@ -117,7 +117,7 @@ pub struct Asked {
     pub dot: Option<String>,
 }
 
-/// For whoever has set `CIB_shadow` or `CIB_file` that copy or file is the cluster.
+/// Returns the source for the live cluster. `CIB_shadow` or `CIB_file`, if set, replaces the cluster with a file.
 fn live() -> Source {
     if let Ok(name) = std::env::var("CIB_shadow")
         && !name.is_empty()
@@ -131,8 +131,8 @@ fn live() -> Source {
     }
 }
 
-/// `None`: help was asked for.
-pub fn parse(words: &[String]) -> Result<Option<Asked>, String> {
+/// Parses the command line. Returns `None` for `--help`.
+pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
     let args = Args::parse(OPTIONS, words).map_err(|problem| problem.text)?;
     if args.has("help") || args.has("help-all") {
         return Ok(None);
@@ -169,7 +169,7 @@ pub fn parse(words: &[String]) -> Result<Option<Asked>, String> {
             .filter(|n| *n > 0)
             .ok_or_else(|| format!("--repeat takes a number from 1 on, not '{n}'"))?,
     };
-    let profile = own("profile").map(|folder| Profile { folder, repeat });
+    let profile = own("profile").map(|directory| Profile { directory, repeat });
     if args.has("repeat") && profile.is_none() {
         return Err("--repeat says how often --profile plans: name a folder with it".to_owned());
     }
@@ -215,7 +215,7 @@ pub fn parse(words: &[String]) -> Result<Option<Asked>, String> {
         injections,
         to_fail,
     };
-    Ok(Some(Asked {
+    Ok(Some(Config {
         source,
         profile,
         request,
@@ -237,29 +237,29 @@ pub fn parse(words: &[String]) -> Result<Option<Asked>, String> {
 mod tests {
     use super::*;
 
-    fn asked(line: &str) -> Result<Asked, String> {
+    fn parse_line(line: &str) -> Result<Config, String> {
         parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>()).map(Option::unwrap)
     }
 
     #[test]
-    fn short_and_long_ask_for_the_same() {
-        let short = asked("-Ssx a -u n1 -u n2 -d n3 -q0 -r T -F a_stop_0@n1=1").unwrap();
-        let long = asked(
+    fn short_and_long_options_are_equivalent() {
+        let short = parse_line("-Ssx a -u n1 -u n2 -d n3 -q0 -r T -F a_stop_0@n1=1").unwrap();
+        let long = parse_line(
             "--simulate --show-scores --xml-file=a --node-up n1 --node-up=n2 --node-down=n3 --quorum=0 \
              --ticket-revoke T --op-fail a_stop_0@n1=1",
         )
         .unwrap();
         assert_eq!(format!("{short:?}"), format!("{long:?}"));
         assert_eq!(short.request.injections.nodes_up, ["n1", "n2"]);
-        assert_eq!(asked("-LS").unwrap().source, Source::Live);
-        assert_eq!(asked("-S").unwrap().source, Source::Live);
-        assert_eq!(asked("-x - -S").unwrap().source, Source::Stdin);
-        let profile = asked("-P dir -N 3").unwrap().profile;
-        assert_eq!(profile, Some(Profile { folder: "dir".to_owned(), repeat: 3 }));
+        assert_eq!(parse_line("-LS").unwrap().source, Source::Live);
+        assert_eq!(parse_line("-S").unwrap().source, Source::Live);
+        assert_eq!(parse_line("-x - -S").unwrap().source, Source::Stdin);
+        let profile = parse_line("-P dir -N 3").unwrap().profile;
+        assert_eq!(profile, Some(Profile { directory: "dir".to_owned(), repeat: 3 }));
     }
 
     #[test]
-    fn mistakes_are_named() {
+    fn errors_name_the_invalid_option() {
         for (line, part) in [
             ("--nonsense", "--nonsense"),
             ("-x a -L", "only one of"),
@@ -275,7 +275,7 @@ mod tests {
             ("-x a more", "more"),
             ("-x", "-x"),
         ] {
-            let error = asked(line).unwrap_err();
+            let error = parse_line(line).unwrap_err();
             assert!(error.contains(part), "{line}: {error}");
         }
     }

@@ -1,4 +1,4 @@
-//! `simulate --profile DIR`: how long planning takes for each CIB of a folder.
+//! `simulate --profile DIR`: measures the scheduler's time for each CIB in a directory.
 
 use super::unpack;
 use crate::commands::status::model;
@@ -8,22 +8,22 @@ use rhapsody_scheduler::{Options, schedule_document};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-/// What `--profile` and `--repeat` ask for.
+/// The values of `--profile` and `--repeat`.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Profile {
-    pub folder: String,
+    pub directory: String,
     pub repeat: u32,
 }
 
-/// Plans every `*.xml` below the folder so many times and prints the seconds that took. A file that is
-/// no CIB is named and left out.
-pub fn run(asked: &Profile) -> Result<(), Failure> {
+/// Schedules every `*.xml` file in the directory `repeat` times, and prints the time taken. A file that is not a CIB is
+/// reported and skipped.
+pub fn run(profile: &Profile) -> Result<(), Failure> {
     let failed =
         |path: &Path, e: &dyn std::fmt::Display| Failure::Message(format!("{}: {e}", path.display()));
-    let folder = Path::new(&asked.folder);
-    let mut files: Vec<PathBuf> = std::fs::read_dir(folder)
+    let directory = Path::new(&profile.directory);
+    let mut files: Vec<PathBuf> = std::fs::read_dir(directory)
         .and_then(|entries| entries.map(|e| e.map(|e| e.path())).collect())
-        .map_err(|e| failed(folder, &e))?;
+        .map_err(|e| failed(directory, &e))?;
     files.retain(|path| path.extension().is_some_and(|e| e == "xml"));
     files.sort();
     say!("Timings:");
@@ -33,7 +33,7 @@ pub fn run(asked: &Profile) -> Result<(), Failure> {
                 let doc = read_cib(text)?;
                 let now = model::now();
                 let began = Instant::now();
-                for _ in 0..asked.repeat {
+                for _ in 0..profile.repeat {
                     schedule_document(&doc, &Options { now, ..Options::default() });
                 }
                 Ok(began.elapsed().as_secs_f64())
@@ -51,9 +51,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_that_is_not_there_is_named() {
-        let asked = Profile { folder: "/nonexistent/inputs".to_owned(), repeat: 1 };
-        let Err(Failure::Message(text)) = run(&asked) else { panic!("it ran") };
+    fn the_error_names_a_missing_directory() {
+        let profile = Profile { directory: "/nonexistent/inputs".to_owned(), repeat: 1 };
+        let Err(Failure::Message(text)) = run(&profile) else { panic!("it ran") };
         assert!(text.contains("/nonexistent/inputs"), "{text}");
     }
 }

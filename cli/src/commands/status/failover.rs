@@ -18,7 +18,7 @@ struct Step {
     at_ms: u64,
     code: String,
     text: String,
-    /// How long it took, if it has a beginning and an end.
+    /// The duration of the step, if both its start and its end are known.
     #[serde(skip_serializing_if = "Option::is_none")]
     took_ms: Option<u64>,
     fields: Value,
@@ -29,11 +29,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(super::super::usage());
     }
     let format = context.format(&["text", "json"])?;
-    // From the journal on disk: a loss is looked at after some hours, too.
+    // Read the journal on disk, because a failover may be examined hours later.
     let events = context.run(rest::LOG_PART, &Period { from: 0, to: u64::MAX })?;
     let last = last_failover(&events);
-    let worded =
-        last.as_ref().map(|(_, events)| if format == "json" { events.to_vec() } else { in_words(events) });
+    let worded = last
+        .as_ref()
+        .map(|(_, events)| if format == "json" { events.to_vec() } else { with_member_names(events) });
     let steps = worded.map(|events| timeline(&events)).unwrap_or_default();
     context.line(match last {
         _ if format == "json" => serde_json::to_string_pretty(&steps).unwrap_or_default(),
@@ -44,8 +45,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// The journal's text of a new membership is only its number.
-fn in_words(events: &[Event]) -> Vec<Event> {
+/// Replaces the text of each membership event, which has only the view's number, with the list of members.
+fn with_member_names(events: &[Event]) -> Vec<Event> {
     let worded = |event: &Event| match event.data() {
         EventData::ViewInstalled { members, .. } => {
             Event { text: format!("the members are {}", members.join(", ")), ..event.clone() }
@@ -69,7 +70,8 @@ fn last_failover(events: &[Event]) -> Option<(Failover, &[Event])> {
         }
     }
     let (failover, begin, end) = last?;
-    // A loss starts at the node's last message, and a threshold at its attribute: both before the tracker knows.
+    // The cause precedes the event at which the tracker detects the failover: a loss starts at the node's last message,
+    // and a crossed threshold at its attribute's change.
     let earlier =
         events[..begin].iter().rev().take_while(|event| event.wall_ms >= failover.started_ms).count();
     let is_cause = |event: &Event| match (failover.cause, event.data()) {
@@ -86,8 +88,8 @@ fn timeline(events: &[Event]) -> Vec<Step> {
     let time_ms = |event: &Event| if event.mono_ms > 0 { event.mono_ms } else { event.wall_ms };
     let noticed = events.iter().find(|event| !matches!(event.data(), EventData::PowerCheck { .. }));
     let (origin_ms, mut begun, mut steps) = (noticed.map_or(0, time_ms), BTreeMap::new(), Vec::new());
-    // The number of steps up to the last one that was work on the failover.
-    let mut worked = None;
+    // The number of steps up to the last resource, fencing or transition event. Later steps are dropped.
+    let mut relevant_steps = None;
     for event in events {
         let (data, now_ms) = (event.data(), time_ms(event));
         let activity = (&event.code, event.node(), event.resource());
@@ -120,10 +122,10 @@ fn timeline(events: &[Event]) -> Vec<Step> {
         let Event { code, text, fields, .. } = event.clone();
         steps.push(Step { at_ms: now_ms.saturating_sub(origin_ms), code, text, took_ms, fields });
         if matches!(data.topic(), Topic::Resource | Topic::Fence | Topic::Transition) {
-            worked = Some(steps.len());
+            relevant_steps = Some(steps.len());
         }
     }
-    steps.truncate(worked.unwrap_or(steps.len()));
+    steps.truncate(relevant_steps.unwrap_or(steps.len()));
     steps
 }
 

@@ -8,11 +8,11 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::io::{IsTerminal, Write};
 
 const PERIOD: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
-/// After an error, such as a stopped cluster.
+/// The interval after an error, such as a stopped cluster.
 const RETRY: Timespec = Timespec { tv_sec: 5, tv_nsec: 0 };
 const CLEAR_SCREEN: &[u8] = b"\x1b[H\x1b[2J";
 
-/// Runs until it is interrupted or its reader has gone. Only the first request must succeed.
+/// Runs until it is interrupted or stdout is closed. Only the first request must succeed.
 pub fn run(context: &mut Context, is_json: bool) -> Done {
     let (mut next, mut last) = (Some(super::full::get(context)?), None);
     loop {
@@ -29,12 +29,12 @@ pub fn run(context: &mut Context, is_json: bool) -> Done {
             context.flush()?;
         }
         last = state;
-        // With no events asked for, only a closed pipe or terminal ends the wait early.
+        // No events are requested, so only a closed pipe or terminal ends the wait early.
         let pause = if next.is_some() { PERIOD } else { RETRY };
         if poll(&mut [PollFd::new(&std::io::stdout(), PollFlags::empty())], Some(&pause)) == Ok(1) {
             return Ok(());
         }
-        next = super::full::get(context).map_err(|failure| failure.tell()).ok();
+        next = super::full::get(context).map_err(|failure| failure.report()).ok();
     }
 }
 

@@ -1,4 +1,4 @@
-//! `status` and `status xml`: of the cluster as pcsd on the node knows them, or of files.
+//! `status` and `status xml`: print the full status, from pcsd or computed from files.
 
 use super::model;
 use crate::Done;
@@ -52,10 +52,10 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 pub fn get(context: &mut Context) -> Result<Shown<Value>, Failure> {
     let (full, hide_inactive) = (context.options.has("--full"), context.options.has("--hide-inactive"));
     if context.options.has("-f") {
-        return of_files(context, PcsOptions { full, hide_inactive });
+        return from_files(context, PcsOptions { full, hide_inactive });
     }
-    let answer = context.ask(rest::STATUS, &StatusOf { full, hide_inactive })?;
-    serde_json::from_value(context.told(answer)?).map_err(|error| Failure::Message(error.to_string()))
+    let answer = context.run_raw(rest::STATUS, &StatusOf { full, hide_inactive })?;
+    serde_json::from_value(context.finish(answer)?).map_err(|error| Failure::Message(error.to_string()))
 }
 
 pub fn xml(context: &mut Context, words: &[String]) -> Done {
@@ -73,11 +73,11 @@ pub fn xml(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-fn of_files(context: &mut Context, options: PcsOptions) -> Result<Shown<Value>, Failure> {
+fn from_files(context: &mut Context, options: PcsOptions) -> Result<Shown<Value>, Failure> {
     let membership = target_conf::membership(context)?;
     let cib = model::cib(context)?;
     let mut status = Status::new(&cib, model::now());
-    // Of a cluster that runs we tell what is to be done; of a file, what would be complained about.
+    // For a file, the warnings are those of `cluster verify` instead of the advice that a running cluster gets.
     let mut warnings = fencing_options(&cib);
     let problems = cluster::problems(&cib);
     let invalid = problems.iter().any(|(severity, _)| *severity == "error");
@@ -98,7 +98,7 @@ fn of_files(context: &mut Context, options: PcsOptions) -> Result<Shown<Value>, 
     Ok(Shown { text: status.pcs_text(&around, options), status: serde_json::json!(status) })
 }
 
-/// Options of fence devices that are taken and should not be used.
+/// Returns warnings for options of fence devices that are accepted but discouraged.
 fn fencing_options(cib: &Cib) -> Vec<String> {
     let with = |option: &str, is: fn(Option<&str>, &str) -> bool| -> Vec<String> {
         let devices = tree::primitives(cib).into_iter().filter(|device| tree::is_stonith(cib, *device));
@@ -110,25 +110,25 @@ fn fencing_options(cib: &Cib) -> Vec<String> {
             .map(|device| format!("'{}'", tree::id(cib, device)))
             .collect()
     };
-    let mut told = Vec::new();
+    let mut warnings = Vec::new();
     let action = with("action", |_, _| true);
     if !action.is_empty() {
-        told.push(format!(
+        warnings.push(format!(
             "Following stonith devices have the 'action' option set, it is recommended to set 'pcmk_off_action', \
              'pcmk_reboot_action' instead: {}",
             action.join(", ")
         ));
     }
-    // A node that sbd resets is off for sure before it comes back.
+    // `cycle` is safe with sbd, because a node that sbd resets is certainly down before it comes back.
     let cycle = with("method", |agent, method| method == "cycle" && agent != Some("fence_sbd"));
     if !cycle.is_empty() {
-        told.push(format!(
+        warnings.push(format!(
             "Following stonith devices have the 'method' option set to 'cycle' which is potentially dangerous, please \
              consider using 'onoff': {}",
             cycle.join(", ")
         ));
     }
-    told
+    warnings
 }
 
 #[cfg(test)]
@@ -149,8 +149,8 @@ mod tests {
             device("disk", "fence_sbd"),
             device("power", "fence_apc")
         );
-        let told = fencing_options(&Cib::parse(&text).unwrap());
-        assert_eq!(told.len(), 1);
-        assert!(told[0].ends_with("'onoff': 'power'"), "{told:?}");
+        let warnings = fencing_options(&Cib::parse(&text).unwrap());
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].ends_with("'onoff': 'power'"), "{warnings:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! `status links`: who hears whom, and what was thrown away.
+//! `status links`: prints the state of each link to each peer, and the counts of dropped packets.
 
 use crate::Done;
 use crate::context::Context;

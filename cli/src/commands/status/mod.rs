@@ -1,4 +1,4 @@
-//! `status`: what the cluster is doing.
+//! `status`: the table of the commands that show the state of the cluster.
 
 mod failover;
 mod follow;

@@ -1,4 +1,4 @@
-//! The status behind the sections: computed here from a CIB, of a file or of the cluster.
+//! Computes the status in this process from the CIB of a file or of the cluster.
 
 use crate::context::Context;
 use crate::failure::Failure;

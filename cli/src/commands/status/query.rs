@@ -1,6 +1,7 @@
-//! `status query resource ID QUESTION`: answers for scripts, by the exit code (0 yes, 2 no) and as words.
+//! `status query resource ID QUERY`: queries for scripts. The result is printed, and is also the exit code (0 for true,
+//! 2 for false).
 //!
-//! What a resource is and belongs to stands in the configuration; what it does, in the status.
+//! A resource's type and parents come from the configuration, and its state comes from the status.
 
 use super::{model, state};
 use crate::Done;
@@ -14,13 +15,13 @@ use rhapsody_xml::Element;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let ["resource", id, question, rest @ ..] = words.as_slice() else { return Err(usage()) };
-    if !QUESTIONS.contains(question) {
+    let ["resource", id, query, rest @ ..] = words.as_slice() else { return Err(usage()) };
+    if !QUERIES.contains(query) {
         return Err(usage());
     }
     let cib = model::cib(context)?;
     let found = tree::find(&cib, id);
-    if *question == "exists" {
+    if *query == "exists" {
         return match rest {
             [] => answer(context, found.is_some(), None),
             _ => Err(usage()),
@@ -28,32 +29,32 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let resource = found.ok_or_else(|| Failure::Message(format!("Resource '{id}' does not exist")))?;
     let status = Status::new(&cib, model::now());
-    let about = About { cib: &cib, status: &status, id, resource };
-    match (*question, rest) {
+    let subject = Subject { cib: &cib, status: &status, id, resource };
+    match (*query, rest) {
         ("is-stonith", []) => answer(context, tree::is_stonith(&cib, resource), None),
         ("get-type", []) => {
-            let mut words = vec![about.kind()];
-            words.extend(about.marks());
+            let mut words = vec![subject.kind()];
+            words.extend(subject.flags());
             print(context, &words.join(" "))
         }
-        ("is-type", [kind, marks @ ..]) => {
-            let (kind, marks) = wanted_type(kind, marks)?;
-            let has = about.marks();
-            answer(context, about.kind() == kind && marks.iter().all(|mark| has.contains(mark)), None)
+        ("is-type", [kind, flags @ ..]) => {
+            let (kind, flags) = wanted_type(kind, flags)?;
+            let has = subject.flags();
+            answer(context, subject.kind() == kind && flags.iter().all(|flag| has.contains(flag)), None)
         }
-        ("is-in-group", rest) => about.within(context, rest, &["primitive"], "group"),
-        ("is-in-clone", rest) => about.within(context, rest, &["group", "primitive"], "clone"),
-        ("is-in-bundle", rest) => about.within(context, rest, &["primitive"], "bundle"),
+        ("is-in-group", rest) => subject.within(context, rest, &["primitive"], "group"),
+        ("is-in-clone", rest) => subject.within(context, rest, &["group", "primitive"], "clone"),
+        ("is-in-bundle", rest) => subject.within(context, rest, &["primitive"], "bundle"),
         ("get-members", []) => {
-            about.only(&["bundle", "clone", "group"])?;
+            subject.only(&["bundle", "clone", "group"])?;
             for member in tree::members(&cib, resource) {
                 print(context, &tree::id(&cib, member))?;
             }
             Ok(())
         }
         ("get-index-in-group", []) => {
-            about.only(&["primitive"])?;
-            let index = about.index_in_group();
+            subject.only(&["primitive"])?;
+            let index = subject.index_in_group();
             let index =
                 index.ok_or_else(|| Failure::Message(format!("Resource '{id}' is not in a group")))?;
             print(context, &index.to_string())
@@ -70,14 +71,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             nodes.into_iter().try_for_each(|node| print(context, node))
         }
         ("is-state", [state, rest @ ..]) => {
-            let asked = state::Asked::parse(state, rest)?;
-            answer(context, asked.holds(&state::instances(&status, id)), None)
+            let expected = state::StateQuery::parse(state, rest)?;
+            answer(context, expected.holds(&state::instances(&status, id)), None)
         }
         _ => Err(usage()),
     }
 }
 
-const QUESTIONS: &[&str] = &[
+const QUERIES: &[&str] = &[
     "exists",
     "get-index-in-group",
     "get-members",
@@ -98,7 +99,7 @@ fn print(context: &mut Context, text: &str) -> Done {
     Ok(())
 }
 
-/// Yes or no, and what is worth knowing beside it.
+/// Prints `True` or `False` and an optional detail, and sets the exit code.
 fn answer(context: &mut Context, yes: bool, more: Option<&str>) -> Done {
     print(context, if yes { "True" } else { "False" })?;
     if let Some(more) = more {
@@ -107,7 +108,7 @@ fn answer(context: &mut Context, yes: bool, more: Option<&str>) -> Done {
     if yes { Ok(()) } else { Err(Failure::Code(2)) }
 }
 
-fn wanted_type<'a>(kind: &'a str, marks: &[&'a str]) -> Result<(&'a str, Vec<&'a str>), Failure> {
+fn wanted_type<'a>(kind: &'a str, flags: &[&'a str]) -> Result<(&'a str, Vec<&'a str>), Failure> {
     if !["bundle", "clone", "group", "primitive"].contains(&kind) {
         return Err(Failure::Message(format!(
             "'{kind}' is not a valid resource type value, use 'bundle', 'clone', 'group', 'primitive'"
@@ -118,25 +119,25 @@ fn wanted_type<'a>(kind: &'a str, marks: &[&'a str]) -> Result<(&'a str, Vec<&'a
         "bundle" => &["unique"],
         _ => &[],
     };
-    for (at, mark) in marks.iter().enumerate() {
-        if marks[..at].contains(mark) || !["promotable", "unique"].contains(mark) {
+    for (at, flag) in flags.iter().enumerate() {
+        if flags[..at].contains(flag) || !["promotable", "unique"].contains(flag) {
             return Err(usage());
         }
-        if !possible.contains(mark) {
-            return Err(Failure::Message(format!("type '{kind}' cannot be '{mark}'")));
+        if !possible.contains(flag) {
+            return Err(Failure::Message(format!("type '{kind}' cannot be '{flag}'")));
         }
     }
-    Ok((kind, marks.to_vec()))
+    Ok((kind, flags.to_vec()))
 }
 
-struct About<'a> {
+struct Subject<'a> {
     cib: &'a Cib,
     status: &'a Status,
     id: &'a str,
     resource: Element,
 }
 
-impl About<'_> {
+impl Subject<'_> {
     fn kind(&self) -> &'static str {
         match self.cib.name(self.resource) {
             "group" => "group",
@@ -146,8 +147,8 @@ impl About<'_> {
         }
     }
 
-    /// `unique` and `promotable`, where they hold.
-    fn marks(&self) -> Vec<&'static str> {
+    /// Returns those of the flags `unique` and `promotable` that the resource has.
+    fn flags(&self) -> Vec<&'static str> {
         let entry = self.status.resources.iter().find(|entry| entry.id() == self.id);
         let (unique, promotable) = match entry {
             Some(Entry::Clone(clone)) => (clone.unique, clone.promotable),
@@ -156,7 +157,7 @@ impl About<'_> {
         };
         [(unique, "unique"), (promotable, "promotable")]
             .into_iter()
-            .filter_map(|(is, mark)| is.then_some(mark))
+            .filter_map(|(is, flag)| is.then_some(flag))
             .collect()
     }
 
@@ -173,22 +174,23 @@ impl About<'_> {
         )))
     }
 
-    /// Is it in this group, clone or bundle (or in any)? The one it is in is named.
+    /// Tests whether the resource is in the given group, clone or bundle, or in any if none is given. Also prints the
+    /// id of the actual parent.
     fn within(&self, context: &mut Context, rest: &[&str], kinds: &[&str], wanted: &str) -> Done {
-        let asked = match rest {
+        let expected = match rest {
             [] => None,
             [id] => Some(*id),
             _ => return Err(usage()),
         };
         self.only(kinds)?;
-        let mut around = tree::parent(self.cib, self.resource);
-        while let Some(element) = around {
+        let mut ancestor = tree::parent(self.cib, self.resource);
+        while let Some(element) = ancestor {
             let name = self.cib.name(element);
             if name == wanted || (name == "master" && wanted == "clone") {
                 let id = tree::id(self.cib, element);
-                return answer(context, asked.is_none_or(|asked| asked == id), Some(&id));
+                return answer(context, expected.is_none_or(|expected| expected == id), Some(&id));
             }
-            around = tree::parent(self.cib, element);
+            ancestor = tree::parent(self.cib, element);
         }
         answer(context, false, None)
     }

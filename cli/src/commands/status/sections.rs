@@ -1,4 +1,4 @@
-//! `status nodes`, `status resources`, `status cluster`.
+//! `status nodes` and `status cluster`: print single sections of the status.
 
 use super::model;
 use crate::Done;
@@ -39,7 +39,7 @@ pub fn nodes(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// Options that the words do not go with.
+/// Fails if one of `options` was given.
 fn refuse(context: &Context, options: &[&str]) -> Done {
     let given: Vec<String> =
         options.iter().filter(|name| context.options.has(name)).map(|name| format!("'{name}'")).collect();
@@ -72,7 +72,7 @@ fn member_names(status: &Status) -> impl Iterator<Item = &str> {
     status.nodes.iter().filter(|n| !n.is_remote()).map(|n| n.name.as_str())
 }
 
-/// Names of the configured members, and whether they are there.
+/// Returns the name of each configured member, and whether it is online.
 fn members(context: &mut Context) -> Result<Vec<(String, bool)>, Failure> {
     let answer = context.run(rest::CORE_MEMBERS, &Nothing {})?;
     Ok(answer.members.into_iter().map(|member| (member.name, member.online)).collect())
@@ -89,7 +89,7 @@ fn corosync_nodes(context: &mut Context) -> Result<String, Failure> {
     Ok(format!("Corosync Nodes:\n Online:{}\n Offline:{}\n", names(true), names(false)))
 }
 
-/// Also `cluster status`.
+/// Runs `status cluster` and `cluster status`.
 pub fn cluster(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(super::super::usage());

@@ -1,4 +1,4 @@
-//! `status wait`: until the cluster has nothing left to do.
+//! `status wait`: waits until the cluster is idle.
 
 use crate::Done;
 use crate::context::Context;

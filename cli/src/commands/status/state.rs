@@ -1,11 +1,11 @@
-//! `is-state STATE [on-node NODE] [members any|all|none] [instances any|all|none]`: what the instances
-//! of a resource do.
+//! `status query resource ID is-state STATE [on-node NODE] [members any|all|none] [instances any|all|none]`: tests the
+//! state of a resource's instances.
 
 use crate::commands::usage;
 use crate::failure::Failure;
 use rhapsody_status::{Entry, Instance, Resource, Status};
 
-/// The primitives of each instance of a resource: one instance with one primitive, for a primitive.
+/// Returns the primitives of each instance of a resource. A plain primitive has one instance with one member.
 pub fn instances<'a>(status: &'a Status, id: &str) -> Vec<Vec<&'a Resource>> {
     let is = |resource: &&Resource| resource.id == id || resource.instance == id;
     let mut found = Vec::new();
@@ -20,7 +20,7 @@ pub fn instances<'a>(status: &'a Status, id: &str) -> Vec<Vec<&'a Resource>> {
                         Instance::Resource(resource) => vec![&**resource],
                         Instance::Group(group) => group.members.iter().collect(),
                     };
-                    // The cloned group goes by its own name too.
+                    // The id of a cloned group also selects all its instances.
                     if clone.id == id || (clone.child == id && matches!(instance, Instance::Group(_))) {
                         found.push(members);
                     } else {
@@ -71,38 +71,42 @@ impl Quantity {
     }
 }
 
-/// The question behind the words.
-pub struct Asked<'a> {
+/// The parsed arguments of `is-state`.
+pub struct StateQuery<'a> {
     state: fn(&Resource) -> bool,
     node: Option<&'a str>,
     members: Quantity,
     instances: Quantity,
 }
 
-impl<'a> Asked<'a> {
-    pub fn parse(state: &str, mut rest: &[&'a str]) -> Result<Asked<'a>, Failure> {
-        let mut asked =
-            Asked { state: in_state(state)?, node: None, members: Quantity::Any, instances: Quantity::Any };
+impl<'a> StateQuery<'a> {
+    pub fn parse(state: &str, mut rest: &[&'a str]) -> Result<StateQuery<'a>, Failure> {
+        let mut query = StateQuery {
+            state: in_state(state)?,
+            node: None,
+            members: Quantity::Any,
+            instances: Quantity::Any,
+        };
         let mut seen = Vec::new();
         while let [word, value, more @ ..] = rest {
             if seen.contains(word) {
                 return Err(Failure::Message(format!("'{word}' cannot be used more than once")));
             }
             match *word {
-                "on-node" => asked.node = Some(value),
-                "members" => asked.members = Quantity::parse(value)?,
-                "instances" => asked.instances = Quantity::parse(value)?,
+                "on-node" => query.node = Some(value),
+                "members" => query.members = Quantity::parse(value)?,
+                "instances" => query.instances = Quantity::parse(value)?,
                 _ => return Err(usage()),
             }
             seen.push(word);
             rest = more;
         }
-        if rest.is_empty() { Ok(asked) } else { Err(usage()) }
+        if rest.is_empty() { Ok(query) } else { Err(usage()) }
     }
 
     pub fn holds(&self, instances: &[Vec<&Resource>]) -> bool {
-        let there = |r: &Resource| self.node.is_none_or(|node| r.nodes.iter().any(|n| n.name == node));
-        let one = |r: &&Resource| there(r) && (self.state)(r);
+        let is_on_node = |r: &Resource| self.node.is_none_or(|node| r.nodes.iter().any(|n| n.name == node));
+        let one = |r: &&Resource| is_on_node(r) && (self.state)(r);
         self.instances.of(instances.iter().map(|members| self.members.of(members.iter().map(one))))
     }
 }

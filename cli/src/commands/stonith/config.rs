@@ -1,4 +1,4 @@
-//! `stonith config`
+//! `stonith config`: prints the fence devices and the fencing levels.
 
 use crate::Done;
 use crate::commands::resource;

@@ -1,4 +1,4 @@
-//! `stonith create`
+//! `stonith create`: creates a fence device.
 
 use crate::Done;
 use crate::commands::{usage, wait};

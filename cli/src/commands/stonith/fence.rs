@@ -1,4 +1,4 @@
-//! `stonith fence` and `stonith confirm`: by hand, so they say what they are about to believe.
+//! `stonith fence` and `stonith confirm`: fence a node manually, or declare that it is down.
 
 use crate::Done;
 use crate::commands::confirm;

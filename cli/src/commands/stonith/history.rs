@@ -1,4 +1,4 @@
-//! `stonith history`: which nodes were fenced, as all members know it.
+//! `stonith history`: shows and clears the fencing history, which all members share.
 
 use crate::Done;
 use crate::commands::usage;
@@ -27,7 +27,7 @@ pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::STONITH_HISTORY_CLEANUP, &CleanHistory { node: node.map(str::to_owned) })
 }
 
-/// All members know the same: what this tells is what 'history' shows.
+/// Only prints the number of events. All members already have the same history, so there is nothing to gather.
 pub fn update(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());

@@ -1,4 +1,4 @@
-//! `stonith level ...`
+//! Reads the fencing levels, and formats them as text or commands.
 
 use crate::context::Context;
 use crate::failure::Failure;
@@ -11,7 +11,7 @@ pub fn get(context: &mut Context) -> Result<Levels, Failure> {
     context.run_for_display(table::FENCING_TOPOLOGY_GET_CONFIG_DTO, &Nothing {})
 }
 
-/// Levels as the commands that make them.
+/// Returns the commands that create the levels.
 pub fn commands(levels: &Levels) -> Vec<Vec<String>> {
     let command = |index: i64, target: String, devices: &[String], id: &str| {
         let devices: Vec<String> = devices.iter().map(|device| quote(device)).collect();
@@ -76,7 +76,7 @@ pub fn text(levels: &Levels) -> Vec<String> {
     lines
 }
 
-/// What `stonith config` shows after the devices.
+/// Prints the levels as `stonith config` and `stonith status` show them after the devices.
 pub fn print_after(context: &mut Context) -> Result<(), Failure> {
     let lines = text(&get(context)?);
     if lines.is_empty() {

@@ -1,4 +1,4 @@
-//! `stonith level add`, `clear`, `delete`, `verify`, `config`
+//! `stonith level add`, `clear`, `delete`, `verify` and `config`: the commands for fencing levels.
 
 use super::level;
 use crate::Done;
@@ -10,7 +10,7 @@ use rhapsody_ops::stonith::level::{AddRequest, RemoveRequest, Target};
 use rhapsody_ops::table;
 use rhapsody_ops::work::Nothing;
 
-/// `node`, `node%name`, `regexp%pattern`, `attrib%name=value`.
+/// Parses `NAME`, `node%NAME`, `regexp%PATTERN` or `attrib%NAME=VALUE`.
 fn target(word: &str) -> Result<Target, Failure> {
     match word.split_once('%') {
         Some(("regexp", pattern)) => Ok(Target::Pattern(pattern.to_owned())),
@@ -26,7 +26,7 @@ fn target(word: &str) -> Result<Target, Failure> {
     }
 }
 
-/// Devices separated by blanks.
+/// Each argument is one device id.
 fn devices(words: &[String]) -> Vec<String> {
     words.to_vec()
 }
@@ -71,7 +71,7 @@ pub fn config(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// `target X` and `stonith A B` in either order.
+/// Parses `target X` and `stonith A B`, in either order.
 fn selection(words: &[String]) -> Result<(Option<Target>, Vec<String>), Failure> {
     let parts = crate::grammar::Groups::split(words, &["target", "stonith"]);
     if !parts.head.is_empty() {

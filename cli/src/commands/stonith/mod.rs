@@ -1,4 +1,4 @@
-//! `rhapsody stonith ...`
+//! `stonith`: the table of the commands for fence devices, fencing levels and sbd.
 
 mod config;
 mod create;
@@ -122,11 +122,11 @@ pub const NOUN: Noun = Noun {
     ],
 };
 
-/// What any of the commands of defaults takes.
+/// The union of the options of all `defaults` commands.
 const DEFAULTS: &[&str] =
     &["-f", "--all", "--dry-run", "--force", "--full", "--no-expire-check", "--output-format"];
 
-/// Runs what `resource` calls so.
+/// Runs the `resource` command with the same verb.
 fn resource_verb(context: &mut Context, verb: &[&str], words: &[String]) -> Done {
     let line = ["resource"].iter().chain(verb).map(|word| (*word).to_owned());
     super::dispatch(context, &line.chain(words.iter().cloned()).collect::<Vec<_>>())

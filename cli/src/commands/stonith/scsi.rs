@@ -1,4 +1,4 @@
-//! `stonith update-scsi-devices`: new disks for fence_scsi and fence_mpath while resources run.
+//! `stonith update-scsi-devices`, which in pcs changes the disks of fence_scsi and fence_mpath while resources run.
 
 use crate::Done;
 use crate::commands::config::export;
@@ -9,8 +9,8 @@ use rhapsody_ops::dto::resources::Primitive;
 
 const AGENTS: &[&str] = &["fence_mpath", "fence_scsi"];
 
-/// Refused once it is known that it was meant so: without unfencing on every node the resources
-/// would lose their disks.
+/// Validates the arguments, and then always refuses with a hint. Without unfencing on every node, the resources would
+/// lose their disks.
 pub fn update(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
     check_words(rest)?;
@@ -33,7 +33,7 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     )))
 }
 
-/// `set DEVICE...`, or `add DEVICE...` and `delete DEVICE...`.
+/// Accepts either `set DEVICE...`, or `add DEVICE...` and `delete DEVICE...`.
 fn check_words(words: &[String]) -> Done {
     const KEYWORDS: &[&str] = &["set", "add", "delete", "remove"];
     let keyword = |word: &String| KEYWORDS.contains(&word.as_str());
@@ -44,7 +44,7 @@ fn check_words(words: &[String]) -> Done {
     if begins && !empty && !mixed { Ok(()) } else { Err(usage()) }
 }
 
-/// The devices that there would be.
+/// Returns the comma-separated list of devices after the requested change.
 fn wanted(device: &Primitive, words: &[String]) -> String {
     let pairs = device.instance_attributes.iter().flat_map(|block| &block.nvpairs);
     let now = pairs.filter(|pair| pair.name == "devices").flat_map(|pair| pair.value.split(','));

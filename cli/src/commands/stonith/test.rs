@@ -1,4 +1,4 @@
-//! `stonith test`: what would fence each node.
+//! `stonith test`: shows which devices would fence each node, and whether they work.
 
 use crate::Done;
 use crate::commands::usage;
@@ -19,7 +19,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let request = Test { node: words.first().cloned(), really, wait_seconds: wait.filter(|s| *s > 0) };
     let call = if context.options.has("--force") { STONITH_TEST_FORCED } else { STONITH_TEST };
-    let answer = context.ask(call, &request)?;
+    let answer = context.run_raw(call, &request)?;
     // A failed test has a result too.
     if !answer.result.is_null() {
         let nodes = STONITH_TEST.answer(answer.result.clone()).map_err(Failure::Message)?;
@@ -29,7 +29,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         }
         context.flush()?;
     }
-    context.told(answer).map(drop)
+    context.finish(answer).map(drop)
 }
 
 fn print(context: &mut Context, node: &TestedNode) {

@@ -1,4 +1,5 @@
-//! `stonith update`, `meta`, `enable`, `disable`
+//! `stonith update`, `meta`, `op`, `enable` and `disable`: check that the ids name fence devices, and then change them
+//! like resources.
 
 use crate::Done;
 use crate::commands::{resource, usage, wait};
@@ -8,7 +9,7 @@ use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
 
-/// Resources have their own commands.
+/// Fails if `words` name a resource that is not a fence device.
 fn refuse_resources(context: &mut Context, words: &[String], verb: &str) -> Done {
     let wrong = match context.cib()? {
         Some(cib) => words.iter().any(|id| tree::find(cib, id).is_some_and(|r| !tree::is_stonith(cib, r))),

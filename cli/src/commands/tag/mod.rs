@@ -1,4 +1,4 @@
-//! `rhapsody tag ...`
+//! `tag`: shows, creates, updates and removes tags.
 
 use super::{Noun, Verb, usage};
 use crate::Done;
@@ -35,7 +35,7 @@ fn config(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-/// Tags for people.
+/// Formats the tags as text.
 pub fn lines(found: &Tags) -> Vec<String> {
     let tag = |tag: &Tag| {
         let members = tag.idref_list.iter().map(|id| format!("  {id}"));
@@ -44,7 +44,7 @@ pub fn lines(found: &Tags) -> Vec<String> {
     found.tags.iter().flat_map(tag).collect()
 }
 
-/// Tags as the commands that make them.
+/// Returns the commands that create the tags.
 pub fn commands(found: &Tags) -> Vec<Vec<String>> {
     let command = |tag: &Tag| {
         let members: Vec<String> = tag.idref_list.iter().map(|id| cmd::quote(id)).collect();

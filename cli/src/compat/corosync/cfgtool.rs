@@ -1,4 +1,4 @@
-//! `corosync-cfgtool`: links as this node sees them, and a new corosync.conf for all.
+//! `corosync-cfgtool`: shows this node's links, reloads corosync.conf on all nodes, or stops the cluster on this node.
 
 use super::super::args::{Arg, Args, Opt};
 use super::super::exit::{Exit, Outcome, Problem};
@@ -25,7 +25,8 @@ Usage: corosync-cfgtool -s [-b] [-i LINK]   links of this node
        corosync-cfgtool -a NODEID           addresses of a node
        corosync-cfgtool -H --force          stop the cluster on this node";
 
-/// Pacemaker keeps Corosync from ending under it, and here both are one.
+/// Pacemaker prevents Corosync from shutting down while it runs. Here one process has both roles, so `-H` needs
+/// `--force`.
 const BUSY: &str = "Could not shutdown (error = CS_ERR_BUSY): the resource manager runs; 'rhapsody cluster stop' \
                     stops both on this node, and so does --force";
 
@@ -49,7 +50,7 @@ pub fn run(words: &[String]) -> Outcome {
             if !args.has("force") {
                 return Err(Problem::new(Exit::Error, BUSY));
             }
-            // A core that only ends is started again.
+            // Stop the service, because a core that merely exits is restarted.
             let done = crate::run(["cluster", "stop", "--force"].map(str::to_owned).to_vec());
             return if done == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) };
         }
@@ -83,7 +84,7 @@ pub fn run(words: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// The links of a node by their numbers: address, and whether it is up.
+/// Maps each link number of a node to its address and whether it is up.
 pub(super) fn links_of(node: &Member) -> BTreeMap<u8, (&str, bool)> {
     let numbers = node.link_numbers.iter().copied().chain(node.link_numbers.len() as u8..);
     let up = node.links.iter().copied().chain(std::iter::repeat(true));
@@ -95,7 +96,7 @@ fn is_up(node: &Member, link: u8) -> bool {
     links_of(node).get(&link).is_some_and(|(_, up)| *up)
 }
 
-/// `wanted`: the number of a link, or its address here.
+/// Formats the status of the links. `wanted` selects one link by its number or its local address.
 fn links(me: &Member, members: &[Member], brief: bool, wanted: Option<&str>) -> String {
     let mut text = format!("Local node ID {}, transport knet\n", me.id);
     for (link, (address, _)) in links_of(me) {
@@ -161,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn links_have_the_numbers_of_the_file() {
+    fn links_have_their_configured_numbers() {
         let member = |id, links: &[bool]| Member { link_numbers: vec![0, 2], ..member(id, true, links) };
         let members = [member(1, &[true, true]), member(2, &[false, true])];
         let seen = links(&members[0], &members, true, None);
@@ -171,7 +172,7 @@ mod tests {
 
     /// The texts are those of Corosync 3.1, which scripts read.
     #[test]
-    fn links_read_as_corosyncs() {
+    fn link_status_has_corosyncs_format() {
         let members = [member(1, true, &[]), member(2, true, &[true, false]), member(3, false, &[])];
         let seen = links(&members[0], &members, false, Some("1"));
         let expected = "Local node ID 1, transport knet\nLINK ID 1 udp\n\taddr\t= 10.0.1.1\n\tstatus:\n\

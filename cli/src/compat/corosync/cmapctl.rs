@@ -1,4 +1,4 @@
-//! `corosync-cmapctl`, for reading: corosync.conf as keys, and what the cluster makes of it.
+//! A read-only `corosync-cmapctl`: shows corosync.conf and the cluster's runtime values as cmap keys.
 
 use super::super::args::{Arg, Args, Opt};
 use super::super::exit::{Exit, Outcome, Problem};
@@ -22,7 +22,7 @@ const OPTIONS: &[Opt] = &[
     ('p', "load", Arg::Yes),
     ('h', "help", Arg::No),
 ];
-/// Keys that Corosync keeps as numbers, by their last word; flags are bytes.
+/// The last components of the keys that Corosync stores as `u32`. Those in `FLAGS` are `u8`.
 const NUMBERS: &[&str] = &[
     "bindnetport",
     "config_version",
@@ -58,7 +58,7 @@ const NUMBERS: &[&str] = &[
 ];
 const FLAGS: &[&str] =
     &["allow_downscale", "auto_tie_breaker", "last_man_standing", "two_node", "wait_for_all"];
-/// Those that do not depend on the token timeout.
+/// The totem defaults that do not depend on the token timeout.
 const TOTEM_DEFAULTS: &[(&str, u64)] = &[
     ("downcheck", 1000),
     ("fail_recv_const", 2500),
@@ -74,7 +74,7 @@ const TOTEM_DEFAULTS: &[(&str, u64)] = &[
     ("window_size", 50),
 ];
 
-/// By key: type and value.
+/// Maps each key to its type and value.
 pub(super) type Map = BTreeMap<String, (&'static str, String)>;
 
 pub fn run(words: &[String]) -> Outcome {
@@ -156,7 +156,8 @@ fn read(name: &str) -> Result<Map, Problem> {
     Ok(map)
 }
 
-/// Sections are words of the keys; those that may be there several times have a number.
+/// Converts corosync.conf to keys. Each section is a component of the key, with a number if the section can be
+/// repeated.
 fn configured(conf: &Conf) -> Map {
     let mut map = Map::new();
     for section in conf.root().all_sections() {
@@ -165,7 +166,8 @@ fn configured(conf: &Conf) -> Map {
     map
 }
 
-/// A file whose nodes find each other is in force in a newer form, which scripts do not expect.
+/// Restores the totem options of the file on disk. With node discovery, the effective configuration has a newer form,
+/// which scripts do not expect.
 fn totem_as_written(map: &mut Map, written: &Conf) {
     let is_option = |key: &str| key.starts_with("totem.") && key != "totem.config_version";
     map.extend(configured(written).into_iter().filter(|(key, _)| is_option(key)));
@@ -213,7 +215,7 @@ fn totem_timings(map: &mut Map, token_ms: u64) {
     let retransmit_ms =
         set("token_retransmit", token_ms * 5 / retransmits.saturating_mul(5).saturating_add(1));
     set("hold", (retransmit_ms.saturating_mul(4) / 5).saturating_sub(10));
-    // Not the configured one: `token_coefficient` is part of it.
+    // This differs from the configured value, because it includes `token_coefficient`.
     map.insert("runtime.config.totem.token".into(), ("u32", token_ms.to_string()));
 }
 

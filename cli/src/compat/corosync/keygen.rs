@@ -1,4 +1,4 @@
-//! `corosync-keygen`: a new key for the links.
+//! `corosync-keygen`: generates a new key for the cluster's links.
 
 use super::super::args::{Arg, Args, Opt};
 use super::super::exit::{Exit, Outcome, Problem};
@@ -12,7 +12,7 @@ const OPTIONS: &[Opt] = &[
     ('k', "key-file", Arg::Yes),
     ('s', "size", Arg::Yes),
     ('r', "random-file", Arg::Yes),
-    // Kept for scripts of old; what the kernel gives is good enough at once.
+    // Accepted for old scripts, and ignored: /dev/urandom is secure enough and does not block.
     ('l', "less-secure", Arg::No),
     ('h', "help", Arg::No),
 ];
@@ -52,11 +52,11 @@ pub fn run(words: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// Whole or not at all, and for root's eyes only.
+/// Writes the key atomically, readable only by its owner.
 fn write(path: &Path, key: &[u8]) -> std::io::Result<()> {
-    // A folder that is missing is a mistyped name, and is not made.
-    if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
-        std::fs::metadata(folder)?;
+    // A missing directory is probably a typo, so it is not created.
+    if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {
+        std::fs::metadata(directory)?;
     }
     rhapsody_host::files::write_whole(path, key, 0o400)
 }

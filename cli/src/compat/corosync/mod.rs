@@ -1,4 +1,4 @@
-//! Corosync's own tools, as far as people and programs call them.
+//! Replacements for Corosync's tools, with the options that administrators and scripts use.
 
 pub mod cfgtool;
 pub mod cmapctl;

@@ -1,4 +1,5 @@
-//! `corosync-qdevice-tool` and `corosync-qnetd-tool`. They ask pcsd, which knows whose client or server runs here.
+//! `corosync-qdevice-tool` and `corosync-qnetd-tool`. They go through pcsd, which knows whether Corosync's client or
+//! server runs here, or ours.
 
 use super::super::args::{Arg, Args, Opt};
 use super::super::exit::{Exit, Outcome, Problem};
@@ -14,8 +15,8 @@ const COMMON: &[Opt] = &[
     ('s', "status", Arg::No),
     ('v', "verbose", Arg::No),
 ];
-const OF_SERVER: &[Opt] = &[('l', "list", Arg::No), ('c', "cluster", Arg::Yes)];
-/// What the originals exit with when their daemon does not answer.
+const SERVER_OPTIONS: &[Opt] = &[('l', "list", Arg::No), ('c', "cluster", Arg::Yes)];
+/// The exit code of the original tools when their daemon does not respond.
 const UNREACHABLE: Exit = Exit::Unimplemented;
 
 pub fn client(words: &[String]) -> Outcome {
@@ -36,7 +37,7 @@ pub fn client(words: &[String]) -> Outcome {
 }
 
 pub fn server(words: &[String]) -> Outcome {
-    let args = Args::parse(&[COMMON, OF_SERVER].concat(), words)
+    let args = Args::parse(&[COMMON, SERVER_OPTIONS].concat(), words)
         .map_err(|problem| Problem::new(Exit::Error, problem.text))?;
     if args.has("help") || !["status", "list", "shutdown"].iter().any(|name| args.has(name)) {
         return usage(&args, "corosync-qnetd-tool -s [-v] | -l [-v] [-c CLUSTER] | -H");
@@ -60,6 +61,6 @@ fn usage(args: &Args, synopsis: &str) -> Outcome {
 }
 
 fn failed(failure: Failure) -> Problem {
-    failure.tell();
+    failure.report();
     Problem::new(UNREACHABLE, "")
 }

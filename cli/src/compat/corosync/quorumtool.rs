@@ -1,4 +1,4 @@
-//! `corosync-quorumtool`: votes and members, as text.
+//! `corosync-quorumtool`: prints the votes and the members, or sets the expected votes.
 
 use super::super::args::{Arg, Args, Opt};
 use super::super::exit::{Exit, Outcome, Problem};
@@ -50,6 +50,6 @@ pub fn run(words: &[String]) -> Outcome {
         let text = if with_device { quorumtool_device_text } else { quorumtool_text };
         say_part!("{}", text(&quorum, now));
     }
-    // The real one says by its exit code whether there is quorum.
+    // As in the original tool, the exit code shows whether there is quorum.
     Ok(if quorum.quorate { Exit::Ok } else { Exit::Unquorate })
 }

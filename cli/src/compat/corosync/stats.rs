@@ -1,4 +1,4 @@
-//! The map `stats` of `corosync-cmapctl`: those of its link keys that are measured here.
+//! The `stats` map of `corosync-cmapctl`, limited to the link statistics that the core measures.
 
 use super::cfgtool::links_of;
 use super::cmapctl::Map;

@@ -1,4 +1,4 @@
-//! crm_mon's options, and what they ask for.
+//! Parses crm_mon's options.
 
 use crate::compat::args::{Arg, Args, Opt};
 use crate::compat::exit::{Exit, Problem};
@@ -77,47 +77,47 @@ pub enum Form {
     Text,
     Html,
     Xml,
-    /// `--as-xml`
+    /// The older XML format of `--as-xml`.
     OldXml,
 }
 
-/// What one command line asks for.
+/// The parsed command line.
 #[derive(Debug)]
-pub struct Asked {
+pub struct Config {
     pub form: Form,
     pub show: Show,
     pub page: Page,
     pub node: Option<String>,
     pub resource: Option<String>,
-    /// Constraints whose ids begin so.
+    /// Only bans whose ids have this prefix are shown.
     pub bans: String,
-    /// `-D`
+    /// Whether `-D` hides the summary.
     pub headless: bool,
     pub to: Option<String>,
     pub file: Option<String>,
     pub simple: bool,
     pub once: bool,
-    /// With colours and keys, if there is a terminal.
+    /// Whether to use colours and keys on a terminal.
     pub fancy: bool,
-    /// Shown again after so long even if nothing has changed.
+    /// The interval at which the status is refreshed even without a change.
     pub interval: Duration,
     pub daemon: bool,
     pub pid_file: Option<String>,
     pub agent: Option<String>,
     pub recipient: Option<String>,
-    /// The agent hears of fencings, too.
+    /// Whether the external agent is also called for fence actions.
     pub watch_fencing: bool,
 }
 
-pub enum Wish {
+pub enum Action {
     Help,
-    Status(Box<Asked>),
+    Status(Box<Config>),
 }
 
-pub fn parse(words: &[String]) -> Result<Wish, Problem> {
+pub fn parse(words: &[String]) -> Result<Action, Problem> {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
-        return Ok(Wish::Help);
+        return Ok(Action::Help);
     }
     let own = |name: &str| args.value(name).map(str::to_owned);
     let form = match args.value("output-as") {
@@ -162,7 +162,7 @@ pub fn parse(words: &[String]) -> Result<Wish, Problem> {
         stylesheet: own("html-stylesheet"),
         refresh_s: (daemon || to.is_some()).then_some(interval.as_secs()),
     };
-    Ok(Wish::Status(Box::new(Asked {
+    Ok(Action::Status(Box::new(Config {
         form,
         show,
         page,
@@ -173,7 +173,7 @@ pub fn parse(words: &[String]) -> Result<Wish, Problem> {
         to,
         file: own("xml-file"),
         simple: args.has("simple-status"),
-        // What is written for a program is written once, unless somebody goes on writing it.
+        // XML and HTML are written only once, except with `--daemonize`.
         once: args.has("one-shot") || args.has("xml-file") || (form != Form::Text && !daemon),
         fancy: !args.has("disable-ncurses") && args.value("output-as") != Some("text"),
         interval: interval.max(Duration::from_millis(100)),
@@ -185,10 +185,10 @@ pub fn parse(words: &[String]) -> Result<Wish, Problem> {
     })))
 }
 
-/// The sections, and how the ids of the bans among them begin. What is said later counts.
+/// Returns the sections to show, and the id prefix of the bans. Later options override earlier ones.
 fn sections(args: &Args, form: Form, words: &[String]) -> Result<(Sections, String), Problem> {
     let all = match form {
-        // A text would only repeat what the options are as long as they are the usual ones.
+        // In text, `all` omits the options section, which would usually list only the defaults.
         Form::Text => Sections::ALL.without(Sections::of(Section::Options)),
         _ => Sections::ALL,
     };

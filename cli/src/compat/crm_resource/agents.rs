@@ -1,4 +1,4 @@
-//! What `crm_resource` tells of agents and of the options that the cluster itself knows.
+//! The `crm_resource` commands that list and validate agents, and that list the cluster's built-in options.
 
 use crate::agents_dir::RecordedAgents;
 use crate::compat::args::Args;
@@ -10,8 +10,8 @@ use rhapsody_agents_catalog::{AgentName, Agents, Described, Validation};
 use rhapsody_agents_run::installed::Installed;
 use rhapsody_host::Paths;
 
-/// `None`: it was not asked for any of that.
-pub fn answer_about(args: &Args, words: &[String]) -> Option<Outcome> {
+/// Runs the command if it is one of this module's, and returns `None` otherwise.
+pub fn try_run(args: &Args, words: &[String]) -> Option<Outcome> {
     let one = |name: &str| args.value(name);
     if let Some(kind) = one("list-options") {
         let what = match kind {
@@ -20,10 +20,10 @@ pub fn answer_about(args: &Args, words: &[String]) -> Option<Outcome> {
             _ => {
                 let text =
                     format!("Error parsing option --list-options: '{kind}' is neither primitive nor fencing");
-                return Some(Err(Problem::unread(text)));
+                return Some(Err(Problem::unparsed(text)));
             }
         };
-        return Some(option_lists::tell("crm_resource", words, what, args.has("all")));
+        return Some(option_lists::print("crm_resource", words, what, args.has("all")));
     }
     if args.has("list-standards") {
         return Some(list(words, ("standards", &[]), "standard", agents().standards(), ""));
@@ -74,10 +74,10 @@ fn list(
     (title, head): (&str, &[(&str, &str)]),
     element: &str,
     found: Vec<String>,
-    nothing: &str,
+    error_if_empty: &str,
 ) -> Outcome {
     if found.is_empty() {
-        let text = format!("{nothing}\nError performing operation: No such object");
+        let text = format!("{error_if_empty}\nError performing operation: No such object");
         return Err(Problem::new(Exit::NoSuch, text));
     }
     if is_wanted(words) {
@@ -98,11 +98,11 @@ fn list_agents(words: &[String], which: &str) -> Outcome {
         Some((standard, provider)) => (standard, Some(provider)),
         None => (which, None),
     };
-    let is_it = |name: &AgentName| {
+    let is_match = |name: &AgentName| {
         name.standard == standard
             && provider.is_none_or(|provider| name.provider.as_deref() == Some(provider))
     };
-    let found = agents().installed().into_iter().filter(is_it).map(|name| name.kind).collect();
+    let found = agents().installed().into_iter().filter(is_match).map(|name| name.kind).collect();
     let head: Vec<(&str, &str)> = std::iter::once(("standard", standard))
         .chain(provider.map(|provider| ("provider", provider)))
         .collect();
@@ -116,7 +116,7 @@ fn metadata(words: &[String], agent: &str) -> Outcome {
     let name = AgentName::parse(agent)
         .map_err(|_| missing(format!("'{agent}' is not a valid agent specification")))?;
     let text = match settings::agents_dir() {
-        Some(folder) => RecordedAgents::open(folder).metadata_text(&name),
+        Some(directory) => RecordedAgents::open(directory).metadata_text(&name),
         None => Installed::system().metadata_text(&name),
     };
     let text = text.map_err(|error| missing(format!("Metadata query for {agent} failed: {error}")))?;
@@ -130,7 +130,7 @@ fn metadata(words: &[String], agent: &str) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// `--validate` with an agent instead of a resource: may these options be?
+/// Runs `--validate` for an agent and its options, without a configured resource.
 fn validate(args: &Args, words: &[String]) -> Outcome {
     let usage = |text: &str| Err(Problem::usage(text));
     if args.has("resource") {
@@ -147,8 +147,8 @@ fn validate(args: &Args, words: &[String]) -> Outcome {
     }
     let pair = |text: String| text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()));
     let options: Vec<(String, String)> = args.values("option").into_iter().filter_map(pair).collect();
-    let (exit, said) = match agents().validate(&name, &options) {
-        Validation::Invalid(said) => (Exit::NotConfigured, said),
+    let (exit, stderr) = match agents().validate(&name, &options) {
+        Validation::Invalid(stderr) => (Exit::NotConfigured, stderr),
         _ => (Exit::Ok, String::new()),
     };
     let (code, message) = (exit as i32, rhapsody_status::words::exit(exit as i32));
@@ -168,16 +168,16 @@ fn validate(args: &Args, words: &[String]) -> Outcome {
                 ("execution_message", "Done"),
             ];
             add(doc, at, "agent-status", &values);
-            if !said.is_empty() {
+            if !stderr.is_empty() {
                 let command = add(doc, at, "command", &[("code", &code)]);
                 let output = add(doc, command, "output", &[("source", "stderr")]);
-                doc.set_text(output, &said);
+                doc.set_text(output, &stderr);
             }
         });
     }
     say!("Operation validate ({name}) returned {code} ({message})");
-    if !said.is_empty() {
-        say!("{said}");
+    if !stderr.is_empty() {
+        say!("{stderr}");
     }
     match exit {
         Exit::Ok => Ok(exit),

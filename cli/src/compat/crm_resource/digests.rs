@@ -1,4 +1,4 @@
-//! `--digests`: the hashes by which the cluster notices that the parameters of a resource have changed.
+//! `crm_resource --digests`: prints the hashes by which the cluster detects changes of a resource's parameters.
 
 use super::{Call, find};
 use crate::compat::exit::{Exit, Outcome, Problem};
@@ -7,7 +7,7 @@ use crate::compat::xml::{add, answer};
 use rhapsody_cib::digest::{in_op_digest, op_digest};
 use rhapsody_cib::{Cib, Element, RuleContext, Values, nvpair};
 
-/// Where there is no history to say which parameters are private.
+/// The private parameters to assume if the resource has no operation history.
 const PRIVATE: &str = "passwd password user";
 
 pub fn show(call: &Call, cib: &Cib) -> Outcome {
@@ -18,7 +18,7 @@ pub fn show(call: &Call, cib: &Cib) -> Outcome {
     params.extend(given.map(|(name, value)| (name.into(), value.into())));
     let interval_ms: u64 = params.get("CRM_meta_interval").and_then(|ms| ms.parse().ok()).unwrap_or(0);
 
-    let those = |keep: &dyn Fn(&str) -> bool| -> Vec<(&str, &str)> {
+    let select = |keep: &dyn Fn(&str) -> bool| -> Vec<(&str, &str)> {
         let all = params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         all.filter(|(name, _)| in_op_digest(name, interval_ms > 0) && keep(name)).collect()
     };
@@ -28,9 +28,9 @@ pub fn show(call: &Call, cib: &Cib) -> Outcome {
     let private = started.map_or(PRIVATE, |_| recorded("op-secure-params").unwrap_or_default());
     let is_public =
         |name: &str| !is_in(private, name) && !name.starts_with("CRM_meta_") && !name.starts_with("pcmk_");
-    let mut kinds = vec![("all", those(&|_| true)), ("non-private", those(&is_public))];
+    let mut kinds = vec![("all", select(&|_| true)), ("non-private", select(&is_public))];
     kinds.extend(
-        recorded("op-force-restart").map(|list| ("non-reloadable", those(&|name| is_in(list, name)))),
+        recorded("op-force-restart").map(|list| ("non-reloadable", select(&|name| is_in(list, name)))),
     );
 
     if !call.is_xml() {
@@ -53,16 +53,17 @@ pub fn show(call: &Call, cib: &Cib) -> Outcome {
     })
 }
 
-/// As they are on this node: its own, then those of its template and of what it is in.
+/// Resolves the resource's parameters on `node`. Its own take precedence over those of its template and its parents.
 fn parameters(cib: &Cib, id: &str, node: &str) -> Result<Values, Problem> {
     let primitive = find(cib, id).filter(|e| cib.name(*e) == "primitive");
     let primitive = primitive.ok_or_else(|| {
         Problem::new(Exit::Unimplemented, format!("'{id}' is not a primitive, and has no digests"))
     })?;
     let cluster = rhapsody_scheduler::unpack(cib, now());
-    let there = cluster.config.node(node).map(|at| &cluster.observed[at]);
-    let there = there.ok_or_else(|| Problem::new(Exit::NoSuch, format!("Node '{node}' not found")))?;
-    let context = RuleContext { node: Some(&there.attributes), ..RuleContext::at(now()) };
+    let observed_node = cluster.config.node(node).map(|at| &cluster.observed[at]);
+    let observed_node =
+        observed_node.ok_or_else(|| Problem::new(Exit::NoSuch, format!("Node '{node}' not found")))?;
+    let context = RuleContext { node: Some(&observed_node.attributes), ..RuleContext::at(now()) };
     let template = cib.attr(primitive, "template").and_then(|id| find(cib, id));
     let above = std::iter::successors(cib.parent(primitive), |e| cib.parent(*e));
     let mut params = Values::default();
@@ -74,7 +75,7 @@ fn parameters(cib: &Cib, id: &str, node: &str) -> Result<Values, Problem> {
     Ok(params)
 }
 
-/// The record that tells which parameters are private, and which need a restart.
+/// Returns the history entry that lists the private parameters, and those whose change needs a restart.
 fn last_start(cib: &Cib, id: &str, node: &str) -> Option<Element> {
     let state = cib.children(cib.status()?).find(|state| cib.attr(*state, "uname") == Some(node))?;
     let history =

@@ -1,4 +1,5 @@
-//! `crm_resource`: what agents and scripts ask about resources, and the changes they make.
+//! `crm_resource`: queries and changes resources. This file has the options, the dispatch, and the commands that act on
+//! a live cluster.
 
 mod agents;
 mod digests;
@@ -86,7 +87,7 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
-/// Options that say what to do; of several the last one counts.
+/// The options that select a command. If several are given, the last one applies.
 const COMMANDS: &[&str] = &[
     "list",
     "list-raw",
@@ -147,7 +148,7 @@ What has happened to it:
     -F, --fail -r RESOURCE [-N NODE]   (records a failure, so that the cluster recovers it)
     --wait [-T TIMEOUT]   --restart -r RESOURCE [-N NODE] [-T TIMEOUT]";
 
-/// A command line, and where it is carried out.
+/// A parsed command line, and the store that it acts on.
 struct Call<'a> {
     words: &'a [String],
     args: Args,
@@ -182,14 +183,14 @@ pub fn run(words: &[String]) -> Outcome {
     if !args.rest.iter().all(|word| args.has("digests") && word.contains('=')) {
         return Err(Problem::usage(format!("'{}' is not an option of crm_resource", args.rest.join("', '"))));
     }
-    if let Some(answer) = agents::answer_about(&args, words) {
+    if let Some(answer) = agents::try_run(&args, words) {
         return answer;
     }
     let mut commands = args.in_order.iter().map(|(name, _)| *name).filter(|name| COMMANDS.contains(name));
     let command = commands.next_back().unwrap_or("list");
     let mut call = Call { words, args, store: Store::open("crm_resource")? };
     match command {
-        "wait" | "cleanup" | "refresh" => return ask_core(&mut call, command),
+        "wait" | "cleanup" | "refresh" => return request_from_core(&mut call, command),
         "clear" if call.args.has("expired") && !call.args.has("resource") => {
             return placing::clear(&mut call);
         }
@@ -201,10 +202,10 @@ pub fn run(words: &[String]) -> Outcome {
     let cib = call.store.cib()?;
     if let Some(id) = call.args.value("resource").filter(|_| !command.starts_with("list"))
         && find(&cib, id).is_none()
-        && !query::is_there(&cib, id)
+        && !query::is_in_status(&cib, id)
     {
         if command == "delete" {
-            // It is gone already.
+            // Deleting a missing resource succeeds.
             return Ok(Exit::Ok);
         }
         let text = format!("Resource '{id}' not found\nError performing operation: No such object");
@@ -230,17 +231,17 @@ pub fn run(words: &[String]) -> Outcome {
         "clear" => placing::clear(&mut call),
         "fail" => fail(&mut call, &cib),
         "restart" => restart(&call),
-        "force-start" => by_hand(&call, "start"),
-        "force-stop" => by_hand(&call, "stop"),
-        "force-check" => by_hand(&call, "monitor"),
-        "force-promote" => by_hand(&call, "promote"),
-        "force-demote" => by_hand(&call, "demote"),
-        "validate" => by_hand(&call, "validate-all"),
+        "force-start" => run_agent_action(&call, "start"),
+        "force-stop" => run_agent_action(&call, "stop"),
+        "force-check" => run_agent_action(&call, "monitor"),
+        "force-promote" => run_agent_action(&call, "promote"),
+        "force-demote" => run_agent_action(&call, "demote"),
+        "validate" => run_agent_action(&call, "validate-all"),
         other => Err(Problem::not_there_yet(&format!("--{other}"))),
     }
 }
 
-/// One of our own commands that does the same, and speaks for itself.
+/// Runs the equivalent `rhapsody` command, which prints its own output.
 fn command(call: &Call, words: Vec<String>) -> Result<u8, Problem> {
     if call.store.is_file() {
         return Err(Problem::new(Exit::Disconnect, "this needs a running cluster, not CIB_file"));
@@ -248,7 +249,7 @@ fn command(call: &Call, words: Vec<String>) -> Result<u8, Problem> {
     Ok(crate::run(words))
 }
 
-fn by_hand(call: &Call, action: &str) -> Outcome {
+fn run_agent_action(call: &Call, action: &str) -> Outcome {
     let options = match &call.store {
         Store::File(path) => vec!["-f".to_owned(), path.to_string_lossy().into_owned()],
         _ => Vec::new(),
@@ -256,10 +257,10 @@ fn by_hand(call: &Call, action: &str) -> Outcome {
     let mut context = Context::new(Options::parse(options).map_err(Problem::usage)?.0);
     let level = call.args.value("force-check").or(call.args.value("validate"));
     let done = run_agent(&mut context, call.resource()?, action, level).and(context.flush());
-    Ok(done.map_or_else(|failure| Exit::of_agent(failure.tell()), |()| Exit::Ok))
+    Ok(done.map_or_else(|failure| Exit::of_agent(failure.report()), |()| Exit::Ok))
 }
 
-/// Reports a failure that no operation has found; the cluster recovers the resource.
+/// Reports a failure that no operation has detected, so that the cluster recovers the resource.
 fn fail(call: &mut Call, cib: &Cib) -> Outcome {
     let id = call.resource()?.to_owned();
     let node = match call.node() {
@@ -269,7 +270,7 @@ fn fail(call: &mut Call, cib: &Cib) -> Outcome {
     if find(cib, &id).is_some_and(|resource| cib.name(resource) != "primitive") {
         return Err(Problem::usage(format!("'{id}' is not a primitive: name the member that has failed")));
     }
-    // The number that an agent knows for an anonymous instance need not be the one in the status.
+    // The instance number that an anonymous clone's agent sees may differ from the one in the status.
     let base = id.rsplit_once(':').map_or(id.as_str(), |(base, _)| base);
     if ![id.as_str(), base].iter().any(|id| query::active_nodes(cib, id, false).contains(&node)) {
         return Err(Problem::new(Exit::NotRunning, format!("resource {id} is not running on {node}")));
@@ -291,8 +292,8 @@ fn restart(call: &Call) -> Outcome {
     }
 }
 
-/// What only a running cluster can do.
-fn ask_core(call: &mut Call, command: &str) -> Outcome {
+/// Runs `--wait`, `--cleanup` or `--refresh`, which need a running cluster.
+fn request_from_core(call: &mut Call, command: &str) -> Outcome {
     let own = |name: &str| call.args.value(name).map(str::to_owned);
     let (resource, node) = (own("resource"), call.node().map(str::to_owned));
     if call.store.is_file() && command != "wait" {
@@ -302,9 +303,9 @@ fn ask_core(call: &mut Call, command: &str) -> Outcome {
         return Ok(Exit::Ok);
     }
     let strict = call.args.has("force");
-    let told = match command {
+    let lines = match command {
         "wait" => Vec::new(),
-        _ => cleaned(&call.store.cib()?, resource.as_deref(), node.as_deref()),
+        _ => cleanup_lines(&call.store.cib()?, resource.as_deref(), node.as_deref()),
     };
     let request = match command {
         "wait" => {
@@ -318,12 +319,12 @@ fn ask_core(call: &mut Call, command: &str) -> Outcome {
         _ => Request::Refresh { resource, node, strict },
     };
     call.store.request(request)?;
-    told.iter().for_each(|line| say!("{line}"));
+    lines.iter().for_each(|line| say!("{line}"));
     Ok(Exit::Ok)
 }
 
-/// A line for each resource and node, as scripts look for it.
-fn cleaned(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<String> {
+/// Returns a line for each resource and node, in the wording that scripts search for.
+fn cleanup_lines(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<String> {
     let Some(resource) = resource else {
         let nodes = node.map_or("all nodes".to_owned(), str::to_owned);
         return vec![format!("Cleaned up all resources on {nodes}")];
@@ -332,7 +333,7 @@ fn cleaned(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<String>
     let parts = parts.filter(|e| cib.name(*e) == "primitive").filter_map(|e| cib.attr(e, "id"));
     let mut parts: Vec<&str> = parts.collect();
     if parts.is_empty() {
-        // It is configured no more, and only its history is there.
+        // The resource has been removed from the configuration, and only its history remains.
         parts.push(resource);
     }
     let status = Status::new(cib, 0);
@@ -348,7 +349,7 @@ fn milliseconds(text: &str) -> Result<u64, Problem> {
         .ok_or_else(|| Problem::usage(format!("'{text}' is not a valid duration, use for example 30s")))
 }
 
-/// A resource by its id; `redis:1` is the configured `redis`.
+/// Finds a resource by its id. An instance such as `redis:1` resolves to `redis`.
 pub fn find(cib: &Cib, id: &str) -> Option<Element> {
     const KINDS: &[&str] = &["primitive", "group", "clone", "master", "bundle", "template"];
     let by_id = |id: &str| {
@@ -363,11 +364,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_cleaned_up_is_told_for_each_node() {
+    fn cleanup_prints_a_line_for_each_node() {
         let cib = Cib::parse(include_str!("../../../tests/sessions/cibs/running.xml")).unwrap();
-        let told = |resource, node| cleaned(&cib, resource, node).join("; ");
-        assert_eq!(told(Some("vip"), None), "Cleaned up vip on n1; Cleaned up vip on n2");
-        assert_eq!(told(Some("vip"), Some("n2")), "Cleaned up vip on n2");
-        assert_eq!(told(None, None), "Cleaned up all resources on all nodes");
+        let output = |resource, node| cleanup_lines(&cib, resource, node).join("; ");
+        assert_eq!(output(Some("vip"), None), "Cleaned up vip on n1; Cleaned up vip on n2");
+        assert_eq!(output(Some("vip"), Some("n2")), "Cleaned up vip on n2");
+        assert_eq!(output(None, None), "Cleaned up all resources on all nodes");
     }
 }

@@ -1,4 +1,5 @@
-//! `crm_resource --ban`, `--move` and `--clear`: the constraints that carry the tools' own names.
+//! `crm_resource --ban`, `--move` and `--clear`: create and remove location constraints with the ids that Pacemaker's
+//! tools use.
 
 use super::{Call, query};
 use crate::compat::attributes;
@@ -9,7 +10,7 @@ use rhapsody_cib::Cib;
 use rhapsody_cib::rules::{self, Effect, RuleContext};
 use rhapsody_ops::resource::move_constraints::{self, Placement};
 
-/// When a constraint ends that is to last for an ISO 8601 duration.
+/// Returns the end time of a constraint, from the ISO 8601 duration of `--lifetime`.
 fn end(call: &Call) -> Result<Option<String>, Problem> {
     let Some(text) = call.args.value("lifetime") else { return Ok(None) };
     let end = move_constraints::end_of(text, now()).ok_or_else(|| {
@@ -31,7 +32,7 @@ fn checked_node(cib: &Cib, node: &str) -> Result<String, Problem> {
     }
 }
 
-/// The node that is meant, if only because the resource runs nowhere else.
+/// Returns the node given with `--node`, or else the only node on which the resource is active.
 fn node(call: &Call, cib: &Cib) -> Result<String, Problem> {
     if let Some(node) = call.node() {
         return checked_node(cib, node);
@@ -41,7 +42,7 @@ fn node(call: &Call, cib: &Cib) -> Result<String, Problem> {
     if let [one] = nodes.as_slice() {
         return Ok(one.clone());
     }
-    // Of a promotable clone the promoted instance is meant.
+    // For a promotable clone, the default is the node of the promoted instance.
     if let [one] = query::active_nodes(cib, resource, true).as_slice() {
         return Ok(one.clone());
     }
@@ -55,7 +56,7 @@ fn node(call: &Call, cib: &Cib) -> Result<String, Problem> {
 pub fn ban(call: &mut Call) -> Outcome {
     let cib = call.store.cib()?;
     let node = node(call, &cib)?;
-    keep_off(call, &node)?;
+    add_ban(call, &node)?;
     done(call)
 }
 
@@ -63,8 +64,8 @@ fn done(call: &Call) -> Outcome {
     if call.is_xml() { answer("crm_resource", call.words, |_, _| {}) } else { Ok(Exit::Ok) }
 }
 
-/// Keeps a resource (or its promoted role) off a node until it is cleared.
-fn keep_off(call: &mut Call, node: &str) -> Result<(), Problem> {
+/// Bans a resource, or its promoted role, from a node until the ban is cleared.
+fn add_ban(call: &mut Call, node: &str) -> Result<(), Problem> {
     let resource = call.resource()?.to_owned();
     let id = move_constraints::ban_id(&resource, node);
     let end = end(call)?;
@@ -81,17 +82,17 @@ fn keep_off(call: &mut Call, node: &str) -> Result<(), Problem> {
     })
 }
 
-/// To a node: it is preferred. Away from where it is: that is banned.
+/// With `--node`, adds a preference for that node. Without it, bans the resource from its current node.
 pub fn move_to(call: &mut Call) -> Outcome {
     let cib = call.store.cib()?;
     let resource = call.resource()?.to_owned();
     let Some(wanted) = call.node().map(|node| checked_node(&cib, node)).transpose()? else {
         let node = node(call, &cib)?;
-        keep_off(call, &node)?;
+        add_ban(call, &node)?;
         return done(call);
     };
-    let there = query::active_nodes(&cib, &resource, call.is_promoted());
-    if there == [wanted.clone()] && !call.args.has("force") {
+    let active = query::active_nodes(&cib, &resource, call.is_promoted());
+    if active == [wanted.clone()] && !call.args.has("force") {
         let text = "Error performing operation: Requested item already exists";
         return Err(Problem::new(Exit::Exists, text));
     }
@@ -101,18 +102,18 @@ pub fn move_to(call: &mut Call) -> Outcome {
         Placement { resource: &resource, role, node: &wanted, end: end.as_deref() }.prefer(cib);
         Ok(())
     })?;
-    // One that must leave where it is, and would not for a mere preference, is banned there.
+    // A preference may not be enough to move the resource, so `--force` also bans it from its current node.
     if call.args.has("force")
-        && let [old] = there.as_slice()
+        && let [old] = active.as_slice()
         && *old != wanted
     {
-        keep_off(call, old)?;
+        add_ban(call, old)?;
     }
     done(call)
 }
 
-/// Removes what `--ban` and `--move` have made: for a resource, on all nodes or on one; with
-/// `--expired`, only what has no effect any more.
+/// Removes the constraints of `--ban` and `--move`, optionally only for one resource or node. With `--expired`, removes
+/// only the expired ones.
 pub fn clear(call: &mut Call) -> Outcome {
     let resource = call.args.value("resource").map(str::to_owned);
     let node = call.node().map(str::to_owned);

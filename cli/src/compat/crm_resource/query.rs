@@ -1,4 +1,4 @@
-//! What `crm_resource` answers from the status.
+//! The `crm_resource` commands that query the status.
 
 use super::{Call, find};
 use crate::compat::exit::{Exit, Outcome, Problem};
@@ -12,8 +12,9 @@ fn status(cib: &Cib) -> Status {
     Status::new(cib, now())
 }
 
-/// Also what nobody has configured: parts of bundles, removed resources.
-pub fn is_there(cib: &Cib, id: &str) -> bool {
+/// Returns whether the status has the resource. That includes unconfigured ones: parts of bundles, and removed
+/// resources.
+pub fn is_in_status(cib: &Cib, id: &str) -> bool {
     !status(cib).find(id).is_empty()
 }
 
@@ -22,7 +23,7 @@ pub fn list_raw(cib: &Cib) -> Outcome {
     for entry in &status.resources {
         let all: Vec<&Resource> = match entry {
             Entry::Resource(rsc) if rsc.orphaned && !rsc.active => Vec::new(),
-            // What runs in the containers comes after all of them.
+            // The resources inside the containers are listed after all containers.
             Entry::Bundle(bundle) => {
                 fn outside(replica: &Replica) -> [Option<&Resource>; 3] {
                     [&replica.container, &replica.ip, &replica.connection].map(Option::as_ref)
@@ -47,28 +48,28 @@ pub fn list(call: &Call, cib: &Cib) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// Nodes where something called so is active, and whether it is promoted there; the last instance first.
+/// Returns each node on which the resource is active, and whether it is promoted there. The last instance comes first.
 fn places(cib: &Cib, status: &Status, id: &str) -> Vec<(String, bool)> {
     let found = status.find(id);
     let mut places: Vec<(String, bool)> = Vec::new();
-    // The members of a group are in one place, which counts once; several instances count each.
-    let mut told: Vec<(&str, Option<&str>)> = Vec::new();
+    // The members of a group count once for their node, but each clone instance counts separately.
+    let mut seen: Vec<(&str, Option<&str>)> = Vec::new();
     for rsc in found.into_iter().rev() {
         let number = rsc.instance.rsplit_once(':').map(|(_, number)| number);
         for node in rsc
             .nodes
             .iter()
             .rev()
-            .filter(|node| !told.contains(&(node.name.as_str(), number)))
+            .filter(|node| !seen.contains(&(node.name.as_str(), number)))
             .collect::<Vec<_>>()
         {
-            told.push((node.name.as_str(), number));
+            seen.push((node.name.as_str(), number));
             places.push((node.name.clone(), rsc.role == "Promoted"));
         }
     }
     let is_bundle = |entry: &Entry| matches!(entry, Entry::Bundle(bundle) if bundle.id == id);
     if status.resources.iter().any(is_bundle) {
-        // Containers and what is in them: the nodes, each once, in the order of their states.
+        // For a bundle, list each node once, in the reverse order of the `node_state` entries.
         let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
         let names: Vec<&str> = states.filter_map(|state| cib.attr(state, "uname")).collect();
         places.sort_by_key(|(node, _)| std::cmp::Reverse(names.iter().position(|name| name == node)));
@@ -78,7 +79,7 @@ fn places(cib: &Cib, status: &Status, id: &str) -> Vec<(String, bool)> {
     places
 }
 
-/// The first instance of what is cloned, unless another was asked for; nothing for what stands alone.
+/// Returns the instance number in `id`, or 0 by default. Returns `None` for a resource that is in no clone or bundle.
 fn instance(cib: &Cib, id: &str) -> Option<u32> {
     let element = find(cib, id)?;
     let mut above = cib.parent(element);
@@ -116,7 +117,8 @@ pub fn locate(call: &Call, cib: &Cib) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// The nodes that `--ban` and `--move` without a node can mean.
+/// Returns the nodes on which the resource is active or promoted. `--ban` and `--move` take their default node from
+/// them.
 pub fn active_nodes(cib: &Cib, id: &str, promoted: bool) -> Vec<String> {
     let status = status(cib);
     let active = status.find(id).into_iter().filter(|r| !promoted || r.role == "Promoted");
@@ -152,7 +154,7 @@ pub fn xml(call: &Call, cib: &Cib) -> Outcome {
         });
     }
     if number.is_some() {
-        // Of a group in a clone its members, each in that instance.
+        // For a cloned group, print the first instance of each member.
         let group = (cib.name(element) == "group").then(|| cib.children_named(element, "primitive"));
         let ids: Vec<&str> = match group {
             Some(members) => members.filter_map(|member| cib.attr(member, "id")).collect(),
@@ -167,7 +169,7 @@ pub fn xml(call: &Call, cib: &Cib) -> Outcome {
         say!("Resource XML:\n{}", text.trim_end());
         return Ok(Exit::Ok);
     }
-    // Of a collection only what runs is told.
+    // For a collective resource, print only the active members.
     let alone = cib.name(element) == "primitive";
     for line in status.flat_lines(&Show { inactive: alone, ..Show::default() }) {
         say!("{line}");
@@ -189,7 +191,7 @@ pub fn relations(call: &Call, cib: &Cib, all: bool) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// An operation of the history.
+/// One entry of the operation history.
 struct Recorded<'a> {
     key: String,
     node: &'a str,
@@ -198,12 +200,12 @@ struct Recorded<'a> {
     status: &'static str,
     resource: String,
     agent: String,
-    told: String,
+    summary: String,
     changed: Option<String>,
     exec: Option<&'a str>,
 }
 
-/// The recorded operations; with `active`, only those since which the resource runs.
+/// Prints the recorded operations. With `active`, prints only those since the resource last started.
 pub fn operations(call: &Call, cib: &Cib, active: bool) -> Outcome {
     let status = status(cib);
     let (only, on) = (call.args.value("resource"), call.node());
@@ -228,7 +230,7 @@ pub fn operations(call: &Call, cib: &Cib, active: bool) -> Outcome {
                 status: words::execution(attr(op, "op-status").and_then(|s| s.parse().ok()).unwrap_or(0)),
                 resource: known.map_or(id, |rsc| rsc.id.as_str()).to_owned(),
                 agent: format!("{class}:{provider}:{kind}"),
-                told: known.map(|rsc| rsc.told(&show)).unwrap_or_default(),
+                summary: known.map(|rsc| rsc.told(&show)).unwrap_or_default(),
                 changed: attr(op, "last-rc-change").and_then(|at| at.parse().ok()).map(words::date),
                 exec: attr(op, "exec-time"),
             });
@@ -264,7 +266,7 @@ pub fn operations(call: &Call, cib: &Cib, active: bool) -> Outcome {
         let when = when.unwrap_or_default();
         say!(
             "{}: {} (node={}, call={}, rc={}{when}): {}",
-            op.told,
+            op.summary,
             op.key,
             op.node,
             op.call,
@@ -275,7 +277,7 @@ pub fn operations(call: &Call, cib: &Cib, active: bool) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// What of its settings keeps a resource from being as it might.
+/// The settings that keep a resource from being started or promoted.
 struct Check {
     id: String,
     reasons: Vec<(&'static str, &'static str, String)>,
@@ -308,7 +310,7 @@ fn check(entry: &Entry) -> Check {
 pub fn why(call: &Call, cib: &Cib) -> Outcome {
     let status = status(cib);
     let yes = |value: bool| if value { "true" } else { "false" };
-    // Each with the words that follow "Resource ID is", and whether it runs.
+    // Each entry has the id, whether the resource runs, the text after "Resource ID is", and its check.
     let mut found: Vec<(String, bool, String, Option<Check>)> = Vec::new();
     let is_active = |rsc: &Resource| !rsc.nodes.is_empty();
     match (call.args.value("resource"), call.node()) {

@@ -1,4 +1,5 @@
-//! Parameters, meta attributes and utilization of a resource, and attributes of its own element.
+//! The `crm_resource` commands that get, set and delete parameters, meta attributes, utilization and XML attributes of
+//! a resource.
 
 use super::{Call, find};
 use crate::compat::exit::{Exit, Outcome, Problem};
@@ -30,11 +31,11 @@ pub fn get(call: &Call, cib: &Cib) -> Outcome {
     let value = match args.has("element") || args.has("get-property") {
         true => cib.attr(element, name),
         false => {
-            // What an instance does not say itself, its template may.
+            // A resource inherits the attributes of its template.
             let template = || find(cib, cib.attr(element, "template")?);
             let pair = pair_of(cib, element, kind(call), name);
             let pair = pair.or_else(|| pair_of(cib, template()?, kind(call), name));
-            // Meta attributes hold for all that is inside.
+            // A resource also inherits the meta attributes of its parents.
             let mut above = cib.parent(element).filter(|_| args.has("meta"));
             let inherited = || {
                 while let Some(parent) = above {
@@ -63,7 +64,7 @@ pub fn get(call: &Call, cib: &Cib) -> Outcome {
 }
 
 /// One attribute that was set or deleted.
-struct Done {
+struct Changed {
     resource: String,
     element: String,
     kind: &'static str,
@@ -71,8 +72,9 @@ struct Done {
     id: String,
 }
 
-/// All that are called so at a resource and in it, if there are several: they are easily confounded.
-fn tell_duplicates(call: &Call, cib: &Cib, element: Element, name: &str) {
+/// Lists all attributes called `name` within the resource's top-level parent if there are several, because they are
+/// easily confused.
+fn print_duplicates(call: &Call, cib: &Cib, element: Element, name: &str) {
     if call.args.has("force") || call.is_xml() {
         return;
     }
@@ -93,10 +95,10 @@ fn tell_duplicates(call: &Call, cib: &Cib, element: Element, name: &str) {
     say!("");
 }
 
-/// Where a change is made that was asked of `element`: settings of a clone and of what it clones are
-/// easily confounded.
-fn aimed_at(call: &Call, cib: &Cib, element: Element, name: &str, verb: &str) -> Element {
-    let told = |text: String| {
+/// Returns the element that a change of `element` applies to. Users often confuse a clone with its child, so the change
+/// may be redirected from one to the other.
+fn change_target(call: &Call, cib: &Cib, element: Element, name: &str, verb: &str) -> Element {
+    let notify = |text: String| {
         if !call.is_xml() {
             say!("{text}");
         }
@@ -109,7 +111,7 @@ fn aimed_at(call: &Call, cib: &Cib, element: Element, name: &str, verb: &str) ->
         let inside = cib.children(element).find(|e| matches!(cib.name(*e), "primitive" | "group"));
         if let Some(child) = inside.filter(|child| pair_of(cib, *child, kind(call), name).is_some()) {
             let (child_id, own) = (id_of(cib, child), id_of(cib, element));
-            told(format!(
+            notify(format!(
                 "A value for '{name}' already exists in child '{child_id}', performing {verb} on that instead of '{own}'"
             ));
             return child;
@@ -122,7 +124,7 @@ fn aimed_at(call: &Call, cib: &Cib, element: Element, name: &str, verb: &str) ->
         && (verb == "update" || pair_of(cib, parent, kind(call), name).is_some())
     {
         let (parent_id, own) = (id_of(cib, parent), id_of(cib, element));
-        told(format!("Performing {verb} of '{name}' on '{parent_id}', the parent of '{own}'"));
+        notify(format!("Performing {verb} of '{name}' on '{parent_id}', the parent of '{own}'"));
         return parent;
     }
     element
@@ -141,15 +143,15 @@ pub fn set(call: &mut Call) -> Outcome {
             cib.set_attr(element, &name, &value);
             Ok(())
         })?;
-        return told(call, format!("Set attribute: name={name} value={value}"));
+        return finish(call, format!("Set attribute: name={name} value={value}"));
     }
     let cib = call.store.cib()?;
     let element = find(&cib, &resource).ok_or_else(Problem::no_such_attribute)?;
-    tell_duplicates(call, &cib, element, &name);
-    let target = aimed_at(call, &cib, element, &name, "update");
+    print_duplicates(call, &cib, element, &name);
+    let target = change_target(call, &cib, element, &name, "update");
     let mut ids = Vec::new();
     if cib.name(target) == "group" && call.args.has("meta") {
-        // A member with a value of its own would not notice that of its group.
+        // A member's own value would override that of the group, so it is updated too.
         let members = cib.children_named(target, "primitive");
         ids.extend(
             members.filter(|m| pair_of(&cib, *m, kind(call), &name).is_some()).map(|m| id_of(&cib, m)),
@@ -164,7 +166,7 @@ pub fn set(call: &mut Call) -> Outcome {
     let pair_id = call.args.value("nvpair").map(str::to_owned);
     let done = call.store.change(|cib| {
         let one = |id: &String| put(cib, id, kind, set_name.as_deref(), pair_id.as_deref(), (&name, &value));
-        ids.iter().map(one).collect::<Result<Vec<Done>, Problem>>()
+        ids.iter().map(one).collect::<Result<Vec<Changed>, Problem>>()
     })?;
     if call.is_xml() {
         return answer("crm_resource", call.words, |doc, root| {
@@ -177,14 +179,15 @@ pub fn set(call: &mut Call) -> Outcome {
             }
         });
     }
-    for Done { resource, set, id, .. } in done {
+    for Changed { resource, set, id, .. } in done {
         let set = set.map(|set| format!(" set={set}")).unwrap_or_default();
         say!("Set '{resource}' option: id={id}{set} name={name} value={value}");
     }
     Ok(Exit::Ok)
 }
 
-/// Sets one attribute; the set is named where the attribute is new.
+/// Sets one attribute. The result includes the id of the set, unless an existing attribute was found without naming its
+/// set.
 fn put(
     cib: &mut Cib,
     resource: &str,
@@ -192,9 +195,9 @@ fn put(
     set: Option<&str>,
     id: Option<&str>,
     (name, value): (&str, &str),
-) -> Result<Done, Problem> {
+) -> Result<Changed, Problem> {
     let element = find(cib, resource).ok_or_else(Problem::no_such_attribute)?;
-    let done = |cib: &Cib, pair: Element, set: Option<String>| Done {
+    let done = |cib: &Cib, pair: Element, set: Option<String>| Changed {
         resource: id_of(cib, element),
         element: cib.name(element).to_owned(),
         kind,
@@ -230,12 +233,12 @@ pub fn delete(call: &mut Call) -> Outcome {
             cib.remove_attr(element, &name);
             Ok(())
         })?;
-        return told(call, format!("Deleted attribute: {name}"));
+        return finish(call, format!("Deleted attribute: {name}"));
     }
     let cib = call.store.cib()?;
     let element = find(&cib, &resource).ok_or_else(Problem::no_such_attribute)?;
-    tell_duplicates(call, &cib, element, &name);
-    let target = id_of(&cib, aimed_at(call, &cib, element, &name, "delete"));
+    print_duplicates(call, &cib, element, &name);
+    let target = id_of(&cib, change_target(call, &cib, element, &name, "delete"));
     let kind = kind(call);
     let id = call.store.change(|cib| {
         let element = find(cib, &target).ok_or_else(Problem::no_such_attribute)?;
@@ -245,10 +248,10 @@ pub fn delete(call: &mut Call) -> Outcome {
         cib.remove(pair);
         Ok(id)
     })?;
-    told(call, format!("Deleted '{target}' option: id={id} name={name}"))
+    finish(call, format!("Deleted '{target}' option: id={id} name={name}"))
 }
 
-fn told(call: &Call, text: String) -> Outcome {
+fn finish(call: &Call, text: String) -> Outcome {
     if call.is_xml() {
         return answer("crm_resource", call.words, |_, _| {});
     }

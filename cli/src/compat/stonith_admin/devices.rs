@@ -1,4 +1,4 @@
-//! Queries of fence devices from this node.
+//! Runs fence agents on this node to query their devices.
 
 use crate::compat::now;
 use rhapsody_agents_catalog::AgentName;
@@ -17,7 +17,7 @@ pub struct Device {
 }
 
 impl Device {
-    /// Those that are not disabled.
+    /// Returns all fence devices that are not disabled.
     pub fn all(cib: &Cib, timeout_ms: u64) -> Vec<Device> {
         let host = rustix::system::uname();
         let all = devices::devices(cib, &host.nodename().to_string_lossy(), now()).into_iter();
@@ -30,23 +30,23 @@ impl Device {
     }
 
     pub fn fences(&self, node: &str) -> bool {
-        let knows = || self.ask("status", Some(node)).is_ok();
+        let status_succeeds = || self.run_agent("status", Some(node)).is_ok();
         match self.configured.check(node, &self.agent()) {
             Check::Yes => true,
             Check::No => false,
-            Check::Status => knows(),
+            Check::Status => status_succeeds(),
             Check::List => match self.targets() {
                 Ok(targets) => {
                     targets.iter().any(|target| target.eq_ignore_ascii_case(&self.configured.port(node)))
                 }
-                Err(_) => !self.configured.must_list() && knows(),
+                Err(_) => !self.configured.must_list() && status_succeeds(),
             },
         }
     }
 
-    /// The machines that the device itself knows of.
+    /// Returns the targets that the device's `list` action reports.
     pub fn targets(&self) -> Result<Vec<String>, String> {
-        let list = self.ask("list", None)?;
+        let list = self.run_agent("list", None)?;
         Ok(list
             .split([' ', ',', ';', '\t', '\n'])
             .filter(|name| !name.is_empty())
@@ -54,13 +54,13 @@ impl Device {
             .collect())
     }
 
-    /// What the agent prints, or why it failed.
-    pub fn ask(&self, action: &str, node: Option<&str>) -> Result<String, String> {
-        // The metadata only say how to name the target.
+    /// Runs an action of the fence agent, and returns its stdout or the reason why it failed.
+    pub fn run_agent(&self, action: &str, node: Option<&str>) -> Result<String, String> {
+        // The metadata is needed only to find the parameter that names the target.
         let params = self.configured.call(action, node, &node.map(|_| self.agent()).unwrap_or_default());
         let agent = &AgentName::stonith(&self.configured.agent);
         let paths = Paths::from_env();
-        let ask = |permit: Option<&Permit>| {
+        let run = |permit: Option<&Permit>| {
             let query = Query {
                 device: &self.id,
                 agent,
@@ -71,9 +71,9 @@ impl Device {
             let started = |pid| permit.iter().for_each(|permit| permit.started(pid));
             Installed::system().query_fence_device_announced(&paths, query, started).map(|reply| reply.stdout)
         };
-        // Without our core there is no queue to join.
-        Permit::for_query(&paths, &self.id, self.timeout_ms, |permit| ask(Some(permit)))
-            .unwrap_or_else(|| Ok(ask(None)))?
+        // If our core is not running, there are no permits, and the agent runs without one.
+        Permit::for_query(&paths, &self.id, self.timeout_ms, |permit| run(Some(permit)))
+            .unwrap_or_else(|| Ok(run(None)))?
     }
 }
 
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_and_maps_say_whom_it_fences() {
+    fn host_lists_and_maps_determine_the_targets() {
         let both = device(&[("pcmk_host_list", "n1,N2"), ("pcmk_host_map", "n3:1,2;n4=n5")]);
         assert_eq!(["n2", "n3", "n4", "n5"].map(|node| both.fences(node)), [true, true, true, false]);
         assert!(!device(&[("pcmk_host_check", "dynamic-list")]).fences("n1"), "it does not answer");

@@ -1,4 +1,4 @@
-//! `stonith_admin`: fencing by hand, and which devices there are.
+//! `stonith_admin`: fences nodes manually, and queries fence devices, agents and the fencing history.
 
 mod devices;
 
@@ -75,7 +75,7 @@ pub fn run(words: &[String]) -> Outcome {
         return list(words, "device", agents.map(|agent| agent.kind).collect());
     }
     if args.has("metadata") || args.has("validate") {
-        return of_agent(&args, words);
+        return run_agent_command(&args, words);
     }
     let mut store = Store::open(TOOL)?;
     for (option, action, word) in [
@@ -99,11 +99,11 @@ pub fn run(words: &[String]) -> Outcome {
     }
     match args.value("history").or(args.value("last")) {
         Some(node) => history(&mut store, node, &args, words),
-        None => of_devices(&mut store, &args, words),
+        None => run_device_command(&mut store, &args, words),
     }
 }
 
-/// None also for what is not above 0.
+/// Parses an option's value as seconds. Returns `None` if it is missing or not positive.
 fn seconds(args: &Args, option: &str) -> Result<Option<u64>, Problem> {
     let Some(text) = args.value(option) else { return Ok(None) };
     let number: i32 = text
@@ -112,7 +112,8 @@ fn seconds(args: &Args, option: &str) -> Result<Option<u64>, Problem> {
     Ok(u64::try_from(number).ok().filter(|seconds| *seconds > 0))
 }
 
-/// Only the newest counts: a node that was switched on since is not off.
+/// Returns whether `action` has succeeded on `node` after `since`. Only the newest action counts, because a node that
+/// was switched on later is not off.
 fn was_done(history: &[FenceEvent], (node, action): (&str, &str), since: i64) -> bool {
     let newest = history.iter().find(|event| event.target == node && event.state == FenceState::Success);
     newest.is_some_and(|event| event.action == action && event.completed > Some(since))
@@ -139,7 +140,7 @@ fn list(words: &[String], what: &str, names: Vec<String>) -> Outcome {
     Ok(Exit::Ok)
 }
 
-fn of_devices(store: &mut Store, args: &Args, words: &[String]) -> Outcome {
+fn run_device_command(store: &mut Store, args: &Args, words: &[String]) -> Outcome {
     let all = Device::all(&store.cib()?, seconds(args, "timeout")?.unwrap_or(TIMEOUT_S) * 1000);
     if args.has("list-registered") || args.has("list") {
         let able = all.into_iter().filter(|device| args.value("list").is_none_or(|node| device.fences(node)));
@@ -154,13 +155,13 @@ fn of_devices(store: &mut Store, args: &Args, words: &[String]) -> Outcome {
     })?;
     let failed = |why: String| Problem::new(Exit::Error, format!("{id}: {why}"));
     if args.has("query") {
-        device.ask("monitor", None).map_err(failed)?;
+        device.run_agent("monitor", None).map_err(failed)?;
         return done(words);
     }
     list(words, "target", device.targets().map_err(failed)?)
 }
 
-fn of_agent(args: &Args, words: &[String]) -> Outcome {
+fn run_agent_command(args: &Args, words: &[String]) -> Outcome {
     let kind = args.value("agent").ok_or_else(|| Problem::usage("name an agent with -a/--agent"))?;
     let (agent, agents) = (AgentName::stonith(kind), target_file::agents());
     let missing = |why: String| Problem::new(Exit::NoSuch, format!("{kind}: {why}"));
@@ -181,29 +182,29 @@ fn of_agent(args: &Args, words: &[String]) -> Outcome {
         |name: String| std::env::var(format!("OCF_RESKEY_{name}")).ok().map(|value| (name, value));
     let mut options: Vec<_> = args.values("option").into_iter().filter_map(typed).collect();
     options.extend(args.values("env-option").into_iter().filter_map(inherited));
-    let (exit, said) = match agents.validate(&agent, &options) {
-        Validation::Invalid(said) => (Exit::Error, Some(said)),
+    let (exit, stderr) = match agents.validate(&agent, &options) {
+        Validation::Invalid(stderr) => (Exit::Error, Some(stderr)),
         _ => (Exit::Ok, None),
     };
     if is_wanted(words) {
         return super::xml::answer_with(exit, TOOL, words, |doc, root| {
-            let at = add(doc, root, "validate", &[("agent", kind), ("valid", &said.is_none().to_string())]);
-            if let Some(said) = &said {
+            let at = add(doc, root, "validate", &[("agent", kind), ("valid", &stderr.is_none().to_string())]);
+            if let Some(stderr) = &stderr {
                 let command = add(doc, at, "command", &[("code", "1")]);
                 let output = add(doc, command, "output", &[("source", "stderr")]);
-                doc.set_text(output, said);
+                doc.set_text(output, stderr);
             }
         });
     }
-    match said {
+    match stderr {
         _ if args.has("quiet") => {}
-        Some(said) => say!("Validation of {kind} failed\n{said}"),
+        Some(stderr) => say!("Validation of {kind} failed\n{stderr}"),
         None => say!("Validation of {kind} succeeded"),
     }
     Ok(exit)
 }
 
-/// Of a node, or of all (`*`).
+/// Shows or clears the fencing history of one node, or of all nodes for `*`.
 fn history(store: &mut Store, node: &str, args: &Args, words: &[String]) -> Outcome {
     if args.has("cleanup") {
         store.request(Request::CleanFenceHistory { node: (node != "*").then(|| node.to_owned()) })?;
@@ -240,7 +241,7 @@ fn history(store: &mut Store, node: &str, args: &Args, words: &[String]) -> Outc
 }
 
 #[test]
-fn only_the_same_fencing_a_moment_ago_spares_a_node() {
+fn tolerance_applies_only_to_the_same_recent_action() {
     let event = |action: &str, at| FenceEvent {
         target: "n2".into(),
         action: action.into(),
@@ -250,7 +251,7 @@ fn only_the_same_fencing_a_moment_ago_spares_a_node() {
     };
     let history = [event("on", 20), event("off", 10)];
     assert!(was_done(&history, ("n2", "on"), 5));
-    for (asked, since) in [(("n2", "on"), 30), (("n2", "off"), 5), (("n1", "on"), 5)] {
-        assert!(!was_done(&history, asked, since));
+    for (request, since) in [(("n2", "on"), 30), (("n2", "off"), 5), (("n1", "on"), 5)] {
+        assert!(!was_done(&history, request, since));
     }
 }

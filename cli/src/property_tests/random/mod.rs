@@ -1,5 +1,5 @@
-//! Random commands on good and on broken CIBs: no panic; a refused command changes nothing, and
-//! one that is done leaves a CIB no worse than it was.
+//! Runs random commands on valid and on broken CIBs. No command may panic, a refused command must change nothing, and a
+//! successful one must add no validation error.
 //!
 //! `cargo test` runs a fixed number of seeds, so that its result does not depend on the machine's speed.
 //! RHAPSODY_FUZZ_SECONDS=N goes on for N seconds. RHAPSODY_FUZZ_SEED=N begins with that seed, to repeat a failure.
@@ -36,7 +36,7 @@ impl Random {
 
 const SEEDS: u64 = 30;
 
-fn for_a_while(mut test: impl FnMut(&mut Random)) -> u64 {
+fn for_each_seed(mut test: impl FnMut(&mut Random)) -> u64 {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse().ok());
     let end = Instant::now() + Duration::from_secs(number("RHAPSODY_FUZZ_SECONDS").unwrap_or(0));
     let first = number("RHAPSODY_FUZZ_SEED").unwrap_or(1);
@@ -48,7 +48,7 @@ fn for_a_while(mut test: impl FnMut(&mut Random)) -> u64 {
     rounds
 }
 
-/// Runs one command; what must hold is checked.
+/// Runs one command and checks the invariants. Returns whether it changed the CIB.
 fn step(runner: &mut Runner, words: &[String], seed: u64) -> bool {
     let before = runner.cib().clone();
     let done = catch_unwind(AssertUnwindSafe(|| runner.run(words)));
@@ -61,9 +61,9 @@ fn step(runner: &mut Runner, words: &[String], seed: u64) -> bool {
     if after == before.to_xml() {
         return false;
     }
-    let (_, plain) = Options::parse(dialect::today(words.to_vec())).expect("it was done");
-    let verb = find(&plain).unwrap_or_else(|| panic!("what has changed something? {words:?}"));
-    assert!(verb.options.contains(&"--dry-run"), "changes something and cannot be tried: {words:?}");
+    let (_, plain) = Options::parse(dialect::modernize(words.to_vec())).expect("it was done");
+    let verb = find(&plain).unwrap_or_else(|| panic!("an unknown command changed the CIB: {words:?}"));
+    assert!(verb.options.contains(&"--dry-run"), "changes the CIB but has no --dry-run: {words:?}");
     let read = Cib::parse(&after)
         .unwrap_or_else(|error| panic!("not a CIB any more, seed {seed}: {words:?}: {error}"));
     assert!(read.to_xml() == after, "reads back as another, seed {seed}: {words:?}");
@@ -78,25 +78,25 @@ fn random_commands_on_a_good_cib_keep_it_good() {
     let commands = commands();
     assert!(commands.len() > 100);
     let (mut changed, mut verified) = (0, 0);
-    let seeds = for_a_while(|random| {
+    let seeds = for_each_seed(|random| {
         let seed = random.0.get_seed();
         let mut runner = Runner::rich();
-        let mut told = Vec::new();
+        let mut applied = Vec::new();
         for _ in 0..20 {
             let (noun, verb) = commands[random.below(commands.len())];
             let words = words(random, noun, verb);
             if step(&mut runner, &words, seed) {
                 changed += 1;
-                told.push(words);
+                applied.push(words);
             }
         }
-        if !random.one_in(8) || told.is_empty() {
+        if !random.one_in(8) || applied.is_empty() {
             return;
         }
         match crm_verify(runner.cib()) {
             Some(Ok(())) => verified += 1,
             Some(Err(problem)) => panic!(
-                "crm_verify refuses the result of {told:#?}, seed {seed}: {problem}\n{}",
+                "crm_verify refuses the result of {applied:#?}, seed {seed}: {problem}\n{}",
                 runner.text()
             ),
             None => {}
@@ -113,7 +113,7 @@ fn random_commands_on_a_good_cib_keep_it_good() {
 fn random_commands_on_broken_cibs_neither_panic_nor_make_it_worse() {
     let commands = commands();
     let good = Cib::parse(RICH).unwrap();
-    for_a_while(|random| {
+    for_each_seed(|random| {
         let seed = random.0.get_seed();
         let mut cib = good.clone();
         mutate(&mut cib, random);
@@ -143,7 +143,7 @@ fn broken_files_are_refused() {
     assert!(Document::parse(RICH).is_ok());
 }
 
-/// The rich CIB after a few commands that mostly succeed.
+/// Returns the rich CIB after a few random commands that mostly succeed.
 fn changed(random: &mut Random) -> Runner {
     let mut runner = Runner::rich();
     for _ in 0..1 + random.below(8) {
@@ -153,8 +153,8 @@ fn changed(random: &mut Random) -> Runner {
 }
 
 #[test]
-fn commands_of_whatever_was_made_make_it_again() {
-    for_a_while(|random| {
+fn exported_commands_rebuild_a_random_configuration() {
+    for_each_seed(|random| {
         let seed = random.0.get_seed();
         let mut runner = changed(random);
         if let Err(problem) = round_trip::whole(&mut runner) {
@@ -164,8 +164,8 @@ fn commands_of_whatever_was_made_make_it_again() {
 }
 
 #[test]
-fn a_plan_leads_from_anything_to_anything() {
-    let rounds = for_a_while(|random| {
+fn a_plan_converts_any_configuration_into_any_other() {
+    let rounds = for_each_seed(|random| {
         let seed = random.0.get_seed();
         let (mut from, mut to) = (changed(random), changed(random));
         let wanted = to.line("config --output-format json").expect("the configuration can be shown");
@@ -182,10 +182,10 @@ fn a_plan_leads_from_anything_to_anything() {
 #[test]
 fn an_export_rebuilds_the_same_configuration() {
     let mut exported = 0;
-    let rounds = for_a_while(|random| {
+    let rounds = for_each_seed(|random| {
         let seed = random.0.get_seed();
         let mut original = changed(random);
-        // What is refused is not lost.
+        // An export may refuse a configuration, because that loses nothing.
         let Ok(file) = original.line("config export --show-secrets") else { return };
         exported += 1;
         let result = super::cluster_file::rebuilds(&mut original, &file, changed(random));

@@ -1,10 +1,10 @@
-//! A CIB with mistakes in it.
+//! Corrupts a CIB at random.
 
 use super::Random;
 use super::words::IDS;
 use rhapsody_cib::Cib;
 
-/// A few edits, sensible or not.
+/// Applies a few random edits, which may make the CIB invalid.
 pub fn mutate(cib: &mut Cib, random: &mut Random) {
     const NAMES: &[&str] = &[
         "primitive",

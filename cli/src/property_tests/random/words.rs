@@ -1,10 +1,10 @@
-//! Words that commands are made of: sensible, likely and odd ones.
+//! Generates random command lines from valid, plausible and unusual words.
 
 use super::Random;
 use crate::commands::{NOUNS, Verb};
 
-/// Commands that read or write other files, or start programs.
-const NOT_HERE: &[&str] = &["cluster", "config", "booth", "qdevice", "quorum", "status"];
+/// Nouns that are excluded, because their commands access other files or start programs.
+const EXCLUDED_NOUNS: &[&str] = &["cluster", "config", "booth", "qdevice", "quorum", "status"];
 
 pub const IDS: &[&str] = &[
     "vip",
@@ -183,7 +183,7 @@ const OPTIONS: &[&str] = &[
     "--agent-validation",
 ];
 
-/// Commands that mostly succeed: `@id`, `@pair` and `@node` are chosen.
+/// Templates of commands that mostly succeed. `@id`, `@pair` and `@node` are replaced at random.
 const LIKELY: &[&str] = &[
     "acl role create new read xpath //cib",
     "acl user create bob ops",
@@ -256,7 +256,7 @@ pub fn likely(random: &mut Random) -> Vec<String> {
     line.collect()
 }
 
-/// Words of a command: near to what its usage says, or quite strange.
+/// Generates a command line that either roughly follows the command's synopsis or is arbitrary.
 pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
     if random.one_in(2) {
         return likely(random);
@@ -272,7 +272,7 @@ pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
             }
             let bare = part.trim_matches(['[', ']', '(', ')', '.', '|']);
             if bare.starts_with('<') || bare.ends_with('>') {
-                // `<resource id>` is two parts: one word for the first.
+                // `<resource id>` is split into two parts, and only the first produces a word.
                 if bare.starts_with('<') {
                     words.push(
                         if bare.contains('=') { random.pick(PAIRS) } else { random.pick(IDS) }.to_owned(),
@@ -315,9 +315,9 @@ pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
     words
 }
 
-/// Every command of the tables that changes or reads a configuration and nothing else.
+/// Returns every command that only reads or changes a CIB.
 pub fn commands() -> Vec<(&'static str, &'static Verb)> {
-    let nouns = NOUNS.iter().filter(|noun| !NOT_HERE.contains(&noun.name));
+    let nouns = NOUNS.iter().filter(|noun| !EXCLUDED_NOUNS.contains(&noun.name));
     let all = nouns.flat_map(|noun| noun.verbs.iter().map(|verb| (noun.name, verb)));
     all.filter(|(_, verb)| verb.options.contains(&"-f")).collect()
 }

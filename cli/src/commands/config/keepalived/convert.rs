@@ -9,10 +9,10 @@ use serde_json::{Map, Value, json};
 use std::collections::{BTreeSet, HashSet};
 use std::net::IpAddr;
 
-/// More than any sum of priorities and weights, so that only a ban moves the addresses.
+/// A stickiness above any sum of priorities and weights, so that only a ban moves the addresses.
 const NO_PREEMPTION: i64 = 100_000;
 
-/// The same addresses on each node that has them.
+/// The groups that have the same addresses, each with its node.
 type Peers<'a> = Vec<(&'a str, &'a Group)>;
 
 #[derive(Default)]
@@ -21,11 +21,11 @@ struct File<'a> {
     resources: Map<String, Value>,
     groups: Map<String, Value>,
     constraints: Vec<Value>,
-    /// With its id and the nodes that run it.
+    /// Each check with its resource id and the nodes that run it.
     checks: Vec<(&'a Check, String, BTreeSet<&'a str>)>,
 }
 
-/// The error is for files that contradict each other.
+/// Returns the content of the cluster file. Fails if the nodes' files contradict each other.
 pub fn cluster_file(nodes: &[Node], omissions: &mut Omissions) -> Result<Value, String> {
     let mut file = File::default();
     for peers in peers(nodes)? {
@@ -46,7 +46,7 @@ pub fn cluster_file(nodes: &[Node], omissions: &mut Omissions) -> Result<Value, 
     )
 }
 
-/// Names often differ between the nodes, so the addresses say what belongs together.
+/// Matches the nodes' groups by their addresses, because their names often differ between the nodes.
 fn peers(nodes: &[Node]) -> Result<Vec<Peers<'_>>, String> {
     let mut all: IndexMap<BTreeSet<IpAddr>, Peers> = IndexMap::new();
     for (node, group) in
@@ -87,7 +87,7 @@ impl<'a> File<'a> {
             .push(json!({"type": "location", "id": id, "resource": resource, "rule": rule, "score": score}));
     }
 
-    /// The cluster may have further nodes, such as one for quorum.
+    /// Bans the resource from all other nodes. The cluster may have more, such as one that only provides quorum.
     fn confine(&mut self, resource: &str, nodes: BTreeSet<&str>) {
         self.add_rule(
             &format!("{resource}-nodes"),
@@ -153,8 +153,8 @@ impl<'a> File<'a> {
         id
     }
 
-    /// A negative score would ban. So a penalty for failing becomes a bonus for passing, which the nodes that do not
-    /// have that check get outright.
+    /// Adds the location scores. A negative score would ban the group, so a penalty for failing a check becomes a bonus
+    /// for passing it. Nodes without that check always get the bonus.
     fn add_scores(&mut self, group: &str, peers: &Peers<'a>) {
         let mut tracked: IndexMap<(String, i64), BTreeSet<&str>> = IndexMap::new();
         for &(node, peer) in peers {

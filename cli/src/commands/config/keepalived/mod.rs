@@ -1,4 +1,5 @@
-//! `config import-keepalived`: [`syntax`] reads a file, [`node`] its meaning, and [`convert`] joins those of all nodes.
+//! `config import-keepalived`: converts keepalived.conf files to a cluster file. [`syntax`] parses a file, [`node`]
+//! interprets it, and [`convert`] merges the results of all nodes.
 
 mod convert;
 mod node;
@@ -15,10 +16,10 @@ use rhapsody_text::printable;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// What the cluster file lacks.
+/// The settings that are not carried over to the cluster file.
 #[derive(Default)]
 struct Omissions {
-    /// Each with its place. Without them the cluster would behave differently.
+    /// Settings without which the cluster would behave differently, each with its file and line.
     refused: Vec<String>,
     /// Keywords of the VRRP protocol and of the daemon itself.
     unneeded: BTreeSet<String>,

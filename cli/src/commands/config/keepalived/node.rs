@@ -1,11 +1,11 @@
-//! The meaning of one node's keepalived.conf. Every keyword is used, listed as not needed, or refused.
+//! Interprets one node's keepalived.conf. Every keyword is used, listed as not needed, or refused.
 
 use super::Omissions;
 use super::syntax::Item;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-/// They concern the VRRP protocol or the daemon.
+/// Keywords that only concern the VRRP protocol or the keepalived daemon.
 const UNNEEDED: &str = "accept advert_int authentication debug dynamic_interfaces enable_script_security global_tracking \
     init_fail lvs_id max_auto_priority mcast_src_ip no_email_faults preempt process_names router_id unicast_peer \
     unicast_src_ip version virtual_router_id vrrp_check_unicast_src vrrp_gna_interval vrrp_iptables vrrp_mcast_group4 \
@@ -45,7 +45,7 @@ pub struct Address {
     pub ip: IpAddr,
     pub prefix: u8,
     pub interface: Option<String>,
-    /// The part after the colon.
+    /// The part of the address's label after the colon.
     pub label: Option<String>,
 }
 
@@ -53,7 +53,7 @@ pub struct Address {
 pub struct Check {
     pub name: String,
     pub interval: String,
-    /// Of `ocf:rhapsody:NodeCheck`.
+    /// The parameters of `ocf:rhapsody:NodeCheck`.
     pub parameters: Parameters,
 }
 
@@ -147,7 +147,7 @@ impl Reader<'_> {
         words.first().cloned()
     }
 
-    /// keepalived 2 uses no shell either, but earlier versions did.
+    /// Returns the item's command, and refuses one that needs a shell. Versions of keepalived before 2 used a shell.
     fn command(&mut self, item: &Item) -> String {
         let text = first(item);
         let needs_shell =
@@ -253,7 +253,7 @@ impl Reader<'_> {
             let user = user.clone().map(|user| ("user", user));
             group.hooks.push([(name, format!("{command}{arguments}"))].into_iter().chain(user).collect());
         };
-        // A stop goes through them backwards, and `notify` is to run last.
+        // A group stops in reverse order, and `notify` must run last in both directions.
         let name = shlex::try_quote(&group.name).unwrap_or_default();
         add("on_stop", scripts.get("notify"), &format!(" {kind} {name} BACKUP 0"));
         add("on_stop", scripts.get(used), "");
@@ -292,7 +292,7 @@ impl Reader<'_> {
         group
     }
 
-    /// Takes its members out of `instances`. The first one's priority counts.
+    /// Builds a sync group, and removes its members from `instances`. The group has the priority of its first member.
     fn sync_group(&mut self, section: &Item, instances: &mut Vec<Group>) -> Group {
         let mut group = Group { name: first(section), place: section.place.clone(), ..Group::default() };
         let (lists, mut rest): (Vec<&Item>, Vec<&Item>) =

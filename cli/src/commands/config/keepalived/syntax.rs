@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// Of blocks, and of includes.
+/// The maximum nesting of blocks, and of includes.
 const DEPTH_MAX: usize = 16;
 const FILES_MAX: usize = 1000;
 const INCLUDES: [&str; 6] = ["include", "includer", "includem", "includew", "includeb", "includea"];
@@ -99,7 +99,7 @@ impl Reader<'_> {
     }
 }
 
-/// `None` if a quote is not closed.
+/// Splits a line into tokens. Returns `None` if a quote is not closed.
 fn tokens(line: &str) -> Option<Vec<Token>> {
     let (mut tokens, mut words, mut word) = (Vec::new(), Vec::new(), None::<String>);
     let mut chars = line.chars();

@@ -1,3 +1,5 @@
+//! Tests of `config import-keepalived`, from the text of keepalived.conf to the cluster file.
+
 use super::*;
 
 const PRIMARY: &str = r#"! Configuration File for keepalived
@@ -73,7 +75,7 @@ fn a_sync_group_joins_its_instances() {
 }
 
 #[test]
-fn the_rest_is_refused_by_name_and_line() {
+fn unsupported_settings_are_refused_with_name_and_line() {
     let text = PRIMARY.replace("nopreempt", "use_vmac").replace("110", "$HIGH")
         + "virtual_server 192.0.2.10 80 {\n}";
     let refusals = [
@@ -88,7 +90,7 @@ fn the_rest_is_refused_by_name_and_line() {
 }
 
 #[test]
-fn broken_syntax_is_named() {
+fn syntax_errors_are_reported() {
     for (text, problem) in [
         ("a {\n b {\n}", "k.conf:1: the block of 'a' is not closed"),
         ("a\n}", "k.conf:2: '}' closes no block"),

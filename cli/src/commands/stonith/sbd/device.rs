@@ -1,4 +1,4 @@
-//! `stonith sbd device`: shared disks with slots for messages.
+//! `stonith sbd device`: initializes sbd's shared disks, and reads and writes their message slots.
 
 use crate::Done;
 use crate::commands::usage;
@@ -26,7 +26,7 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
     eprintln!("Initializing device(s) {}...", devices.join(", "));
     let failed =
         |path: &str, error| Failure::Message(format!("Initialization of device(s) '{path}' failed: {error}"));
-    // All are opened before one is overwritten.
+    // Open all disks before overwriting any of them.
     let disks = devices.iter().map(|path| Disk::open_unused(path).map_err(|error| failed(path, error)));
     for (disk, path) in disks.collect::<Result<Vec<_>, _>>()?.iter().zip(&devices) {
         disk.format(timeouts, uuid::Uuid::new_v4().into_bytes()).map_err(|error| failed(path, error))?;
@@ -91,7 +91,7 @@ pub fn message(_: &mut Context, words: &[String]) -> Done {
     })
 }
 
-/// Returns when a pill has had the time to take effect.
+/// Writes a message to the node's slot. After a poison pill, waits for `msgwait` so that it can take effect.
 fn send(device: &str, node: &str, command: Command) -> io::Result<()> {
     let (disk, host) = (Disk::open(device)?, host_name());
     disk.send(if node == "LOCAL" { &host } else { node }, command, &host)?;

@@ -1,4 +1,4 @@
-//! `stonith sbd enable`.
+//! `stonith sbd enable`: parses the watchdogs, devices and options of each node into one request.
 
 use crate::context::Context;
 use crate::failure::Failure;
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_are_for_one_node_or_for_all_others() {
+    fn a_path_applies_to_its_node_or_is_the_default() {
         let words = ["watchdog=/w", "watchdog=/w2@n2", "device=/a", "device=/b", "device=/c@d@n2", "x=1"];
         let request = parse(&words.map(str::to_owned)).unwrap();
         assert_eq!(

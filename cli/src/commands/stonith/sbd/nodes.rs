@@ -12,7 +12,7 @@ use rhapsody_rest::fencing::{DisableSbd, SbdState};
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// Options that each node has for itself, or that are of no interest to people.
+/// Options that differ between nodes or are internal. They are left out of the list of common options.
 const NOT_COMMON: &[&str] = &["SBD_WATCHDOG_DEV", "SBD_OPTS", "SBD_PACEMAKER", "SBD_DEVICE"];
 
 pub fn config(context: &mut Context, words: &[String]) -> Done {
@@ -32,7 +32,7 @@ pub fn config(context: &mut Context, words: &[String]) -> Done {
 
 fn lines(nodes: &BTreeMap<&String, BTreeMap<String, String>>) -> Vec<String> {
     let mut lines = Vec::new();
-    // They are the same everywhere.
+    // The common options are equal on all nodes, so the first node's are shown.
     for (name, value) in nodes.values().next().into_iter().flatten() {
         if !NOT_COMMON.contains(&name.as_str()) {
             lines.push(format!("{name}={value}"));
@@ -71,12 +71,12 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
         context.line(format!("{node}: {} | {} | {}", shown(*installed), shown(*enabled), shown(*running)));
     }
     let local = context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})?;
-    let Some(text) = local else { return Ok(()) };
-    for device in devices(&settings(&text)) {
+    let Some(config) = local else { return Ok(()) };
+    for device in devices(&settings(&config)) {
         let full = context.options.has("--full").then(|| ("SBD header", dump(&device)));
         for (title, read) in std::iter::once(("Messages list", list(&device))).chain(full) {
             match read {
-                Ok(told) => context.line(format!("\n{title} on device '{device}':\n{}", told.trim_end())),
+                Ok(text) => context.line(format!("\n{title} on device '{device}':\n{}", text.trim_end())),
                 Err(error) => eprintln!("Warning: Unable to read device '{device}': {error}"),
             }
         }
@@ -95,7 +95,7 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
     )
 }
 
-/// The settings of this node as JSON, as old scripts of pcs ask for them.
+/// Prints this node's settings as JSON, for scripts written for older versions of pcs.
 pub fn local_config(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn common_settings_come_once_and_what_is_a_nodes_own_by_node() {
+    fn common_settings_are_listed_once_and_the_others_by_node() {
         let one = settings(
             "# sbd\nSBD_DELAY_START=no\nSBD_WATCHDOG_DEV=/dev/wd1\nSBD_OPTS=\"-n n1\"\nSBD_DEVICE=\"/dev/a; /dev/b\"\n",
         );

@@ -1,5 +1,5 @@
-//! `stonith sbd watchdog`: the watchdogs of this host. They are listed without opening one: a
-//! watchdog that was opened may reset the host.
+//! `stonith sbd watchdog`: lists and tests this host's watchdogs. Listing opens none of them, because an opened
+//! watchdog may reset the host.
 
 use crate::Done;
 use crate::commands::usage;
@@ -11,29 +11,30 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-/// What the kernel tells about each.
-const KERNEL: &str = "/sys/class/watchdog";
+/// The sysfs directory that describes each watchdog.
+const SYSFS_WATCHDOGS: &str = "/sys/class/watchdog";
 
 struct Watchdog {
     path: String,
     identity: String,
 }
 
-/// By number.
-fn watchdogs(folder: &Path) -> Vec<Watchdog> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+/// Returns the watchdogs in a sysfs directory, sorted by number.
+fn watchdogs(directory: &Path) -> Vec<Watchdog> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     names.sort_by_key(|name| name.trim_start_matches(|c: char| !c.is_ascii_digit()).parse::<u32>().ok());
-    let identity = |name: &String| fs::read_to_string(folder.join(name).join("identity")).unwrap_or_default();
+    let identity =
+        |name: &String| fs::read_to_string(directory.join(name).join("identity")).unwrap_or_default();
     names
         .iter()
         .map(|name| Watchdog { path: format!("/dev/{name}"), identity: identity(name).trim().to_owned() })
         .collect()
 }
 
-/// Old drivers and the lab have only /dev/watchdog.
+/// Returns the watchdogs that have a device file. With old drivers and in the lab, only /dev/watchdog exists.
 fn available() -> Vec<Watchdog> {
-    let mut found = watchdogs(Path::new(KERNEL));
+    let mut found = watchdogs(Path::new(SYSFS_WATCHDOGS));
     found.retain(|watchdog| Path::new(&watchdog.path).exists());
     let only = Watchdog { path: "/dev/watchdog".to_owned(), identity: String::new() };
     if found.is_empty() && Path::new(&only.path).exists() { vec![only] } else { found }
@@ -93,17 +94,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn watchdogs_come_by_number() {
-        let folder = std::env::temp_dir().join(format!("rhapsody-watchdogs-{}", std::process::id()));
+    fn watchdogs_are_sorted_by_number() {
+        let directory = std::env::temp_dir().join(format!("rhapsody-watchdogs-{}", std::process::id()));
         for name in ["watchdog10", "watchdog2"] {
-            fs::create_dir_all(folder.join(name)).unwrap();
+            fs::create_dir_all(directory.join(name)).unwrap();
         }
-        fs::write(folder.join("watchdog2/identity"), "softdog\n").unwrap();
-        let found = watchdogs(&folder);
+        fs::write(directory.join("watchdog2/identity"), "softdog\n").unwrap();
+        let found = watchdogs(&directory);
         let paths: Vec<&str> = found.iter().map(|found| found.path.as_str()).collect();
         assert_eq!(paths, ["/dev/watchdog2", "/dev/watchdog10"]);
         assert_eq!(found[0].identity, "softdog");
-        fs::remove_dir_all(folder).unwrap();
+        fs::remove_dir_all(directory).unwrap();
         assert!(watchdogs(Path::new("/no/such/folder")).is_empty());
     }
 }

@@ -1,25 +1,25 @@
-//! `--daemonize`: the same once more, in a session of its own.
+//! `--daemonize`: starts crm_mon again as a background process in its own session.
 
-use crate::compat::crm_mon::options::Asked;
+use crate::compat::crm_mon::options::Config;
 use crate::compat::exit::{Exit, Outcome, Problem};
 use std::process::{Command, Stdio};
 
-/// Tells the second one that it is the second.
-const BEHIND: &str = "RHAPSODY_CRM_MON_BEHIND";
+/// The environment variable that marks the background process.
+const BACKGROUND_VARIABLE: &str = "RHAPSODY_CRM_MON_BEHIND";
 
-/// `None` in the one that goes on working.
-pub fn daemonize(asked: &Asked, words: &[String]) -> Option<Outcome> {
-    if !asked.daemon {
+/// Returns `None` in the process that continues to monitor, and the outcome in a process that must exit.
+pub fn daemonize(config: &Config, words: &[String]) -> Option<Outcome> {
+    if !config.daemon {
         return None;
     }
-    if std::env::var_os(BEHIND).is_none() {
+    if std::env::var_os(BACKGROUND_VARIABLE).is_none() {
         return Some(start(words));
     }
-    // It fails only for who leads a group already.
+    // This fails only if the process is already a process group leader.
     let _ = rustix::process::setsid();
-    let path = asked.pid_file.as_ref()?;
-    let noted = std::fs::write(path, format!("{}\n", std::process::id()));
-    noted.err().map(|error| Err(Problem::new(Exit::CannotCreate, format!("cannot write {path}: {error}"))))
+    let path = config.pid_file.as_ref()?;
+    let written = std::fs::write(path, format!("{}\n", std::process::id()));
+    written.err().map(|error| Err(Problem::new(Exit::CannotCreate, format!("cannot write {path}: {error}"))))
 }
 
 fn start(words: &[String]) -> Outcome {
@@ -27,7 +27,7 @@ fn start(words: &[String]) -> Outcome {
     Command::new(std::env::current_exe().map_err(failed)?)
         .args(["tools", "crm_mon"])
         .args(words)
-        .env(BEHIND, "1")
+        .env(BACKGROUND_VARIABLE, "1")
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(Stdio::null())

@@ -1,10 +1,10 @@
-//! The keys of crm_mon: each letter turns on or off what the option of that letter shows.
+//! The interactive keys of crm_mon. Each letter toggles the option that has the same letter.
 
-use crate::compat::crm_mon::options::Asked;
+use crate::compat::crm_mon::options::Config;
 use rhapsody_status::{Section, Sections};
 use std::fmt::Write;
 
-/// In the order of the list, which '?' shows.
+/// The keys in the order in which `?` lists them.
 const KEYS: &[(u8, &str)] = &[
     (b'c', "Display cluster tickets"),
     (b'f', "Display resource fail counts"),
@@ -20,9 +20,9 @@ const KEYS: &[(u8, &str)] = &[
     (b'm', "Show fence history"),
 ];
 
-/// Whether it is one of these keys; all others only draw the screen again.
-pub fn press(asked: &mut Asked, key: u8) -> bool {
-    let show = &mut asked.show;
+/// Applies a key, and returns whether it is one of `KEYS`. Other keys only redraw the screen.
+pub fn press(config: &mut Config, key: u8) -> bool {
+    let show = &mut config.show;
     let section = match key {
         b'c' => Section::Tickets,
         b'f' => Section::Failcounts,
@@ -53,7 +53,7 @@ pub fn press(asked: &mut Asked, key: u8) -> bool {
                         false => show.sections.with(Sections::SUMMARY),
                     };
                 }
-                // Nothing, then what is worth a look, then all.
+                // Cycles through no fencing history, only the failed and pending actions, and the full history.
                 b'm' => {
                     let now = show.sections;
                     show.sections = now.without(Sections::FENCING_ALL).with(match () {
@@ -73,8 +73,8 @@ pub fn press(asked: &mut Asked, key: u8) -> bool {
     true
 }
 
-pub fn help(asked: &Asked) -> String {
-    let show = &asked.show;
+pub fn help(config: &Config) -> String {
+    let show = &config.show;
     let has = |section| show.sections.has(section);
     let mut text = "Display option change mode\n\n".to_owned();
     for (key, what) in KEYS {
@@ -100,18 +100,18 @@ pub fn help(asked: &Asked) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::compat::crm_mon::options::{Wish, parse};
+    use crate::compat::crm_mon::options::{Action, parse};
 
     #[test]
-    fn a_key_undoes_itself() {
-        let Ok(Wish::Status(mut asked)) = parse(&[]) else { panic!("it asks for the status") };
-        let before = (help(&asked), asked.show.sections);
+    fn pressing_a_key_twice_restores_the_display() {
+        let Ok(Action::Status(mut config)) = parse(&[]) else { panic!("it asks for the status") };
+        let before = (help(&config), config.show.sections);
         for (key, _) in KEYS.iter().filter(|(key, _)| !b"mt".contains(key)) {
-            assert!(press(&mut asked, *key));
-            assert_ne!(help(&asked), before.0, "{}", char::from(*key));
-            assert!(press(&mut asked, *key));
-            assert_eq!((help(&asked), asked.show.sections), before, "{}", char::from(*key));
+            assert!(press(&mut config, *key));
+            assert_ne!(help(&config), before.0, "{}", char::from(*key));
+            assert!(press(&mut config, *key));
+            assert_eq!((help(&config), config.show.sections), before, "{}", char::from(*key));
         }
-        assert!(!press(&mut asked, b' '));
+        assert!(!press(&mut config, b' '));
     }
 }

@@ -1,18 +1,18 @@
-//! `crm_mon` without `-1`: the state is shown again with each change. At a terminal keys choose what
-//! is shown; in the background it goes to a file, or to a program that hears of operations.
+//! `crm_mon` without `-1`: shows the status again after each change. On a terminal, keys select the sections. In the
+//! background, the status goes to a file, or an external agent is called for each operation.
 
 mod daemonize;
+mod events;
 mod keys;
-mod news;
 mod operations;
 mod screen;
 
 pub use daemonize::daemonize;
 
-use super::options::{Asked, Form};
+use super::options::{Config, Form};
 use super::{read, render, status, write};
 use crate::compat::exit::{Exit, Outcome, Problem};
-use news::News;
+use events::Event;
 use rhapsody_api::core::FenceEvent;
 use rhapsody_cib::Cib;
 use screen::Screen;
@@ -20,7 +20,7 @@ use std::io::IsTerminal;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-/// Changes come in bursts; only the last of one is shown.
+/// Changes come in bursts. This delay lets a burst end, so that only its final state is shown.
 const BURST: Duration = Duration::from_millis(100);
 
 /// In raw mode these arrive as keys, not as signals.
@@ -30,152 +30,156 @@ const CTRL_Z: u8 = 0x1a;
 const NOT_YET: &str = "Waiting until cluster is available on this node ...";
 const LOST: &str = "Connection to the cluster-daemons terminated\nReconnecting...";
 
-/// Where the state goes.
-enum To {
+/// The destination of the status.
+enum Destination {
     Screen(Screen),
-    /// One after the other, for a pipe or a simple terminal.
+    /// Prints each status after the previous one, for a pipe or a simple terminal.
     Lines,
     File,
-    /// Only the external agent is told.
-    Nobody,
+    /// Prints nothing, and only calls the external agent.
+    AgentOnly,
 }
 
 struct Watch<'a> {
     words: &'a [String],
-    asked: Asked,
-    to: To,
-    /// The CIB as it was last seen.
+    config: Config,
+    to: Destination,
+    /// The previous CIB, for finding the operations that have ended since.
     last: Option<Cib>,
     last_text: String,
     last_fencing: Vec<FenceEvent>,
-    /// What is shown, or was when the cluster went away.
+    /// The last rendered status. It is retained while the cluster is unreachable.
     shown: String,
-    is_away: bool,
-    /// The list of keys is on the screen.
+    is_disconnected: bool,
+    /// Whether the list of keys is on the screen.
     choosing: bool,
 }
 
-pub fn run(asked: Asked, words: &[String]) -> Outcome {
+pub fn run(config: Config, words: &[String]) -> Outcome {
     let at_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
     let to = match () {
-        () if asked.to.is_some() => To::File,
-        () if asked.agent.is_some() => To::Nobody,
-        () if asked.fancy && asked.form == Form::Text && at_terminal => To::Screen(Screen::open()?),
-        () => To::Lines,
+        () if config.to.is_some() => Destination::File,
+        () if config.agent.is_some() => Destination::AgentOnly,
+        () if config.fancy && config.form == Form::Text && at_terminal => {
+            Destination::Screen(Screen::open()?)
+        }
+        () => Destination::Lines,
     };
     let is_live = std::env::var_os("CIB_file").is_none_or(|file| file.is_empty());
-    let news = news::listen(is_live, matches!(to, To::Screen(_)))?;
+    let receiver = events::listen(is_live, matches!(to, Destination::Screen(_)))?;
     let mut watch = Watch {
         words,
-        asked,
+        config,
         to,
         last: None,
         last_text: String::new(),
         last_fencing: Vec::new(),
         shown: String::new(),
-        is_away: false,
+        is_disconnected: false,
         choosing: false,
     };
-    watch.asked.show.colours = matches!(watch.to, To::Screen(_)) && crate::colour::is_wanted();
-    watch.until_told(&news)
+    watch.config.show.colours = matches!(watch.to, Destination::Screen(_)) && crate::colour::is_wanted();
+    watch.run_loop(&receiver)
 }
 
 impl Watch<'_> {
-    /// Until somebody ends it.
-    fn until_told(&mut self, news: &Receiver<News>) -> Outcome {
-        self.look()?;
+    /// Handles events until a key or a signal ends the program.
+    fn run_loop(&mut self, receiver: &Receiver<Event>) -> Outcome {
+        self.refresh()?;
         loop {
-            match news.recv_timeout(self.asked.interval) {
-                Ok(News::Quit | News::Key(CTRL_C)) | Err(RecvTimeoutError::Disconnected) => {
+            match receiver.recv_timeout(self.config.interval) {
+                Ok(Event::Quit | Event::Key(CTRL_C)) | Err(RecvTimeoutError::Disconnected) => {
                     return Ok(Exit::Ok);
                 }
-                Ok(News::Key(key)) => self.pressed(key)?,
-                Ok(News::Resized) => self.draw()?,
-                Ok(News::Changed) => {
+                Ok(Event::Key(key)) => self.handle_key(key)?,
+                Ok(Event::Resized) => self.draw()?,
+                Ok(Event::Changed) => {
                     std::thread::sleep(BURST);
                     let mut later = Vec::new();
-                    later.extend(news.try_iter().filter(|news| !matches!(news, News::Changed)));
-                    self.look()?;
-                    for news in later {
-                        match news {
-                            News::Quit | News::Key(CTRL_C) => return Ok(Exit::Ok),
-                            News::Key(key) => self.pressed(key)?,
-                            News::Resized | News::Changed => self.draw()?,
+                    later.extend(receiver.try_iter().filter(|event| !matches!(event, Event::Changed)));
+                    self.refresh()?;
+                    for event in later {
+                        match event {
+                            Event::Quit | Event::Key(CTRL_C) => return Ok(Exit::Ok),
+                            Event::Key(key) => self.handle_key(key)?,
+                            Event::Resized | Event::Changed => self.draw()?,
                         }
                     }
                 }
-                Err(RecvTimeoutError::Timeout) => self.look()?,
+                Err(RecvTimeoutError::Timeout) => self.refresh()?,
             }
         }
     }
 
-    fn pressed(&mut self, key: u8) -> Result<(), Problem> {
-        if let (CTRL_Z, To::Screen(screen)) = (key, &mut self.to) {
+    fn handle_key(&mut self, key: u8) -> Result<(), Problem> {
+        if let (CTRL_Z, Destination::Screen(screen)) = (key, &mut self.to) {
             screen.suspend()?;
             return self.draw();
         }
-        let is_choice = keys::press(&mut self.asked, key);
+        let is_choice = keys::press(&mut self.config, key);
         self.choosing = key == b'?' || (self.choosing && is_choice);
         self.last_text.clear();
-        self.look()
+        self.refresh()
     }
 
-    /// Reads the state, and shows it if there is something new.
-    fn look(&mut self) -> Result<(), Problem> {
-        match read(&self.asked) {
+    /// Reads the status, and shows it if it has changed.
+    fn refresh(&mut self) -> Result<(), Problem> {
+        match read(&self.config) {
             Ok((text, fencing)) => {
-                let was_away = std::mem::replace(&mut self.is_away, false);
-                // A screen also shows that time goes on.
+                let was_disconnected = std::mem::replace(&mut self.is_disconnected, false);
+                // A screen is redrawn even without a change, because it shows the current time.
                 if text == self.last_text
                     && fencing == self.last_fencing
-                    && !was_away
-                    && !matches!(self.to, To::Screen(_))
+                    && !was_disconnected
+                    && !matches!(self.to, Destination::Screen(_))
                 {
                     return Ok(());
                 }
-                self.tell_agent(&text, &fencing);
+                self.notify_agent(&text, &fencing);
                 self.last_fencing.clone_from(&fencing);
-                let status = status(&text, fencing, &self.asked)?;
-                self.shown = render(&status, &self.asked, self.words);
+                let status = status(&text, fencing, &self.config)?;
+                self.shown = render(&status, &self.config, self.words);
                 self.last_text = text;
                 self.draw()
             }
-            Err(_) if self.is_away && !matches!(self.to, To::Screen(_)) => Ok(()),
+            Err(_) if self.is_disconnected && !matches!(self.to, Destination::Screen(_)) => Ok(()),
             Err(_) => {
-                self.is_away = true;
+                self.is_disconnected = true;
                 self.draw()
             }
         }
     }
 
-    fn tell_agent(&mut self, text: &str, fencing: &[FenceEvent]) {
-        let Some(agent) = &self.asked.agent else { return };
+    fn notify_agent(&mut self, text: &str, fencing: &[FenceEvent]) {
+        let Some(agent) = &self.config.agent else { return };
         let Ok(cib) = Cib::parse(text) else { return };
         if let Some(last) = &self.last {
-            let recipient = self.asked.recipient.as_deref().unwrap_or_default();
+            let recipient = self.config.recipient.as_deref().unwrap_or_default();
             let mut ended = operations::ended(last, &cib);
-            if self.asked.watch_fencing {
+            if self.config.watch_fencing {
                 ended.extend(operations::fenced(&self.last_fencing, fencing));
             }
-            ended.iter().for_each(|operation| operation.tell(agent, recipient));
+            ended.iter().for_each(|operation| operation.notify(agent, recipient));
         }
         self.last = Some(cib);
     }
 
     fn draw(&mut self) -> Result<(), Problem> {
-        let away = match self.last_text.is_empty() {
+        let notice = match self.last_text.is_empty() {
             true => NOT_YET,
             false => LOST,
         };
         match &mut self.to {
-            To::Screen(screen) if self.choosing => screen.draw(&keys::help(&self.asked)),
-            // What was last known stays below.
-            To::Screen(screen) if self.is_away => screen.draw(&format!("{away}\n\n{}", self.shown)),
-            To::Screen(screen) => screen.draw(&self.shown),
-            To::Lines if self.is_away => say!("{away}\n"),
-            To::Lines => say!("{}", self.shown),
-            To::File if !self.is_away => write(&self.asked, &self.shown)?,
-            To::File | To::Nobody => {}
+            Destination::Screen(screen) if self.choosing => screen.draw(&keys::help(&self.config)),
+            // The last known status stays below the message.
+            Destination::Screen(screen) if self.is_disconnected => {
+                screen.draw(&format!("{notice}\n\n{}", self.shown))
+            }
+            Destination::Screen(screen) => screen.draw(&self.shown),
+            Destination::Lines if self.is_disconnected => say!("{notice}\n"),
+            Destination::Lines => say!("{}", self.shown),
+            Destination::File if !self.is_disconnected => write(&self.config, &self.shown)?,
+            Destination::File | Destination::AgentOnly => {}
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
-//! Operations that have ended, for a program that wants to hear of them (`--external-agent`, as
-//! ocf:pacemaker:ClusterMon uses it).
+//! Finds the operations that have ended, and runs the program of `--external-agent` for each. ocf:pacemaker:ClusterMon
+//! uses this.
 
 use rhapsody_api::core::{FenceEvent, FenceState};
 use rhapsody_cib::{Cib, Element};
@@ -17,7 +17,7 @@ pub struct Ended {
     status: i32,
 }
 
-/// By node and id of the operation: what it was and how it ended.
+/// Maps each operation's node and id to its element, and to a string that identifies the call and its result.
 fn operations(cib: &Cib) -> BTreeMap<(String, String), (String, Element)> {
     let mut all = BTreeMap::new();
     for state in cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state")) {
@@ -38,17 +38,17 @@ pub fn ended(old: &Cib, new: &Cib) -> Vec<Ended> {
     let now = operations(new);
     let mut all: Vec<(&str, Element)> =
         now.iter().filter(is_new).map(|((node, _), (_, operation))| (node.as_str(), *operation)).collect();
-    // In the order in which each node was told to do it.
+    // Sort by call id, which is the order in which each node received the operations.
     all.sort_by_key(|(_, operation)| {
         new.attr(*operation, "call-id").and_then(|call| call.parse::<i64>().ok())
     });
     all.into_iter().filter_map(|(node, operation)| read(new, node, operation)).collect()
 }
 
-/// Fencings that have ended since, under the name that such programs know them by.
+/// Returns the fence actions that have ended since `old`, under the task name that external agents expect.
 pub fn fenced(old: &[FenceEvent], new: &[FenceEvent]) -> Vec<Ended> {
     let ended = new.iter().rev().filter(|event| event.state != FenceState::Pending && !old.contains(event));
-    let told = |event: &FenceEvent| Ended {
+    let to_ended = |event: &FenceEvent| Ended {
         node: event.target.clone(),
         resource: String::new(),
         task: "st_notify_fence".to_owned(),
@@ -56,14 +56,14 @@ pub fn fenced(old: &[FenceEvent], new: &[FenceEvent]) -> Vec<Ended> {
         target_rc: 0,
         status: 0,
     };
-    ended.map(told).collect()
+    ended.map(to_ended).collect()
 }
 
-/// `None` for what has only begun, and for a probe that found nothing, as it should.
+/// Returns `None` for a pending operation, and for a probe that found the resource stopped as expected.
 fn read(cib: &Cib, node: &str, operation: Element) -> Option<Ended> {
     let number = |name| cib.attr(operation, name).and_then(|text| text.parse::<i32>().ok());
     let (rc, status) = (number("rc-code")?, number("op-status")?);
-    // transition-key: action:transition:expected exit code:who
+    // The format of transition-key is `action:transition:expected exit code:UUID`.
     let expected = cib.attr(operation, "transition-key")?.split(':').nth(2)?.parse().ok()?;
     if status < 0 || (status == 0 && rc == 7 && expected == 7) {
         return None;
@@ -89,8 +89,8 @@ impl Ended {
         }
     }
 
-    /// Runs the agent, which is not waited for.
-    pub fn tell(&self, agent: &str, recipient: &str) {
+    /// Starts the external agent without waiting for it.
+    pub fn notify(&self, agent: &str, recipient: &str) {
         let started = Command::new(agent)
             .env("CRM_notify_recipient", recipient)
             .env("CRM_notify_node", &self.node)
@@ -103,7 +103,7 @@ impl Ended {
             .stdin(Stdio::null())
             .spawn();
         match started {
-            // Somebody must take note of its end.
+            // A thread reaps the child.
             Ok(mut child) => drop(std::thread::spawn(move || child.wait())),
             Err(error) => eprintln!("crm_mon: cannot run {agent}: {error}"),
         }
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_has_ended_since_is_told() {
+    fn only_newly_ended_operations_are_reported() {
         let old = cib(&operation("start", 3, 0, 0, 0));
         assert!(ended(&old, &old).is_empty());
         assert!(ended(&old, &cib(&operation("stop", -1, 193, -1, 0))).is_empty(), "it has only begun");
@@ -139,7 +139,7 @@ mod tests {
             "nothing is there, as expected"
         );
         let found = ended(&old, &cib(&operation("monitor", 4, 7, 0, 0)));
-        let Some(one) = found.first() else { panic!("a failure is news") };
+        let Some(one) = found.first() else { panic!("the failure was not reported") };
         assert_eq!(
             (one.resource.as_str(), one.task.as_str(), one.description()),
             ("a_b", "monitor", "Not running")
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fencing_is_told_once_at_its_end() {
+    fn a_fence_action_is_reported_once_when_it_ends() {
         let history = |state| [FenceEvent { target: "n2".into(), state, ..FenceEvent::default() }];
         let (pending, failed) = (history(FenceState::Pending), history(FenceState::Failed));
         assert!(fenced(&[], &pending).is_empty() && fenced(&failed, &failed).is_empty());

@@ -1,4 +1,5 @@
-//! A terminal of its own for a while: keys come at once, and what was on it comes back at the end.
+//! crm_mon's full-screen display. It uses raw mode and the alternate screen, and restores the terminal when it is
+//! dropped.
 
 use crate::compat::exit::{Exit, Problem};
 use crossterm::cursor::{Hide, MoveTo, Show};
@@ -17,9 +18,9 @@ impl Screen {
         enter().map(Screen)
     }
 
-    /// As much as fits.
+    /// Draws as much of `text` as fits on the screen.
     pub fn draw(&mut self, text: &str) {
-        // Some terminals do not know their size.
+        // Some terminals do not report their size.
         let size = terminal::window_size().ok().filter(|size| size.rows > 0 && size.columns > 0);
         let (rows, columns) = size.map_or((24, 80), |size| (size.rows.into(), size.columns.into()));
         put(&fitted(text, rows, columns));
@@ -57,7 +58,8 @@ fn put(text: &str) {
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
 }
 
-/// Drawn over what is there, so that it does not flicker.
+/// Returns the text and escape sequences for one frame. It overwrites the previous frame without clearing it, to avoid
+/// flicker.
 fn fitted(text: &str, rows: usize, columns: usize) -> String {
     let mut drawn = HOME.to_string();
     let lines: Vec<(String, usize)> = text.lines().map(expanded).collect();
@@ -80,8 +82,8 @@ fn fitted(text: &str, rows: usize, columns: usize) -> String {
     format!("{drawn}{CLEAR_BELOW}")
 }
 
-/// The line with blanks for tabs, and its width without colours. A terminal only moves on at a tab: what
-/// was there before would stay to be seen.
+/// Returns the line with tabs expanded to spaces, and its width without colour codes. A tab only moves the cursor, so
+/// it would leave the previous frame visible.
 fn expanded(line: &str) -> (String, usize) {
     let (mut text, mut width, mut in_colour) = (String::new(), 0, false);
     for c in line.chars() {
@@ -115,13 +117,13 @@ mod tests {
     }
 
     #[test]
-    fn tabs_leave_nothing_under_them() {
+    fn tabs_are_expanded_to_spaces() {
         assert_eq!(expanded("\x1b[32m* a\tb\x1b[0m"), ("\x1b[32m* a     b\x1b[0m".to_owned(), 9));
         assert_eq!(lines("12345678\tb", 3, 80), ["12345678        b"]);
     }
 
     #[test]
-    fn what_does_not_fit_is_counted() {
+    fn lines_that_do_not_fit_are_counted() {
         assert_eq!(lines("a\nb\nc", 3, 80), ["a", "b", "c"]);
         assert_eq!(lines("a\nb\nc\nd", 3, 80), ["a", "b", "... 2 more lines"]);
         assert_eq!(lines("a\n1234567890\nc", 3, 5), ["a", "... 2 more lines"]);
