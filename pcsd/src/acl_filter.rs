@@ -11,7 +11,7 @@ pub fn of(app: &App, user: &User, cib: Cib) -> Option<Cib> {
     by_acls(app, user, None, cib)
 }
 
-/// The same for an earlier CIB, by the ACLs of `now` and not its own.
+/// Like [`of`] for an earlier CIB, but filters by the ACLs of the current CIB `now` instead of its own.
 pub fn of_earlier(app: &App, user: &User, now: &Cib, earlier: Cib) -> Option<Cib> {
     by_acls(app, user, Some(now), earlier)
 }
@@ -44,7 +44,7 @@ fn permitted(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib
     }
     let groups = user.groups(&app.paths);
     let mut seen = acl::visible_by(acls, &cib, Who { user: &user.name, groups: &groups })?;
-    // Versions are no secret, and a change has to say what it was made from.
+    // The version is not secret, and a client needs it to name the base of a change.
     let root = seen.root();
     for (name, value) in cib.attrs(cib.root()) {
         seen.set_attr(root, name, value);

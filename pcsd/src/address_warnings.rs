@@ -10,12 +10,12 @@ use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// A name server that is down delays the status only once in this time.
+/// How long a lookup is cached, so that a name server that is down delays the status only once in this time.
 const LOOKUP_PERIOD: Duration = Duration::from_secs(60);
 
 type Lookup = (Instant, Vec<(String, IpAddr)>);
 
-/// This blocks. Names are looked up only while this node sees no other.
+/// Returns all address warnings. Blocks on name lookups, which it does only while at most one node is online.
 pub fn all(app: &App, cib: &Cib, status: &Status) -> Vec<Warning> {
     let conflicts = ServiceAddresses::only_in(cib, &Cib::empty()).literal_conflicts(&app.paths).into_iter();
     let mut warnings: Vec<Warning> =

@@ -1,4 +1,5 @@
-//! What every route does first: it finds out who calls, and only then reads a body of bounded size and time.
+//! Admission of requests. Every route authenticates the caller first, and only then reads the body, with limits on its
+//! size and time.
 
 use crate::app::App;
 use crate::auth::{User, api_tokens, cookies, pcs_users};
@@ -12,16 +13,16 @@ use tokio::sync::OwnedSemaphorePermit;
 
 /// The longest body of a login, or of a user who may only read.
 const SHORT_BYTES_MAX: usize = 64 << 10;
-/// The highest [`cost`] of such a body: many of them wait at a time.
+/// The highest [`cost`] of a short body. It is low because many such bodies can be in memory at once.
 const SHORT_COST_MAX: usize = 128 << 10;
-/// A long request that takes longer than this makes room for the next.
+/// After this time a large request releases its memory permit, even if it is still running.
 const ROOM_TIME: Duration = Duration::from_secs(60);
 
 pub fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }
 
-/// The Bearer token, or else that of pcs's cookie.
+/// Returns the Bearer token, or else the token in pcs's cookie.
 pub fn token(headers: &HeaderMap) -> Option<&str> {
     let credentials = header_text(headers, header::AUTHORIZATION).and_then(|value| value.split_once(' '));
     let bearer = credentials.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
@@ -53,7 +54,7 @@ pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option
     Some(owner.acting_as(cookies.user, cookies.groups()))
 }
 
-/// A long body's share of memory. Long bodies, and what is made of them, are in memory one after the other.
+/// A permit to hold a large body in memory. It limits the total size of large bodies, and of the data parsed from them.
 pub struct Room(Option<OwnedSemaphorePermit>);
 
 impl Room {
@@ -67,7 +68,7 @@ impl Room {
     }
 }
 
-/// The error is an HTTP status and its reason.
+/// Reads the body within the caller's limits. The error is an HTTP status and its reason.
 pub async fn read_body(
     app: &App,
     user: Option<&User>,

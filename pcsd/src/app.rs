@@ -1,4 +1,4 @@
-//! What one running pcsd holds; shared by all requests.
+//! The state of a running pcsd, which all requests share.
 
 use crate::auth::{Logins, api_tokens::ApiTokens, refusals::Refusals, tokens::Tokens};
 use crate::commands::cluster_lock;
@@ -19,7 +19,7 @@ use tokio::sync::Semaphore;
 pub struct App {
     pub paths: Paths,
     pub settings: Settings,
-    /// Name of this host, as `uname -n` says.
+    /// The name of this host, as from `uname -n`.
     pub host: String,
     pub tls: Tls,
     pub tokens: Tokens,
@@ -31,19 +31,19 @@ pub struct App {
     pub peers: Peers,
     pub engines: Engines,
     pub tasks: Tasks,
-    /// Long answers that are being sent.
+    /// The large responses that are being sent.
     pub outbox: Arc<Outbox>,
-    /// For long requests and what is made of them, in KiB.
+    /// The memory budget for large requests and the data parsed from them, in KiB.
     pub room: Arc<Semaphore>,
     pub request_limits: RequestLimits,
     /// This node's part of the cluster lock.
     pub lease: cluster_lock::Lease,
-    /// Changes of the configuration that lost a race are made one after the other.
+    /// Serializes the retries of configuration changes that conflicted with another change.
     pub changes: Arc<tokio::sync::Mutex<()>>,
     pub refusals: Refusals,
     pub status: crate::status::Cache,
     pub readiness: crate::commands::readiness::Cache,
-    /// Agents of this host and what they say about themselves.
+    /// The agents installed on this host, and their metadata.
     pub agents: Arc<rhapsody_agents_run::installed::Installed>,
 }
 
@@ -55,7 +55,7 @@ impl App {
 
     pub fn new(paths: Paths, settings: Settings) -> anyhow::Result<Arc<App>> {
         rhapsody_host::format::check_directories(&paths)?;
-        // Keys, tokens and hashes: nobody else even sees their names.
+        // This directory holds keys, tokens and hashes, so other users may not even list it.
         let own = paths.pcsd("");
         std::fs::DirBuilder::new()
             .recursive(true)
@@ -63,7 +63,7 @@ impl App {
             .create(&own)
             .and_then(|()| std::fs::set_permissions(&own, std::fs::Permissions::from_mode(0o700)))
             .with_context(|| format!("cannot make {}", own.display()))?;
-        // So are the logs not for everybody: agents tell much.
+        // The logs are not world-readable either, because the output of agents may be sensitive.
         let logs = paths.log();
         std::fs::create_dir_all(&logs)
             .and_then(|()| std::fs::set_permissions(&logs, std::fs::Permissions::from_mode(0o750)))

@@ -1,5 +1,5 @@
-//! The tarball of `config backup`: the files that make this host a node, in pcs's format (version 1,
-//! bzip2), so that a backup of the one can be restored by the other.
+//! The tarball of `config backup`, with the files that make this host a node. It has pcs's format (version 1, bzip2),
+//! so that each program can restore the other's backups.
 
 use crate::app::App;
 use crate::auth::accounts;
@@ -12,17 +12,16 @@ use rhapsody_rest::secrets::SecretName;
 use std::collections::BTreeMap;
 use std::io::Read;
 
-/// Of the layout of the tarball; it stands in its `version.txt`.
+/// The version of the tarball's layout, which is recorded in its `version.txt`.
 const VERSION: u64 = 1;
-/// All files together; a tarball that unpacks to more is no backup.
+/// The limit for the unpacked size of a tarball.
 const BYTES_MAX: u64 = 256 << 20;
 const UIDGID: &str = "uidgid.d/";
 const SECRETS: &str = "secrets/";
-/// Names in the tarball.
 const CIB: &str = "cib.xml";
 const CONF: &str = "corosync.conf";
 
-/// Whether a backup without this file is none.
+/// A file in the tarball. A backup that lacks a `required` one is refused.
 struct Item {
     name: &'static str,
     required: bool,
@@ -37,16 +36,16 @@ const ITEMS: &[Item] = &[
     Item { name: "pcs_settings.conf", required: false, target: Some(Target::Settings) },
 ];
 
-/// What a tarball held; names that mean nothing here are left out.
+/// The contents of a tarball. Unknown files are ignored.
 #[derive(Debug, Default)]
 pub struct Backup {
     files: BTreeMap<&'static str, Vec<u8>>,
-    /// Files of uidgid.d by their name there.
+    /// The files of uidgid.d, by file name.
     uidgid: BTreeMap<String, Vec<u8>>,
     secrets: BTreeMap<SecretName, String>,
 }
 
-/// This host's files.
+/// Packs this host's files into a tarball.
 pub fn make(app: &App) -> anyhow::Result<Vec<u8>> {
     let mut tar = Tar::new();
     tar.add("version.txt", VERSION.to_string().as_bytes(), 0o644)?;
@@ -80,9 +79,9 @@ pub fn make(app: &App) -> anyhow::Result<Vec<u8>> {
 }
 
 fn uidgid_files(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
-    let folder = paths.corosync_uidgid();
+    let directory = paths.corosync_uidgid();
     let mut found = BTreeMap::new();
-    for entry in std::fs::read_dir(&folder).into_iter().flatten().flatten() {
+    for entry in std::fs::read_dir(&directory).into_iter().flatten().flatten() {
         if let (Ok(name), true) = (entry.file_name().into_string(), entry.path().is_file()) {
             let bytes = std::fs::read(entry.path())
                 .with_context(|| format!("cannot read {}", entry.path().display()))?;
@@ -96,7 +95,7 @@ fn uidgid_files(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
 pub enum Scope {
     /// All nodes go back to the backup.
     Cluster,
-    /// One node is repaired. Anything newer on another node replaces what it gets.
+    /// One node is repaired. Newer data on another node will replace the restored data.
     Node,
 }
 
@@ -159,7 +158,7 @@ impl Backup {
             Some(version) if version > VERSION => {
                 bail!("the backup has version {version}, this program reads versions up to {VERSION}")
             }
-            // Written before there was a version.
+            // Old backups have no version.
             Some(_) | None => {}
         }
         crate::corosync::check(&self.corosync_conf())?;
@@ -179,7 +178,7 @@ impl Backup {
         self.text(CIB)
     }
 
-    /// Puts the files in place on this host. The membership comes last: it makes the host a node.
+    /// Writes the files on this host. corosync.conf comes last, because it makes the host a node.
     pub fn restore(&self, app: &App, scope: Scope) -> anyhow::Result<()> {
         if app.engine().is_running() {
             bail!("the cluster is running on this node, stop it in order to restore the configuration");
@@ -211,7 +210,7 @@ impl Backup {
     }
 }
 
-/// A tarball in the making, packed with bzip2.
+/// A builder for a tarball that is compressed with bzip2.
 pub struct Tar(tar::Builder<bzip2::write::BzEncoder<Vec<u8>>>);
 
 impl Tar {
@@ -224,7 +223,7 @@ impl Tar {
         header.set_size(bytes.len() as u64);
         header.set_mode(mode);
         header.set_mtime(rhapsody_host::unix_seconds());
-        // Whoever unpacks it by hand finds the owners that the files need.
+        // Record the owners that the files need, in case the tarball is unpacked manually.
         let (uid, gid) = match name {
             CIB => accounts::user_ids(crate::auth::SUPERUSER).unwrap_or((0, 0)),
             _ => (0, 0),
@@ -279,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_node_could_be_started_from_is_refused() {
+    fn incomplete_and_invalid_backups_are_refused() {
         assert_eq!(refused(b""), "the tarball is empty");
         assert!(refused(b"hello").contains("the file is not a tarball"));
         assert_eq!(refused(&tarball(&[])), "missing files in backup: cib.xml, corosync.conf");

@@ -20,15 +20,15 @@ pub struct Instance {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct File {
-    /// Without a folder; there may be no key.
+    /// The file name without a directory. It is `None` if the instance has no key.
     #[serde(default)]
     pub name: Option<String>,
-    /// Text of a configuration, base64 of a key.
+    /// The text of a configuration, or a key in base64.
     #[serde(default)]
     pub data: Option<String>,
 }
 
-/// A name that stays in the folder.
+/// Refuses a file name that is hidden or could point outside booth's directory.
 pub fn check_name(name: &str) -> anyhow::Result<()> {
     if name.is_empty() || name.starts_with('.') || name.contains(|c: char| c == '/' || c.is_control()) {
         bail!("'{name}' is no name of a file of booth");
@@ -71,7 +71,7 @@ pub fn tickets_by_instance(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec
     Ok(all)
 }
 
-/// The file in booth's folder that a configuration names as its key; one elsewhere is not ours.
+/// Returns the file name of the configuration's key. A key outside booth's directory is ignored.
 fn key_name(conf: &str) -> anyhow::Result<Option<String>> {
     let conf = BoothConf::parse(conf).map_err(|error| anyhow!("unexpected line: {}", error.0))?;
     let path = conf.get("authfile").map(|path| Path::new(path).to_owned());
@@ -79,7 +79,7 @@ fn key_name(conf: &str) -> anyhow::Result<Option<String>> {
     Ok(path.file_name().map(|name| name.to_string_lossy().into_owned()))
 }
 
-/// Replaces the files of an instance; the key first, for the configuration names it.
+/// Replaces the files of an instance. The key is written first, because the configuration refers to it.
 pub fn write(paths: &Paths, instance: &Instance) -> anyhow::Result<()> {
     let (Some(name), Some(text)) = (&instance.config.name, &instance.config.data) else {
         bail!("the configuration of booth is missing");
@@ -104,8 +104,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_instance_goes_from_host_to_host_and_never_out_of_its_folder() {
-        let (one, two) = (crate::testing::folder("booth-1"), crate::testing::folder("booth-2"));
+    fn an_instance_is_copied_and_names_outside_the_directory_are_refused() {
+        let (one, two) = (crate::testing::directory("booth-1"), crate::testing::directory("booth-2"));
         let (one, two) = (Paths::below(&one), Paths::below(&two));
         assert_eq!(read(&one, "booth").unwrap(), None);
         std::fs::create_dir_all(one.booth()).unwrap();

@@ -1,4 +1,4 @@
-//! The files that make this host a node of a cluster: keys, corosync.conf, and our own state.
+//! The files that make this host a node of a cluster: keys, corosync.conf, and Rhapsody's state.
 
 use crate::app::App;
 use crate::auth::accounts;
@@ -10,10 +10,10 @@ use rhapsody_host::files;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-/// Old corosync.conf files kept beside the new one.
+/// How many old corosync.conf files are kept in the directory of the current one.
 const BACKUPS_MAX: usize = 50;
 
-/// What other hosts may put here.
+/// A file that other hosts may write on this one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Target<'a> {
     CorosyncAuthkey,
@@ -24,11 +24,11 @@ pub enum Target<'a> {
     Booth { name: &'a str, is_key: bool },
 }
 
-/// What a new file may take the place of.
+/// Selects which existing file a new one may overwrite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Over {
     Nothing,
-    /// An older one, where files of its kind say how new they are.
+    /// Only an older file, for the kinds of file that have a version.
     Older,
     Anything,
 }
@@ -64,7 +64,7 @@ impl Target<'_> {
         }
     }
 
-    /// Writes the file; pcs's code for what happened, and a message.
+    /// Writes the file. Returns pcs's result code and a message.
     pub fn put(self, app: &App, bytes: &[u8], over: Over) -> (&'static str, String) {
         match self.try_put(app, bytes, over) {
             Ok(code) => (code, String::new()),
@@ -81,14 +81,14 @@ impl Target<'_> {
             files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
         match &current {
             Some(current) if current == bytes => return Ok("same_content"),
-            // A new cluster's membership: pcs's client does not say that it means to rewrite it.
+            // corosync.conf is exempt: pcs's client does not request a rewrite when it sets up a new cluster.
             Some(_) if over == Over::Nothing && self != Target::CorosyncConf => return Ok("conflict"),
             Some(current) if over == Over::Older && !self.is_newer(bytes, current) => return Ok("conflict"),
             _ => {}
         }
         if self == Target::CorosyncConf {
             crate::corosync::check(&String::from_utf8_lossy(bytes))?;
-            // The cluster records its engine before it exists.
+            // Record the engine before corosync.conf makes this host a node.
             app.engines.record_current()?;
         }
         let mode = if self == Target::CorosyncConf { conf_mode(bytes) } else { self.mode() };
@@ -107,13 +107,13 @@ fn conf_mode(text: &[u8]) -> u32 {
     Conf::parse(&String::from_utf8_lossy(text)).map_or(0o644, |conf| conf.file_mode())
 }
 
-/// Completes a host that has received its first corosync.conf.
+/// Finishes the setup of a host that has received its first corosync.conf.
 fn join(app: &App) -> anyhow::Result<()> {
     app.api_tokens.synchronize_again();
     copy_key_to_keyfile(app)
 }
 
-/// A new node receives the key before the corosync.conf that says where the key belongs.
+/// Copies the key to the configured `keyfile`. A new node receives the key before the corosync.conf with that path.
 fn copy_key_to_keyfile(app: &App) -> anyhow::Result<()> {
     let (received, keyfile) = (app.paths.corosync_authkey(), Target::CorosyncAuthkey.path(app));
     if keyfile.exists() {
@@ -137,10 +137,11 @@ fn give_to_hacluster(path: &Path) {
     }
 }
 
-/// Why a file that is only to replace an older one was not taken.
+/// The error when the current file is at least as new as the one that should replace it.
 pub const NOT_NEWER: &str = "corosync.conf was changed concurrently on this node; retry the command";
 
-/// Replaces corosync.conf, keeping the old one as `corosync.conf.UNIXTIME`. `if_newer`: only an older one.
+/// Replaces corosync.conf, and keeps the old one as `corosync.conf.UNIXTIME`. With `if_newer`, it fails unless the new
+/// file has a higher `config_version`.
 pub fn replace_corosync_conf(app: &App, text: &str, if_newer: bool) -> anyhow::Result<()> {
     static REPLACING: Mutex<()> = Mutex::new(());
     let _replacing = REPLACING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -169,7 +170,8 @@ pub fn replace_corosync_conf(app: &App, text: &str, if_newer: bool) -> anyhow::R
     if is_first { join(app) } else { Ok(()) }
 }
 
-/// Tells the next start of the core which corosync.conf a command has made; `None`: hands have.
+/// Records, for the next start of the core, the corosync.conf that a command has produced. `None` means that the file
+/// was edited manually.
 pub fn note_changed(app: &App, text: Option<&str>) -> anyhow::Result<()> {
     let path = app.paths.corosync_conf_changed();
     let noted = match text {
@@ -180,8 +182,8 @@ pub fn note_changed(app: &App, text: Option<&str>) -> anyhow::Result<()> {
 }
 
 fn drop_old_backups(path: &Path) {
-    let Some(folder) = path.parent() else { return };
-    let Ok(entries) = std::fs::read_dir(folder) else { return };
+    let Some(directory) = path.parent() else { return };
+    let Ok(entries) = std::fs::read_dir(directory) else { return };
     let mut backups: Vec<(u64, PathBuf)> = entries
         .flatten()
         .filter_map(|entry| {
@@ -197,10 +199,10 @@ fn drop_old_backups(path: &Path) {
     }
 }
 
-/// Everything that makes this host a node, and all state of the cluster; the core must be stopped.
-/// Hosts, tokens and users of pcsd stay.
+/// Removes everything that makes this host a node, and all state of the cluster. The core must be stopped. pcsd keeps
+/// its known hosts, tokens and users.
 pub async fn remove_all(app: &App) -> anyhow::Result<()> {
-    // First what would bring it back.
+    // Disable the engine first, so that it does not start again at boot.
     let engine = app.engine();
     engine.set_enabled(false).await?;
     engine.erase()?;
@@ -221,19 +223,19 @@ pub fn cluster_name(app: &App) -> Option<String> {
     crate::corosync::membership(app).map(|membership| membership.cluster_name)
 }
 
-/// This host among the [nodes](node_names).
+/// Returns this host's name in the [node list](node_names), or its host name if that is not known.
 pub fn own_name(app: &App) -> String {
     let known = std::fs::read_to_string(app.paths.node_name()).ok();
     known.filter(|name| node_names(app).contains(name)).unwrap_or_else(|| app.host.clone())
 }
 
-/// The other [nodes](node_names).
+/// Returns the names of the other [nodes](node_names).
 pub fn other_names(app: &App) -> Vec<String> {
     let own = own_name(app);
     node_names(app).into_iter().filter(|name| *name != own).collect()
 }
 
-/// Names of the nodes of this host's cluster; none outside of one.
+/// Returns the names of the nodes of this host's cluster. The list is empty outside a cluster.
 pub fn node_names(app: &App) -> Vec<String> {
     let membership = crate::corosync::membership(app).unwrap_or_default();
     membership.nodes.into_iter().map(|node| node.name).filter(|name| !name.is_empty()).collect()

@@ -10,15 +10,15 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, watch};
 
-/// Local connections of root.
+/// The most local connections of root.
 const ROOT_MAX: usize = 512;
-/// Of another local user, and of all of them.
+/// The most local connections of one other user, and of all other users together.
 const USER_MAX: usize = 64;
 const USERS_MAX: usize = 256;
 /// How long the addresses of the nodes are cached.
-const NODES_KNOWN: Duration = Duration::from_secs(5);
+const NODES_CACHE_TIME: Duration = Duration::from_secs(5);
 
-/// What a quota applies to.
+/// The origin of a connection, to which a quota applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Source {
     Node(IpAddr),
@@ -26,7 +26,8 @@ pub enum Source {
     User(u32),
 }
 
-/// A host has a whole IPv6 network of addresses to come from, and a local user all of 127.0.0.0/8.
+/// Maps an address to the network that counts as one source. A host can use a whole IPv6 /64, and a local user all of
+/// 127.0.0.0/8.
 pub fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & !((1 << 64) - 1)).into(),
@@ -39,7 +40,7 @@ pub fn network(address: IpAddr) -> IpAddr {
 pub struct Slots {
     taken: Mutex<HashMap<Source, usize>>,
     last: AtomicU64,
-    /// Connections from the addresses of nodes that may be anybody's, the oldest first.
+    /// The connections from nodes' addresses that have not shown a node's token, the oldest first.
     unproven: Mutex<BTreeMap<u64, (Source, Arc<Notify>)>>,
     total: watch::Sender<usize>,
     nodes: Mutex<Option<(Instant, BTreeSet<IpAddr>)>>,
@@ -51,7 +52,7 @@ pub struct Slot {
     source: Source,
     number: u64,
     released: AtomicBool,
-    /// Ends its connection.
+    /// Closes the slot's connection when notified.
     pub cut: Arc<Notify>,
 }
 
@@ -61,7 +62,7 @@ impl Slot {
         self.slots.unproven().remove(&self.number);
     }
 
-    /// Frees the slot, also for a connection that stays open under another limit.
+    /// Frees the slot. The connection may stay open under another limit.
     pub fn release(&self) {
         if self.released.swap(true, Ordering::Relaxed) {
             return;
@@ -134,7 +135,7 @@ impl Slots {
     fn is_node(&self, address: IpAddr, app: &App) -> bool {
         let mut nodes = self.nodes.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         match &*nodes {
-            Some((at, known)) if at.elapsed() < NODES_KNOWN => known.contains(&address),
+            Some((at, known)) if at.elapsed() < NODES_CACHE_TIME => known.contains(&address),
             _ => {
                 let known = addresses_of_nodes(app);
                 let found = known.contains(&address);
@@ -155,7 +156,7 @@ impl Drop for Slot {
     }
 }
 
-/// Only literal addresses; nodes that are listed by name share the quota of all hosts.
+/// Returns the nodes' literal addresses. Nodes that are listed by name share the quota of all hosts.
 fn addresses_of_nodes(app: &App) -> BTreeSet<IpAddr> {
     let of_links =
         corosync::membership(app).unwrap_or_default().nodes.into_iter().flat_map(|node| node.addresses);

@@ -1,4 +1,4 @@
-//! What pcsd needs to know from this host's corosync.conf.
+//! Reads and validates this host's corosync.conf.
 
 use crate::app::App;
 use anyhow::bail;
@@ -20,14 +20,14 @@ pub struct Node {
     pub addresses: Vec<String>,
 }
 
-/// This host's corosync.conf as it is in force: with the nodes that were found, where it lists none.
+/// Returns this host's effective corosync.conf. If the file lists no nodes, the discovered ones are added.
 pub fn text(paths: &Paths) -> std::io::Result<Option<String>> {
     let Some(written) = read(paths.corosync_conf())? else { return Ok(None) };
     let found = read(paths.found_nodes())?;
     Ok(Some(rhapsody_conf::in_force(written, found.as_deref())))
 }
 
-/// Whether the file itself, without what was found, lists no nodes.
+/// Whether the file relies on node discovery instead of listing its nodes.
 pub fn leaves_nodes_to_be_found(paths: &Paths) -> bool {
     let written = read(paths.corosync_conf()).ok().flatten().and_then(|text| Conf::parse(&text).ok());
     written.is_some_and(|conf| !conf.searches().is_empty())
@@ -37,7 +37,7 @@ fn read(path: PathBuf) -> std::io::Result<Option<String>> {
     input::optional_file(path, Kind::Settings)
 }
 
-/// Of this host; `None` where there is no readable corosync.conf.
+/// Returns this host's cluster, or `None` if there is no readable corosync.conf.
 pub fn membership(app: &App) -> Option<Membership> {
     let conf = Conf::parse(&text(&app.paths).ok()??).ok()?;
     let settings = conf.settings();
@@ -48,7 +48,7 @@ pub fn membership(app: &App) -> Option<Membership> {
     Some(Membership { cluster_name: settings.cluster_name.unwrap_or_default(), nodes: nodes.collect() })
 }
 
-/// Refuses what no node could start from.
+/// Refuses a file from which no node could start.
 pub fn check(text: &str) -> anyhow::Result<()> {
     let conf = match Conf::parse(text) {
         Ok(conf) => conf,

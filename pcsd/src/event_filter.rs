@@ -1,4 +1,4 @@
-//! Decides who may read events, and removes secrets from them.
+//! Authorizes the reading of events, and removes secrets from them.
 
 use crate::acl_filter;
 use crate::commands::{Ctx, Done, cib};
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 pub struct EventFilter(BTreeSet<String>);
 
 impl EventFilter {
-    /// Events cover the whole CIB, so this fails if the ACLs hide a part of it.
+    /// Builds the user's filter. Events cover the whole CIB, so this fails if the ACLs hide a part of it.
     pub async fn for_user(ctx: &Ctx) -> Done<EventFilter> {
         if ctx.user.is_superuser() {
             return Ok(EventFilter::default());
@@ -42,8 +42,8 @@ impl EventFilter {
     }
 }
 
-/// Masks the value of a secret node attribute, for every user: events end up in other systems' logs. It goes by the
-/// attribute's name, so it also covers values that the CIB no longer has. Returns whether the event changed.
+/// Masks the value of a secret node attribute for every user, because events end up in other systems' logs. It decides
+/// by the attribute's name, so it also covers values that have left the CIB. Returns whether the event changed.
 pub fn mask_attribute(event: &mut Event) -> bool {
     let EventData::Attribute { node, name, value: Some(value), .. } = event.data() else { return false };
     let shown = masked(&name, &value);

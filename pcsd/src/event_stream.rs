@@ -1,4 +1,4 @@
-//! Sends a stream of events on a connection that hyper has given up.
+//! Sends a stream of events on a connection that was taken over from hyper.
 //!
 //! hyper keeps buffers for the next request, which would be most of an idle listener's memory. Such a stream ends
 //! with its connection, so it needs neither those nor any framing.
@@ -15,7 +15,7 @@ pub fn is_one(response: &Response<Body>) -> bool {
         .is_some_and(|value| value == crate::http::v1::events::CONTENT_TYPE)
 }
 
-/// Returns when the body ends or the client disconnects.
+/// Sends the response. Returns when the body ends or the client disconnects.
 pub async fn send(
     mut socket: impl AsyncRead + AsyncWrite + Unpin,
     response: Response<Body>,

@@ -1,4 +1,4 @@
-//! What this host is and has, in the words pcs's clients know.
+//! Describes this host's versions, capabilities and services in the format that pcs's clients expect.
 
 use crate::app::App;
 use crate::daemons::Daemon;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{IpAddr, UdpSocket};
 
-/// pcs's capability ids of what is really there; nothing else is claimed.
+/// The ids of pcs's capabilities that are implemented.
 pub const CAPABILITIES: &[&str] = &[
     "cluster.create",
     "cluster.destroy",
@@ -42,10 +42,10 @@ pub const CAPABILITIES: &[&str] = &[
     "status.pcmk.xml",
 ];
 
-/// Of a new cluster, at most this many addresses are looked up.
+/// The most addresses of a new cluster that are looked up.
 const LINKS_MAX: usize = 128;
 
-/// The programs whose part ours plays, in the versions it behaves as.
+/// The versions of the programs that Rhapsody is compatible with, which it reports as its own.
 const PCS: [u32; 3] = [0, 11, 5];
 const PACEMAKER: [u32; 3] = [2, 1, 5];
 const COROSYNC: [u32; 3] = [3, 1, 7];
@@ -65,9 +65,10 @@ pub fn versions() -> Value {
     })
 }
 
-/// `addresses`: those that the hosts of a new cluster shall have; this one says which it does not.
+/// Builds the response of `check_host`. `addresses` are those of a new cluster; the response lists the ones that this
+/// host lacks.
 pub async fn check_host(app: &App, addresses: &str) -> Value {
-    // The caller chooses them, and each lookup takes a thread.
+    // Limit the names, because the caller chooses them and each lookup takes a thread.
     let names: Vec<String> = addresses.split_whitespace().take(LINKS_MAX).map(str::to_owned).collect();
     let on_loopback = tokio::task::spawn_blocking(move || link_addresses::names_on_loopback(&names));
     let running = app.engine().is_running();
@@ -106,7 +107,7 @@ async fn service(app: &App, daemon: Daemon) -> Value {
     state
 }
 
-/// For each engine `true`, or why it cannot run here.
+/// Maps each engine to `true`, or to the reason why it cannot run here.
 fn engines(app: &App) -> Value {
     let state = |engine| {
         app.engines
@@ -120,13 +121,13 @@ fn engines(app: &App) -> Value {
         .collect()
 }
 
-/// Names are not looked up for this.
+/// Whether this is a literal address that this host does not have. Names are not looked up.
 fn is_elsewhere(address: &str) -> bool {
     let bound = address.parse::<IpAddr>().map(|address| UdpSocket::bind((address, 0)));
     matches!(bound, Ok(Err(error)) if error.kind() == ErrorKind::AddrNotAvailable)
 }
 
-/// A cluster was set up here once: its membership or its resources are on disk.
+/// Whether a cluster was set up on this host, so that its corosync.conf or its CIB is on disk.
 pub fn configuration_exists(app: &App) -> bool {
     let cib_exists = std::fs::read_dir(app.paths.cib()).is_ok_and(|mut entries| entries.next().is_some());
     app.paths.corosync_conf().exists() || cib_exists

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv6Addr};
 
-/// It does not ask DNS, which could delay the start.
+/// Collects the names and addresses without DNS, which could delay the start.
 pub fn all(host: &str) -> Vec<String> {
     let read = |path| std::fs::read_to_string(path).unwrap_or_default();
     let addresses = addresses(&read("/proc/net/fib_trie"), &read("/proc/net/if_inet6"));

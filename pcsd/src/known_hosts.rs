@@ -1,4 +1,4 @@
-//! Hosts this one can talk to, as all nodes of the cluster know them: of two files the newer one counts.
+//! The hosts that this one is authenticated to. All nodes share the file, and the newer of two versions wins.
 
 use anyhow::{Context, bail};
 use rhapsody_host::files;
@@ -9,7 +9,7 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
-/// pcs's order of two files: the version, then the text.
+/// Compares two files as pcs does: by version, then by the hash of the text.
 fn is_newer(file: &HostsFile, other: &HostsFile) -> bool {
     let rank = |file: &HostsFile| (file.data_version, rhapsody_tls::fingerprint(file.text().as_bytes()));
     rank(file) > rank(other)
@@ -25,7 +25,7 @@ impl KnownHosts {
         KnownHosts { path, changing: Mutex::new(()) }
     }
 
-    /// A damaged file is set aside, named in the log, and counts as empty.
+    /// Reads the file. A damaged one is set aside, named in the log, and counts as empty.
     pub fn load(&self) -> anyhow::Result<HostsFile> {
         match HostsFile::read(&self.path) {
             Err(error) if matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::UnexpectedEof) => {
@@ -62,7 +62,7 @@ impl KnownHosts {
         Ok(file)
     }
 
-    /// Takes a file from another node when it is newer; true when it is the one in use now.
+    /// Adopts a file from another node if it is newer. Returns whether that file is in use afterwards.
     ///
     /// Pins learned here are kept for hosts that the sender knows with the same token.
     pub fn accept(&self, mut file: HostsFile, force: bool) -> anyhow::Result<bool> {
@@ -86,13 +86,13 @@ impl KnownHosts {
         Ok(true)
     }
 
-    /// Remembers the certificate that a host showed at the first connection.
+    /// Pins the certificate that a host presented at the first connection.
     pub fn pin(&self, name: &str, token: &str, fingerprint: &str) {
         self.pin_if(name, fingerprint, |host| host.token == token && host.cert_sha256.is_none());
     }
 
-    /// Replaces the pin of a node that has proved its new certificate. Every node learns that by itself, so the
-    /// version stays.
+    /// Replaces the pin of a node that has proved its new certificate. The version stays the same, because every node
+    /// learns the pin by itself.
     pub fn repin(&self, name: &str, fingerprint: &str) {
         tracing::info!("{name} has a new certificate, {fingerprint}, and proved it with the cluster's key");
         self.pin_if(name, fingerprint, |host| host.cert_sha256.as_deref() != Some(fingerprint));
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn changes_raise_the_version_and_newer_files_win() {
-        let hosts = KnownHosts::new(crate::testing::folder("hosts").join("known-hosts"));
+        let hosts = KnownHosts::new(crate::testing::directory("hosts").join("known-hosts"));
         let one = hosts.change(|all| drop(all.insert("n1".into(), host("a", Some("p"))))).unwrap();
         assert_eq!(one.data_version, 1);
         assert_eq!(hosts.change(|_| ()).unwrap().data_version, 1);

@@ -9,7 +9,7 @@ pub struct Silence {
     pub ms: u64,
 }
 
-/// Empty if the engine does not measure it.
+/// Returns the silence of each link. The list is empty if the engine does not measure it.
 pub async fn all(app: &App) -> Vec<Silence> {
     if app.engine().capabilities().token_ring {
         return Vec::new();

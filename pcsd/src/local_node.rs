@@ -1,4 +1,4 @@
-//! This node's part of commands that run on many: start, stop, destroy, how it stands.
+//! This node's part of the commands that run on many nodes: start, stop, destroy and status.
 
 use crate::app::App;
 use crate::cluster_files;
@@ -7,15 +7,15 @@ use rhapsody_host::files;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// A core that does not leave in this time is not destroyed.
+/// If the core does not stop in this time, the destruction fails and nothing is removed.
 const DESTROY_STOP_TIME: Duration = Duration::from_secs(120);
 
 pub async fn start(app: &App) -> Result<(), String> {
     app.engine().start().await.map_err(|error| error.to_string())
 }
 
-/// A core that went away for an upgrade, or crashed, has left its resources running. Only a core can stop them.
-async fn return_to_what_was_left(app: &App) -> Result<(), String> {
+/// Starts the core if it left resources running after an upgrade or a crash. Only a core can stop them.
+async fn start_core_for_leftovers(app: &App) -> Result<(), String> {
     if app.engine().leftovers() == Leftovers::None {
         return Ok(());
     }
@@ -28,7 +28,7 @@ async fn return_to_what_was_left(app: &App) -> Result<(), String> {
 }
 
 pub async fn stop(app: &App) -> Result<(), String> {
-    return_to_what_was_left(app).await?;
+    start_core_for_leftovers(app).await?;
     app.engine().stop().await.map_err(|error| error.to_string())?;
     if app.engine().leftovers() == Leftovers::Interrupted {
         let text = "the cluster on this node was terminated before it stopped its resources, which may still be running; \
@@ -38,12 +38,13 @@ pub async fn stop(app: &App) -> Result<(), String> {
     Ok(())
 }
 
-/// The second half of a stop.
+/// Stops the membership layer, which is the second half of a stop.
 pub async fn stop_membership(app: &App) -> Result<(), String> {
     app.engine().stop_membership().await.map_err(|error| error.to_string())
 }
 
-/// Before it is removed from a cluster that goes on: only now is it certain what was not stopped.
+/// Stops this node before its removal from a running cluster, and fails if resources are left. Only after the stop is
+/// it certain which ones did not stop.
 pub async fn stop_all(app: &App) -> Result<(), String> {
     stop(app).await?;
     if app.engine().leftovers() != Leftovers::None {
@@ -57,7 +58,7 @@ pub async fn stop_all(app: &App) -> Result<(), String> {
 
 /// Stops the cluster here and removes everything that makes this host a node of it.
 pub async fn destroy(app: &App) -> Result<(), String> {
-    return_to_what_was_left(app).await?;
+    start_core_for_leftovers(app).await?;
     match tokio::time::timeout(DESTROY_STOP_TIME, app.engine().stop()).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => return Err(format!("cannot stop the cluster on this node: {error}")),
@@ -82,7 +83,7 @@ pub async fn destroy(app: &App) -> Result<(), String> {
 /// Chooses the engine of the cluster that this host is about to join.
 pub fn select_engine(app: &App, name: &str) -> Result<(), String> {
     let engine = name.parse()?;
-    // It may still have the CIB of a cluster that was switched away from it.
+    // Erase the engine's files, which may still have the CIB of a cluster that was switched away from it.
     app.engines
         .get(engine)
         .erase()
@@ -90,7 +91,7 @@ pub fn select_engine(app: &App, name: &str) -> Result<(), String> {
         .map_err(|error| format!("{error:#}"))
 }
 
-/// This host joins a cluster that is there: with other such hosts alone it is to have no quorum.
+/// Marks this host as added to an existing cluster. Added hosts must not have quorum among themselves alone.
 pub fn note_added(app: &App) -> Result<(), String> {
     let path = app.paths.added();
     files::private_folder(&app.paths.cib())
@@ -98,7 +99,7 @@ pub fn note_added(app: &App) -> Result<(), String> {
         .map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
-/// The answer of `pacemaker_node_status`.
+/// Builds the response of `pacemaker_node_status`.
 pub async fn status(app: &std::sync::Arc<App>) -> Result<Value, String> {
     let offline = || json!({"offline": true});
     let members = match app.engine().members().await {
@@ -113,14 +114,14 @@ pub async fn status(app: &std::sync::Arc<App>) -> Result<Value, String> {
     };
     let cib = rhapsody_cib::Cib::parse(&snapshot.cib).map_err(|error| error.to_string())?;
     let Some(state) = cib.node_state(&members.local) else {
-        // Not joined yet.
+        // The node has not joined yet.
         return Ok(json!({"offline": false, "online": false, "pending": true, "name": members.local}));
     };
     let attribute = |name: &str| cib.attr(state, name).unwrap_or_default();
     let online = rhapsody_engine::node_state::is_online(&cib, state);
     let joined = attribute("join") == "member";
     if joined {
-        // So that a command that follows `cluster start --wait` finds it in the configuration.
+        // Apply the start state, so that a command after `cluster start --wait` finds it in the configuration.
         crate::commands::rolling::start_state::apply(app).await;
     }
     Ok(json!({
@@ -141,7 +142,7 @@ pub async fn status(app: &std::sync::Arc<App>) -> Result<Value, String> {
     }))
 }
 
-/// What corosync-quorumtool prints.
+/// Returns the quorum state in the format of corosync-quorumtool.
 pub async fn quorum_text(app: &App) -> Result<String, EngineError> {
     let quorum = app.engine().quorum().await?;
     Ok(crate::status::quorum_text(&quorum))

@@ -1,6 +1,9 @@
-//! `rhapsody-pcsd`: the management daemon of one node. HTTPS and a local socket in, commands to the
-//! cluster and requests to other nodes out. It holds no cluster state: it may end or be replaced at
-//! any time, and no resource notices.
+//! `rhapsody-pcsd`, the management daemon of one node. It serves HTTPS and a local socket, runs commands on the
+//! cluster's engine, and sends requests to other nodes. It holds no cluster state, so it can be stopped or replaced at
+//! any time without affecting a resource.
+//!
+//! Start reading at `serve.rs`, which accepts connections and passes requests to the routes in `http`. The routes run
+//! the commands in `commands`, whose table is `commands/handlers.rs`. `app.rs` has the state that they share.
 
 mod acl_filter;
 mod address_warnings;
@@ -92,24 +95,24 @@ fn main() -> ExitCode {
         Err(error) => {
             let text = format!("{error:#}");
             eprintln!("Error: {text}");
-            // What `systemctl status` shows.
+            // `systemctl status` shows this text.
             let _ = sd_notify::notify(&[sd_notify::NotifyState::Status(&text)]);
             ExitCode::FAILURE
         }
     }
 }
 
-fn for_people(journal: tracing_journald::Layer) -> tracing_journald::Layer {
+fn configure_journal(journal: tracing_journald::Layer) -> tracing_journald::Layer {
     use tracing_journald::{Priority, PriorityMappings};
     let priorities = PriorityMappings { info: Priority::Informational, ..PriorityMappings::new() };
     journal.with_syslog_identifier("rhapsody-pcsd".to_owned()).with_priority_mappings(priorities)
 }
 
-/// systemd replaces a daemon that does not say this in time: one that hangs would keep every command waiting.
-async fn show_life(limit: std::time::Duration) {
-    let mut beat = tokio::time::interval(limit / 3);
+/// Feeds systemd's watchdog, so that systemd restarts a hung daemon, which would keep every command waiting.
+async fn feed_watchdog(limit: std::time::Duration) {
+    let mut ticks = tokio::time::interval(limit / 3);
     loop {
-        beat.tick().await;
+        ticks.tick().await;
         let _ = sd_notify::notify(&[sd_notify::NotifyState::Watchdog]);
     }
 }
@@ -118,8 +121,8 @@ fn serve() -> anyhow::Result<()> {
     allocator::limit();
     let filter = tracing_subscriber::EnvFilter::try_from_env("RHAPSODY_LOG")
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("info"));
-    // The journal knows the time and the process, and takes fields; JOURNAL_STREAM is there when a
-    // service manager has started us.
+    // The journal records the time and the process itself, and accepts fields. JOURNAL_STREAM is set when a service
+    // manager has started this process.
     let journal = std::env::var_os("JOURNAL_STREAM").and_then(|_| tracing_journald::layer().ok());
     let to_journal = journal.is_some();
     let text = || {
@@ -127,7 +130,7 @@ fn serve() -> anyhow::Result<()> {
     };
     tracing_subscriber::registry()
         .with(filter)
-        .with(journal.map(for_people))
+        .with(journal.map(configure_journal))
         .with((!to_journal).then(text))
         .init();
     let paths = rhapsody_host::Paths::from_env();
@@ -158,13 +161,13 @@ fn serve() -> anyhow::Result<()> {
         tokio::spawn(commands::rolling::watch::run(app.clone()));
         tokio::spawn(secrets::keep_synchronized(app.clone()));
         commands::resource::undo_log::recover(&app);
-        tokio::spawn(commands::permissions::keep_up(app.clone()));
+        tokio::spawn(commands::permissions::keep_synchronized(app.clone()));
         let (stop, stopped) = tokio::sync::watch::channel(false);
         let serving = tokio::spawn(listeners.serve(app, stopped));
-        // From here on connections are taken.
+        // Connections are accepted from here on.
         let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
         if let Some(limit) = sd_notify::watchdog_enabled() {
-            tokio::spawn(show_life(limit));
+            tokio::spawn(feed_watchdog(limit));
         }
         tokio::select! {
             _ = terminate.recv() => {}
@@ -175,7 +178,7 @@ fn serve() -> anyhow::Result<()> {
         let _ = serving.await;
         Ok(())
     });
-    // Whatever still runs (a password check, a wait for a peer) has no say in when we end.
+    // Do not wait for work that still runs, such as a password check or a request to a peer.
     runtime.shutdown_background();
     result
 }

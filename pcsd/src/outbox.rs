@@ -1,5 +1,5 @@
-//! Answers on their way to those who asked. What nobody takes does not stay: when all of them together
-//! hold too much, the oldest is cut off.
+//! Limits the memory of responses that clients have not read yet. When they exceed the limit together, the connection
+//! of the oldest is closed.
 
 use axum::body::{Body, Bytes};
 use hyper::body::{Frame, SizeHint};
@@ -10,10 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Poll};
 use tokio::sync::Notify;
 
-/// So much may wait altogether.
+/// The limit for all pending responses together.
 const BYTES_MAX: usize = 32 << 20;
-/// What is no longer than this is the connection's own business.
-const PIECE_BYTES: usize = 64 << 10;
+/// The size of one frame. A response that fits in one is not tracked.
+const FRAME_BYTES: usize = 64 << 10;
 
 #[derive(Default)]
 pub struct Outbox {
@@ -32,9 +32,9 @@ impl Outbox {
         self.waiting.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// An answer for the client whose connection ends when `cut` says so.
+    /// Returns the body of a response. `cut` closes the client's connection if the response is evicted.
     pub fn body(self: &Arc<Self>, bytes: Bytes, cut: &Arc<Notify>) -> Body {
-        if bytes.len() <= PIECE_BYTES {
+        if bytes.len() <= FRAME_BYTES {
             return Body::from(bytes);
         }
         let mut waiting = self.waiting();
@@ -53,7 +53,7 @@ impl Outbox {
     }
 }
 
-/// Given away piece by piece, as fast as the client takes it.
+/// A response body that is sent in frames, as fast as the client reads.
 struct Answer {
     rest: Bytes,
     number: u64,
@@ -68,7 +68,7 @@ impl hyper::body::Body for Answer {
         mut self: Pin<&mut Self>,
         _: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        let length = self.rest.len().min(PIECE_BYTES);
+        let length = self.rest.len().min(FRAME_BYTES);
         let piece = self.rest.split_to(length);
         Poll::Ready((length > 0).then(|| Ok(Frame::data(piece))))
     }

@@ -1,4 +1,4 @@
-//! `rhapsody-pcsd passwd USER`: passwords of our own accounts, where there is no PAM.
+//! `rhapsody-pcsd passwd USER`: sets the passwords of local accounts, on hosts without PAM.
 
 use crate::auth::{self, local};
 use anyhow::{Context, bail};

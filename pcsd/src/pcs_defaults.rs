@@ -43,7 +43,7 @@ impl PcsDefaults {
         self.port.as_ref().map(parse).transpose()
     }
 
-    /// Empty: all addresses.
+    /// Returns the addresses to listen on. An empty list means all.
     pub fn addresses(&self) -> anyhow::Result<Vec<IpAddr>> {
         let mut addresses = Vec::new();
         let names = self.addresses.iter().flat_map(|list| list.split(',')).map(str::trim);
@@ -54,7 +54,7 @@ impl PcsDefaults {
         }
         addresses.sort();
         addresses.dedup();
-        // The file's example for "everywhere"; our IPv6 sockets alone would leave out IPv4.
+        // The file's example uses `::` for all addresses. pcsd's IPv6 socket alone would leave out IPv4.
         if addresses.contains(&Ipv6Addr::UNSPECIFIED.into()) {
             addresses.clear();
         }

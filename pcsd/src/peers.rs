@@ -1,4 +1,4 @@
-//! Requests to other hosts' pcsd: the certificate verified, every wait bounded, all hosts in parallel.
+//! Requests to other hosts' pcsd. They verify the certificate, always have a timeout, and go to all hosts in parallel.
 
 use crate::app::App;
 use crate::auth::{User, cluster_key};
@@ -19,25 +19,25 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-/// As pcs's `--request-timeout`.
+/// The default timeout of a request, the same as pcs's `--request-timeout`.
 pub const REQUEST_TIME: Duration = Duration::from_secs(60);
-/// For what only shows how things are: a hung host must not hold up a status.
+/// The timeout of status queries. It is short, so that a hung host does not delay a status.
 pub const STATUS_TIME: Duration = Duration::from_secs(2);
 const FORM: &str = "application/x-www-form-urlencoded";
 const CONNECT_TIME: Duration = Duration::from_secs(10);
-/// An answer is no longer than this.
+/// The longest response that is accepted.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
-/// Cached clients, one for each host and pin.
+/// The most cached clients. There is one for each host and pin.
 const CLIENTS_MAX: usize = 128;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PeerError {
-    /// Not among the known hosts.
+    /// The host is not among the known hosts.
     Unknown(String),
     Unreachable(String),
     TimedOut(Duration),
     WrongCertificate,
-    /// As `WrongCertificate`, at a login.
+    /// Like `WrongCertificate`, but during a login, with both fingerprints.
     Changed {
         known: String,
         shown: String,
@@ -47,17 +47,17 @@ pub enum PeerError {
     NotAuthenticated,
     Denied,
     Refused(String),
-    /// An HTTP status that nobody expects.
-    Odd(u16),
+    /// An unexpected HTTP status.
+    UnexpectedStatus(u16),
 }
 
 impl PeerError {
-    /// Whether nothing answered, as opposed to a host that is up and refuses.
+    /// Whether the host did not respond at all, as opposed to one that is up and refuses.
     pub fn is_silence(&self) -> bool {
         matches!(self, PeerError::Unreachable(_) | PeerError::TimedOut(_))
     }
 
-    /// `request` is what the host was asked for.
+    /// Builds the report's message. `request` names the request that failed.
     pub fn message(&self, request: &str) -> Message {
         match self {
             PeerError::Unknown(host) => messages::host_not_found_to_ask(host),
@@ -75,7 +75,7 @@ impl PeerError {
             PeerError::NotAuthenticated => messages::node_communication_error_not_authorized(request),
             PeerError::Denied => messages::node_communication_error_permission_denied(request),
             PeerError::Refused(reason) => messages::node_communication_command_unsuccessful(request, reason),
-            PeerError::Odd(status) => messages::node_communication_error_http(request, *status),
+            PeerError::UnexpectedStatus(status) => messages::node_communication_error_http(request, *status),
         }
     }
 }
@@ -86,21 +86,21 @@ impl fmt::Display for PeerError {
     }
 }
 
-/// A request to a host; without a form it is a GET, as pcs's client does it.
+/// A request to a host. Without a form it is a GET, as with pcs's client.
 #[derive(Clone)]
 pub struct Ask {
-    /// `remote/check_host`
+    /// The path without a leading slash, such as `remote/check_host`.
     pub path: String,
     pub form: Option<String>,
-    /// What the form is, where it is none.
+    /// The content type of `form`, which may also be JSON.
     pub content_type: &'static str,
     pub time: Duration,
-    /// Whom we act for.
+    /// The user on whose behalf the request is made.
     pub user: User,
 }
 
 tokio::task_local! {
-    /// What the command that runs was given as `--request-timeout`, so that no request of it can forget that.
+    /// The running command's `--request-timeout`. It is task-local, so that every request of the command uses it.
     pub static COMMANDS_REQUEST_TIME: Duration;
 }
 
@@ -114,7 +114,7 @@ impl Ask {
         Ask { form: Some(http::encode(pairs)), ..Self::get(path, user) }
     }
 
-    /// A command of our own, to be run there; its result comes out of [`result_of`].
+    /// A request that runs a command on the host. [`result_of`] parses the response.
     fn command(name: &str, user: &User, params: &Value) -> Self {
         let body = json!({"command_name": name, "params": params, "options": {}}).to_string();
         Ask { form: Some(body), content_type: http::JSON, ..Self::get("api/v2/task/run", user) }
@@ -130,7 +130,7 @@ fn not_understood() -> PeerError {
     PeerError::Refused("unrecognized response".to_owned())
 }
 
-/// The result of [`Ask::command`]; its first error otherwise.
+/// Extracts the result of an [`Ask::command`], or its first error.
 fn result_of(answer: &str) -> Result<Value, PeerError> {
     let task: TaskResult = serde_json::from_str(answer).map_err(|_| not_understood())?;
     if task.task_finish_type == TaskFinish::Success {
@@ -162,11 +162,11 @@ impl Peers {
     }
 }
 
-/// A client, and the certificate that it then sees.
+/// Creates a client, and a handle to the certificate that the server presents to it.
 fn new_client(trust: &Trust) -> Result<(reqwest::Client, Seen), PeerError> {
     let failed = |error: String| PeerError::Refused(format!("cannot set up TLS: {error}"));
     let (config, seen) = trust.client_config().map_err(|error| failed(error.to_string()))?;
-    // No proxy and no redirect: the token that it carries is for the pinned host only.
+    // Use no proxy and follow no redirect, because the token is for the pinned host only.
     let client = reqwest::Client::builder()
         .tls_backend_preconfigured(config)
         .http1_only()
@@ -197,15 +197,16 @@ fn error_of(error: &reqwest::Error, time: Duration) -> PeerError {
         PeerError::Untrusted(reason)
     } else if error.is_connect() && error.is_timeout() {
         PeerError::Unreachable(format!("no answer within {} s", CONNECT_TIME.min(time).as_secs()))
-    } else if error.is_timeout() && !is_from_the_system(error) {
+    } else if error.is_timeout() && !is_os_error(error) {
         PeerError::TimedOut(time)
     } else {
         PeerError::Unreachable(rhapsody_tls::cause(error))
     }
 }
 
-/// TCP gives up on a host that acknowledges nothing, long before a long request's time is over.
-fn is_from_the_system(error: &(dyn std::error::Error + 'static)) -> bool {
+/// Whether the operating system reported the error. TCP times out on a host that acknowledges nothing, long before the
+/// timeout of a long request.
+fn is_os_error(error: &(dyn std::error::Error + 'static)) -> bool {
     let mut causes = std::iter::successors(Some(error), |error| error.source());
     causes.any(|cause| cause.downcast_ref::<std::io::Error>().is_some_and(|io| io.raw_os_error().is_some()))
 }
@@ -221,7 +222,7 @@ async fn read(mut response: reqwest::Response, time: Duration) -> Result<String,
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Posts to whatever answers at the address. For messages that are not secret and authenticate themselves.
+/// Posts without verifying the certificate. It is for messages that are not secret and authenticate themselves.
 pub async fn post_unverified(
     destination: &Destination,
     path: &str,
@@ -233,8 +234,8 @@ pub async fn post_unverified(
     read(response.map_err(|error| error_of(&error, time))?, time).await
 }
 
-/// Log in at a host: its token for us, and the fingerprint of its certificate. An empty token means
-/// wrong credentials. With a `pin`, no password goes to another certificate.
+/// Logs in at a host. Returns the token and the fingerprint of the host's certificate. An empty token means wrong
+/// credentials. With a `pin`, the password is sent only to that certificate.
 pub async fn log_in(
     app: &App,
     name: &str,
@@ -244,9 +245,9 @@ pub async fn log_in(
     password: &str,
     time: Duration,
 ) -> Result<(String, String), PeerError> {
-    // A connection of its own, so that the certificate seen is the one that got the password.
+    // Use a new connection, so that the recorded certificate is the one that received the password.
     let (client, seen) = new_client(&Trust::new(pin, app.paths.site_authorities(), name, &destination.addr))?;
-    // It is not a person who will use the token.
+    // `host` requests a host's token instead of a user's.
     let body = http::encode(&[("username", user), ("password", password), ("host", "1")]);
     let response = client
         .post(url(destination, "remote/auth"))
@@ -265,11 +266,11 @@ pub async fn log_in(
     match (status, seen) {
         (200, Some(seen)) => Ok((text.trim().to_owned(), seen)),
         (400 | 429, _) => Err(PeerError::Refused(text)),
-        (status, _) => Err(PeerError::Odd(status)),
+        (status, _) => Err(PeerError::UnexpectedStatus(status)),
     }
 }
 
-/// One request to one host; its addresses are tried in order. A 400 is [`PeerError::Refused`].
+/// Sends one request to one host, trying its addresses in order. A 400 is [`PeerError::Refused`].
 pub async fn ask(app: &App, name: &str, host: &Host, ask: &Ask) -> Result<String, PeerError> {
     let deadline = tokio::time::Instant::now() + ask.time;
     let mut last = PeerError::TimedOut(ask.time);
@@ -289,7 +290,7 @@ pub async fn ask(app: &App, name: &str, host: &Host, ask: &Ask) -> Result<String
             answer = ask_at(app, name, &host, &destination, ask, left()).await;
         }
         match answer {
-            // Only what never reached a pcsd is tried elsewhere: requests change things.
+            // Try the next address only if the request reached no pcsd, because requests are not idempotent.
             Err(error @ PeerError::Unreachable(_)) => last = error,
             other => return other,
         }
@@ -346,14 +347,14 @@ async fn ask_at(
         400 => Err(PeerError::Refused(text)),
         401 => Err(PeerError::NotAuthenticated),
         403 => Err(PeerError::Denied),
-        status => Err(PeerError::Odd(status)),
+        status => Err(PeerError::UnexpectedStatus(status)),
     }
 }
 
-/// By host, in the order in which they were named.
+/// The result of each host, in the order in which the hosts were named.
 pub type Answers<T> = Vec<(String, Result<T, PeerError>)>;
 
-/// Has many hosts run the same command at once.
+/// Runs the same command on many hosts in parallel.
 pub async fn call_all<R: Serialize, T: DeserializeOwned>(
     app: &Arc<App>,
     names: &[String],
@@ -371,13 +372,13 @@ pub async fn call_all<R: Serialize, T: DeserializeOwned>(
     answers
 }
 
-/// The same request to many hosts at once; answers in the order of `names`.
+/// Sends the same request to many hosts in parallel. The responses are in the order of `names`.
 pub async fn ask_all(app: &Arc<App>, names: &[String], what: &Ask) -> Answers<String> {
     each(app, names, |_| what.clone()).await
 }
 
-/// A request of its own to each of many hosts, all at once; answers in the order of `names`. A host that is named
-/// again and again is asked once: else whoever may read could have all our descriptors.
+/// Sends each host its own request, in parallel. The responses are in the order of `names`. A repeated name gets one
+/// request; otherwise any reader could exhaust the file descriptors.
 pub async fn each(app: &Arc<App>, names: &[String], what: impl Fn(&str) -> Ask) -> Answers<String> {
     let names: IndexSet<&String> = names.iter().collect();
     let known = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
@@ -405,7 +406,7 @@ pub async fn each(app: &Arc<App>, names: &[String], what: impl Fn(&str) -> Ask) 
     answers
 }
 
-/// The known hosts by the addresses that they resolve to. An address of several hosts names none.
+/// Maps each address to the known host that resolves to it. An address of several hosts is left out.
 async fn names_by_address(known: &BTreeMap<String, Host>) -> HashMap<String, String> {
     let lookups = known.iter().flat_map(|(name, host)| {
         host.destinations(name).into_iter().map(move |at| async move {

@@ -1,7 +1,7 @@
-//! Who may do what: the permission list of `pcs_settings.conf`, and the names of the levels.
+//! Authorization: the permission list in `pcs_settings.conf`, and its levels.
 //!
-//! Which route or command needs which level stands in the tables (`pcs::ROUTES`, and those of
-//! `rhapsody_rest` and `rhapsody_ops`), nowhere else.
+//! The level that a route or command needs is declared only in its table: `pcs::ROUTES`, or those of `rhapsody_rest`
+//! and `rhapsody_ops`.
 
 use crate::auth;
 use crate::auth::User;
@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 
 pub use rhapsody_ops::Permission;
 
-/// What a route or command demands of its caller.
+/// The access that a route or command requires of its caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// Anybody who can connect.
+    /// Any client that can connect.
     Public,
     /// Any valid token.
     Token,
@@ -69,10 +69,10 @@ fn includes(level: &str, wanted: Permission) -> bool {
 /// The `format_version` of `pcs_settings.conf`, as pcs numbers it.
 const FORMAT: u32 = 2;
 
-/// The words of the list, as pcs writes them.
+/// The names of the levels, as pcs writes them.
 pub const LEVELS: &[&str] = &["read", "write", "grant", "full"];
 
-/// The whole list. Of two, the one with the greater number counts.
+/// The permission list. Of two lists, the one with the higher `data_version` wins.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct List {
     pub permissions: Vec<Entry>,
@@ -80,8 +80,8 @@ pub struct List {
 }
 
 impl List {
-    /// What counts when nodes have different lists. Of several that are equally new nobody knows which is
-    /// right: then only what all of them grant, so that nobody keeps what was taken from him.
+    /// Chooses among the nodes' lists. The newest wins. If several are equally new, the result is their intersection,
+    /// so that no revoked permission survives.
     pub fn agreed(lists: Vec<List>) -> Option<List> {
         let newest = lists.iter().map(|list| list.data_version).max()?;
         let mut lists = lists.into_iter().filter(|list| list.data_version == newest);
@@ -103,8 +103,8 @@ fn path(paths: &Paths) -> std::path::PathBuf {
     paths.pcsd("pcs_settings.conf")
 }
 
-/// Entries that are not understood permit nothing. Without a file the members of haclient may do all
-/// but what needs `full`.
+/// Reads the list. Entries that cannot be parsed permit nothing. Without a file, the members of haclient have every
+/// level but `full`.
 pub fn list(paths: &Paths) -> anyhow::Result<List> {
     let path = path(paths);
     let Some(bytes) =
@@ -130,7 +130,7 @@ fn parse(bytes: &[u8]) -> List {
     List { permissions, data_version: value["data_version"].as_u64().unwrap_or(0) }
 }
 
-/// Applies a file that another program has written. Such programs do not keep `data_version`, so it is raised:
+/// Applies a file that another program has written. Such programs do not maintain `data_version`, so it is raised:
 /// otherwise the other nodes would bring the previous list back.
 pub fn import(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
     let text = input::stream(bytes, Kind::Settings)?;
@@ -143,12 +143,12 @@ pub fn import(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
     write(paths, &new).map(drop)
 }
 
-/// Whether a file counts where there is another one already.
+/// Whether `file` has a higher `data_version` than `other`.
 pub fn is_newer(file: &[u8], other: &[u8]) -> bool {
     parse(file).data_version > parse(other).data_version
 }
 
-/// Replaces what is said of one user or group; the new file.
+/// Replaces the entry of one user or group, and returns the new file.
 pub fn change(paths: &Paths, entry: Entry) -> anyhow::Result<String> {
     let mut list = list(paths)?;
     list.permissions.retain(|old| (&old.kind, &old.name) != (&entry.kind, &entry.name));
@@ -160,7 +160,7 @@ pub fn change(paths: &Paths, entry: Entry) -> anyhow::Result<String> {
     write(paths, &list)
 }
 
-/// Writes the list; the file.
+/// Writes the list, and returns the new file.
 pub fn write(paths: &Paths, list: &List) -> anyhow::Result<String> {
     let text = text_of(paths, list)?;
     let path = path(paths);
@@ -169,12 +169,12 @@ pub fn write(paths: &Paths, list: &List) -> anyhow::Result<String> {
     Ok(text)
 }
 
-/// The file as another node gets it, also where there is none yet.
+/// Returns the file to send to another node. If there is none yet, it has the default list.
 pub fn text(paths: &Paths) -> anyhow::Result<String> {
     text_of(paths, &list(paths)?)
 }
 
-/// As pcs writes it, with what it has there besides.
+/// Formats the list as pcs does, and preserves the other fields of the existing file.
 fn text_of(paths: &Paths, list: &List) -> anyhow::Result<String> {
     let old = files::read_optional(&path(paths))?.unwrap_or_default();
     check_format(paths, &old)?;
@@ -191,8 +191,8 @@ mod tests {
     use Permission::*;
 
     #[test]
-    fn the_list_decides() {
-        let paths = Paths::below(crate::testing::folder("permissions"));
+    fn the_list_determines_each_users_permissions() {
+        let paths = Paths::below(crate::testing::directory("permissions"));
         let may = |user: &User, permission| Access::Needs(permission).allows(user, &paths);
         let member = User::in_groups("joe", Some(vec!["haclient".into()]));
         let stranger = User::in_groups("eve", Some(vec![]));
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn one_entry_is_changed_and_the_rest_stays() {
-        let paths = Paths::below(crate::testing::folder("permissions-change"));
+        let paths = Paths::below(crate::testing::directory("permissions-change"));
         let entry = |kind: &str, name: &str, allow: &[&str]| Entry {
             kind: kind.into(),
             name: name.into(),
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_keeps_what_was_taken_from_him() {
+    fn revoked_permissions_do_not_survive_a_merge() {
         let list = |data_version: u64, entries: &[(&str, &[&str])]| List {
             permissions: entries
                 .iter()
@@ -261,6 +261,6 @@ mod tests {
         let other = list(4, &[("joe", &["full", "read"]), ("ann", &["read"])]);
         let both = Some(list(5, &[("joe", &["read"])]));
         assert_eq!(agreed(&[&revoked, &other, &old]), both);
-        assert_eq!(agreed(&[&other, &revoked]), both, "everybody comes to the same");
+        assert_eq!(agreed(&[&other, &revoked]), both, "the order does not matter");
     }
 }

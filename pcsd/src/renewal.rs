@@ -1,5 +1,5 @@
-//! The tokens by which this host speaks to others, renewed before their time is over. Nobody has to
-//! type anything, as long as the hosts see each other at times.
+//! Renews this host's tokens for other hosts before they expire. No password is needed, as long as the hosts can reach
+//! each other from time to time.
 
 use crate::app::App;
 use crate::auth::User;
@@ -29,7 +29,7 @@ async fn once(app: &Arc<App>) {
     let renewed: BTreeMap<String, String> = answers
         .into_iter()
         .filter_map(|(name, answer)| Some((name, answer.ok()?.trim().to_owned())))
-        // Another server may answer with a page.
+        // Another kind of server may respond with a web page.
         .filter(|(_, token)| token.len() == 64 && token.bytes().all(|byte| byte.is_ascii_hexdigit()))
         .collect();
     if renewed.is_empty() {
@@ -49,7 +49,7 @@ async fn once(app: &Arc<App>) {
             let options = CommandOptions::default();
             let (user, reports) = (User::superuser(), Sink::default());
             let ctx = Ctx::new(app.clone(), user, options, reports);
-            hosts::spread(&ctx, file).await;
+            hosts::distribute(&ctx, file).await;
         }
         Err(error) => tracing::error!("cannot save the renewed tokens: {error:#}"),
     }

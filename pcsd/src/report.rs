@@ -1,5 +1,5 @@
-//! What this host can tell about a time in which something went wrong. No keys, no tokens, and no
-//! passwords: those of the CIB are hidden in it, and in whatever an agent may have said of them.
+//! Collects this host's diagnostic files for a period. They contain no keys, tokens or passwords: the CIB's secrets are
+//! hidden both in the CIB and in the output of agents.
 
 use crate::app::App;
 use crate::auth::User;
@@ -14,10 +14,10 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Inputs of the scheduler, the newest of the time.
+/// The most scheduler inputs in a report. The newest of the period are taken.
 const INPUTS_MAX: usize = 200;
 
-/// corosync.conf may hold the authkey itself. It goes by lines, because the file in a report may be one that is broken.
+/// Hides an authkey that corosync.conf contains. It works on lines, because the file may not be parseable.
 fn without_key(conf: String) -> String {
     let is_key =
         |word: &str| word.strip_prefix("key").is_some_and(|rest| rest.is_empty() || rest.starts_with(':'));
@@ -26,7 +26,7 @@ fn without_key(conf: String) -> String {
     conf.split_inclusive('\n').map(|line| if holds_key(line) { hidden.as_str() } else { line }).collect()
 }
 
-/// Files by name. What cannot be had is missing, and `errors.txt` says why.
+/// Returns the files by name. Those that cannot be read are missing, and `errors.txt` has the reasons.
 pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> {
     let mut found = BTreeMap::new();
     let mut errors = Vec::new();
@@ -49,7 +49,7 @@ pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<Stri
     };
     let of_host = app.clone();
     let Ok(mut known) = tokio::task::spawn_blocking(move || secrets_of_host(&of_host)).await else {
-        // Better nothing than something that should have been hidden.
+        // Return no files rather than ones with secrets in them.
         return BTreeMap::from([(
             "errors.txt".to_owned(),
             b"the secrets to redact could not be read".to_vec(),
@@ -124,14 +124,14 @@ fn sysinfo(app: &App) -> String {
     text
 }
 
-/// The CIB without its secrets, which are added to those that are known.
+/// Returns the CIB with its secrets hidden, and adds them to `known`.
 fn without_secrets(xml: &str, known: &mut BTreeSet<String>) -> String {
     let Ok(mut cib) = Cib::parse(xml) else { return "the CIB cannot be read\n".to_owned() };
     known.extend(secrets::hide(&mut cib));
     cib.to_xml()
 }
 
-/// What must not be in any file: secrets of configurations that were, and tokens.
+/// Collects the secrets of earlier configurations and the hosts' tokens, which no file may contain.
 fn secrets_of_host(app: &App) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for checkpoint in app.engine().checkpoints().unwrap_or_default() {
@@ -144,7 +144,7 @@ fn secrets_of_host(app: &App) -> BTreeSet<String> {
     found
 }
 
-/// Hides secrets wherever they stand, as they are and as JSON has them.
+/// Hides all occurrences of the secrets, both plain and escaped as in JSON.
 fn scrub(bytes: Vec<u8>, secrets: &BTreeSet<String>) -> Vec<u8> {
     let quoted = secrets.iter().filter_map(|secret| serde_json::to_string(secret).ok());
     let quoted = quoted.map(|secret| secret.trim_matches('"').to_owned());
@@ -152,11 +152,11 @@ fn scrub(bytes: Vec<u8>, secrets: &BTreeSet<String>) -> Vec<u8> {
     secrets::scrub(String::from_utf8_lossy(&bytes).into_owned(), &spellings).into_bytes()
 }
 
-/// Events of the time; of other logs the end, when they were written to since its begin.
-fn logs(folder: &Path, time: &RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> {
+/// Collects the journal's events in the period, and the end of each other log that was written since the period began.
+fn logs(directory: &Path, time: &RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> {
     let mut found = BTreeMap::new();
-    for name in names_in(folder) {
-        let path = folder.join(&name);
+    for name in names_in(directory) {
+        let path = directory.join(&name);
         if modified(&path).is_none_or(|modified| modified < *time.start()) {
             continue;
         }
@@ -171,7 +171,7 @@ fn logs(folder: &Path, time: &RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> 
 }
 
 fn events(bytes: &[u8], time: &RangeInclusive<u64>) -> Vec<u8> {
-    let of_the_time = |line: &[u8]| {
+    let in_period = |line: &[u8]| {
         let mut event = serde_json::from_slice::<Event>(line).ok()?;
         time.contains(&(event.wall_ms / 1000)).then_some(())?;
         match crate::event_filter::mask_attribute(&mut event) {
@@ -179,24 +179,24 @@ fn events(bytes: &[u8], time: &RangeInclusive<u64>) -> Vec<u8> {
             false => Some(line.to_vec()),
         }
     };
-    bytes.split_inclusive(|byte| *byte == b'\n').filter_map(of_the_time).flatten().collect()
+    bytes.split_inclusive(|byte| *byte == b'\n').filter_map(in_period).flatten().collect()
 }
 
-/// The CIBs that the scheduler was given, packed as they are kept.
+/// Collects the scheduler's inputs in the period, without secrets and compressed with bzip2 again.
 fn inputs(
-    folder: &Path,
+    directory: &Path,
     time: &RangeInclusive<u64>,
     known: &mut BTreeSet<String>,
 ) -> BTreeMap<String, Vec<u8>> {
-    let mut names: Vec<(u64, String)> = names_in(folder)
+    let mut names: Vec<(u64, String)> = names_in(directory)
         .into_iter()
         .filter(|name| name.ends_with(".bz2"))
-        .filter_map(|name| Some((modified(&folder.join(&name)).filter(|at| time.contains(at))?, name)))
+        .filter_map(|name| Some((modified(&directory.join(&name)).filter(|at| time.contains(at))?, name)))
         .collect();
     names.sort();
     let surplus = names.len().saturating_sub(INPUTS_MAX);
     let mut packed = |name: &str| -> std::io::Result<Vec<u8>> {
-        let file = std::fs::File::open(folder.join(name))?;
+        let file = std::fs::File::open(directory.join(name))?;
         let xml = std::io::read_to_string(bzip2::read::BzDecoder::new(file).take(files::FILE_BYTES_MAX))?;
         let mut packer = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
         packer.write_all(without_secrets(&xml, known).as_bytes())?;
@@ -232,19 +232,19 @@ mod tests {
     }
 
     #[test]
-    fn only_the_time_in_question_is_taken() {
+    fn only_the_requested_period_is_collected() {
         let line = |second: u64| {
             format!("{{\"number\":1,\"wall_ms\":{second}000,\"mono_ms\":0,\"code\":\"dc\",\"text\":\"t\"}}\n")
         };
         let bytes = [line(10), line(20), "half a li\n".to_owned(), line(30)].concat();
         assert_eq!(events(bytes.as_bytes(), &(15..=25)), line(20).as_bytes());
-        let folder = crate::testing::folder("report");
-        std::fs::write(folder.join("core.log"), "text\n").unwrap();
-        std::fs::write(folder.join("journal.jsonl"), &bytes).unwrap();
+        let directory = crate::testing::directory("report");
+        std::fs::write(directory.join("core.log"), "text\n").unwrap();
+        std::fs::write(directory.join("journal.jsonl"), &bytes).unwrap();
         let now = rhapsody_host::unix_seconds();
-        assert_eq!(logs(&folder, &(now + 60..=now + 70)).len(), 0, "nothing was written then");
-        assert_eq!(logs(&folder, &(now - 60..=now + 1))["core.log"], b"text\n");
-        std::fs::write(folder.join("pe-input-1.bz2"), "damaged").unwrap();
-        assert!(inputs(&folder, &(now - 60..=now + 1), &mut BTreeSet::new()).is_empty());
+        assert_eq!(logs(&directory, &(now + 60..=now + 70)).len(), 0, "nothing was written then");
+        assert_eq!(logs(&directory, &(now - 60..=now + 1))["core.log"], b"text\n");
+        std::fs::write(directory.join("pe-input-1.bz2"), "damaged").unwrap();
+        assert!(inputs(&directory, &(now - 60..=now + 1), &mut BTreeSet::new()).is_empty());
     }
 }

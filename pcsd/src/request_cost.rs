@@ -1,7 +1,7 @@
 //! Estimates the memory that a request needs, from its text and before it is parsed.
 
-/// Each element, attribute and value takes more memory than its text: a request of nothing but the
-/// smallest of them would take fifty times its length. No CIB is like that.
+/// Whether parsing would take far more memory than the body's length. A body of only the smallest elements, attributes
+/// or values would take fifty times its length, unlike any real CIB.
 pub fn is_too_costly(body: &[u8]) -> bool {
     cost(body) > (2 << 20) + body.len() / 2 * 7
 }
@@ -11,10 +11,11 @@ pub fn cost(body: &[u8]) -> usize {
     let (mut cost, mut in_text, mut escaped) = (0, false, false);
     for byte in body {
         cost += match (in_text, byte) {
-            // Of XML in a string; `\u003c` may be one, too.
+            // The start of an XML element in a string. An escape such as `\u003c` may be one too.
             (true, b'<') => 48,
             (true, b'u') if escaped => 60,
-            // Two quotes are an attribute. In a value each of these is up to six characters, in every copy of the XML.
+            // Two quotes make an attribute. In a value each of these is escaped to up to six characters, in every copy
+            // of the XML.
             (true, b'&' | b'>' | b'\'') => 12,
             (true, b'"' | b'n' | b'r' | b't') if escaped => 12,
             (false, b'{' | b'[' | b',' | b':') => 40,
@@ -31,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cib_is_not_too_intricate_and_nonsense_is() {
+    fn a_real_cib_is_accepted_and_a_dense_body_is_too_costly() {
         let task =
             |text: &str, times: usize| format!("{{\"cib\": {}}}", serde_json::json!(text.repeat(times)));
         let pair = "<nvpair id=\"a-i-ip\" name=\"ip\" value=\"1\"/>";

@@ -1,5 +1,5 @@
-//! Listeners, connections, and the way from bytes to a [`Call`]: authenticate, authorise, only then
-//! read the body.
+//! Listeners and connections. A request becomes a [`Call`] by authentication and authorization, and only then is its
+//! body read.
 
 use crate::admission::{self, Room};
 use crate::app::App;
@@ -34,7 +34,7 @@ const HEADERS_MAX: usize = 100;
 /// After SIGTERM, requests in flight may go on for this long.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// Everything that listens, bound but not yet serving.
+/// The listening sockets, bound but not yet serving.
 pub struct Listeners {
     tcp: Vec<TcpListener>,
     unix: UnixListener,
@@ -49,7 +49,7 @@ impl Listeners {
             tcp.push(listen((Ipv4Addr::UNSPECIFIED, port).into())?);
             match listen((Ipv6Addr::UNSPECIFIED, port).into()) {
                 Ok(listener) => tcp.push(listener),
-                // A host without IPv6 at all is well served by IPv4.
+                // A host without IPv6 is served over IPv4 only.
                 Err(error) if is_unavailable(&error) => {}
                 Err(error) => return Err(error),
             }
@@ -65,7 +65,7 @@ impl Listeners {
         self.tcp.iter().filter_map(|listener| listener.local_addr().ok()).collect()
     }
 
-    /// Serves until `stop` says so.
+    /// Serves until `stop` becomes true.
     pub async fn serve(self, app: Arc<App>, stop: watch::Receiver<bool>) {
         let slots = Arc::new(Slots::default());
         let mut accepting = tokio::task::JoinSet::new();
@@ -78,7 +78,7 @@ impl Listeners {
     }
 }
 
-/// The usual soft limit of 1024 is less than the event listeners alone may take.
+/// Raises the limit of open files. The usual soft limit of 1024 is less than the event listeners alone may take.
 fn raise_descriptor_limit(app: &App) {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     const FOR_FILES_AND_PEERS: usize = 2048;
@@ -111,7 +111,7 @@ fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
         sockopt::set_ipv6_v6only(&socket, true)?;
     }
     let mut bound = net::bind(&socket, &address);
-    // It may come later: from DHCP, after duplicate address detection, or as a resource of the cluster.
+    // The address may appear later: from DHCP, after duplicate address detection, or as a resource of the cluster.
     if bound == Err(rustix::io::Errno::ADDRNOTAVAIL) && !address.ip().is_unspecified() {
         tracing::warn!(
             "{} is not an address of this host yet; if it is wrong, correct 'addresses' in pcsd.toml or PCSD_BIND_ADDR",
@@ -146,8 +146,8 @@ fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
 
 fn listen_unix(app: &App) -> anyhow::Result<UnixListener> {
     let path = app.paths.pcsd_socket();
-    if let Some(folder) = path.parent() {
-        std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    if let Some(directory) = path.parent() {
+        std::fs::create_dir_all(directory).with_context(|| format!("cannot make {}", directory.display()))?;
     }
     if std::os::unix::net::UnixStream::connect(&path).is_ok() {
         bail!("another rhapsody-pcsd serves {}; stop it first", path.display());
@@ -157,7 +157,7 @@ fn listen_unix(app: &App) -> anyhow::Result<UnixListener> {
         UnixListener::bind(&path).with_context(|| format!("cannot make the socket {}", path.display()))?;
     let group = accounts::group_id(crate::auth::GROUP);
     let root = rustix::process::geteuid().is_root();
-    // A user namespace may not have the group: then the socket is root's alone.
+    // A user namespace may not have the group. Only root can use the socket then.
     let given = group.is_some() && (!root || std::os::unix::fs::chown(&path, None, group).is_ok());
     let mode = if given { 0o660 } else { 0o600 };
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))?;
@@ -178,14 +178,14 @@ async fn accept_tls(
         let (stream, address) = match accepted {
             Ok(accepted) => accepted,
             Err(error) => {
-                // Out of descriptors, mostly: others must close first.
+                // The usual cause is a lack of descriptors, so wait for other connections to close.
                 tracing::warn!("cannot accept a connection: {error}");
                 tokio::time::sleep(Duration::from_millis(50)).await;
                 continue;
             }
         };
         let address = address.ip().to_canonical();
-        // Too many: closed at once, so that a client knows.
+        // Over the limit, close the connection at once, so that the client does not wait.
         let Some(slot) = slots.of_address(address, &app) else { continue };
         let (app, stop) = (app.clone(), stop.clone());
         let tls = tokio_rustls::TlsAcceptor::from(app.tls.config());
@@ -242,7 +242,7 @@ async fn accept_local(
 #[derive(Clone)]
 pub struct Peer {
     pub name: Arc<str>,
-    /// Known from the local socket; over TLS a token tells.
+    /// The user of a local socket. Over TLS it is `None`, and a token identifies the user.
     pub user: Option<User>,
     pub slot: Arc<Slot>,
 }
@@ -257,7 +257,7 @@ where
     let service = service_fn(move |request: Request<hyper::body::Incoming>| {
         let (app, peer, cut) = (app.clone(), peer.clone(), of_service.clone());
         let hand_over = hand_over.clone();
-        // Boxed, so that an idle connection does not keep the room for it.
+        // Box the future, so that an idle connection does not reserve its memory.
         Box::pin(async move {
             let is_get = request.method() == axum::http::Method::GET;
             let has_body = !hyper::body::Body::is_end_stream(request.body());
@@ -293,7 +293,7 @@ where
     };
     if let Some(response) = events {
         let sending = Box::pin(event_stream::send(Box::new(serving.into_parts().io.into_inner()), *response));
-        // A new task, which frees the memory of this one.
+        // Send from a new task, so that the memory of this one is freed.
         tokio::spawn(async move {
             tokio::select! {
                 _ = sending => {}
@@ -329,8 +329,8 @@ async fn respond(
     let (_here, waits) = watch::channel(());
     let is_v2 = request.uri().path().starts_with("/api/v2/");
     let is_head = request.method() == axum::http::Method::HEAD;
-    // A task of its own: a client that hangs up does not stop a change half way, and a panic
-    // becomes an answer.
+    // Run in a separate task, so that a client that disconnects does not stop a change half way, and a panic becomes an
+    // error response.
     let answer = tokio::spawn(async move {
         match admit(app, peer, request, waits).await {
             Ok((route, call, room)) => room.hold_during(route.call(call)).await,
@@ -347,7 +347,7 @@ async fn respond(
     (status, [(header::CONTENT_TYPE, HeaderValue::from_static(reply.content_type))], body).into_response()
 }
 
-/// Finds the route, and the user, and whether the one may the other; reads the body last.
+/// Finds the route, authenticates and authorizes the user, and then reads the body.
 async fn admit(
     app: Arc<App>,
     peer: Peer,
@@ -406,12 +406,12 @@ async fn admit(
     Ok((route, call, room))
 }
 
-/// In this unit is room for long requests given.
+/// Converts bytes to KiB, the unit of the memory budget for large requests.
 pub fn kib(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX)
 }
 
-/// The headers that every response carries, unless its handler has set them.
+/// Adds the headers that every response carries, unless its handler has set them.
 fn with_default_headers(mut response: Response<Body>) -> Response<Body> {
     let headers = response.headers_mut();
     for (name, value) in [

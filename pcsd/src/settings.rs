@@ -12,20 +12,20 @@ use std::net::IpAddr;
 #[serde(default, deny_unknown_fields)]
 pub struct Settings {
     pub port: u16,
-    /// Empty: all addresses, IPv4 and IPv6.
+    /// The addresses to listen on. An empty list means all, IPv4 and IPv6.
     pub addresses: Vec<IpAddr>,
     pub limits: Limits,
     pub setup: Setup,
     pub tokens: Tokens,
 }
 
-/// How long tokens hold.
+/// The lifetimes of tokens.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Tokens {
-    /// Those of people, from their login on; 0 is for ever.
+    /// The lifetime of a user's token from the login. 0 means unlimited.
     pub user_hours: u64,
-    /// Those that hosts have for each other. They renew them by themselves when half the time is over.
+    /// The lifetime of the tokens between hosts, which renew them when half of it has passed.
     pub host_hours: u64,
 }
 
@@ -52,17 +52,17 @@ impl Default for Setup {
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
-    /// Longest request body of an authenticated user.
+    /// The longest request body of an authenticated user.
     pub body_bytes: usize,
-    /// Connections over TLS at a time; more are closed at once.
+    /// The most concurrent TLS connections. Further ones are closed at once.
     pub connections: usize,
-    /// The same for one client address.
+    /// The most concurrent TLS connections from one client address.
     pub connections_per_address: usize,
     /// A client has this long for a TLS handshake, and for the head of each request.
     pub header_seconds: u64,
-    /// And this long for a request's body.
+    /// A client has this long to send a request's body.
     pub body_seconds: u64,
-    /// Tasks of `/api/v2/task/create` that may exist at a time.
+    /// The most tasks of `/api/v2/task/create` that may exist at a time.
     pub tasks: usize,
 }
 
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn port_and_addresses_of_pcs_apply_unless_overridden() {
-        let paths = Paths::below(crate::testing::folder("pcs-defaults"));
+        let paths = Paths::below(crate::testing::directory("pcs-defaults"));
         let write = |path: &std::path::Path, text: &str| {
             rhapsody_host::files::write_volatile(path, text.as_bytes(), 0o644).unwrap();
         };

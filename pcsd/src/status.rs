@@ -1,5 +1,5 @@
-//! Status as text and data. What was made of a CIB is kept as long as the CIB has not moved (and
-//! the second has not passed that the text shows): a thousand askers cost one rendering.
+//! Renders the cluster's status as text and data. The result is cached while the CIB is unchanged and the text shows
+//! the current second, so that any number of clients cost one rendering.
 
 use crate::app::App;
 use crate::auth::User;
@@ -23,19 +23,19 @@ pub struct Rendered {
     second: i64,
     options: Options,
     enabled: bool,
-    /// Everybody may see it: ACLs are off, and it has no secrets.
+    /// True if every user may see it, because ACLs are off and it has no secrets.
     for_all: bool,
     pub status: Arc<Status>,
     pub text: String,
-    /// Text and data as the command answers them.
+    /// The text and data, serialized as the command's result.
     pub json: Arc<str>,
 }
 
 #[derive(Default)]
 pub struct Cache {
-    /// The last of each combination of options.
-    kept: Mutex<Vec<Arc<Rendered>>>,
-    /// One renders; the others wait for its result.
+    /// The last status for each combination of options.
+    cached: Mutex<Vec<Arc<Rendered>>>,
+    /// Lets one request render while the others wait for its result.
     rendering: tokio::sync::Mutex<()>,
 }
 
@@ -47,24 +47,24 @@ impl Cache {
         second: i64,
         enabled: bool,
     ) -> Option<Arc<Rendered>> {
-        let kept = self.kept.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let cached = self.cached.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         let fits = |rendered: &&Arc<Rendered>| {
             rendered.options == options
                 && rendered.made_of == Some(version)
                 && rendered.second == second
                 && rendered.enabled == enabled
         };
-        kept.iter().find(fits).cloned()
+        cached.iter().find(fits).cloned()
     }
 
     fn keep(&self, rendered: Arc<Rendered>) {
-        let mut kept = self.kept.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-        kept.retain(|old| old.options != rendered.options);
-        kept.push(rendered);
+        let mut cached = self.cached.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        cached.retain(|old| old.options != rendered.options);
+        cached.push(rendered);
     }
 }
 
-/// The status as it is now. With `full`, the nodes' pcsd are asked too (by the caller: `pcsd`).
+/// Returns the current status. `pcsd` has the state of each node's pcsd, which the caller queries for a full status.
 pub async fn get(
     app: &Arc<App>,
     user: &User,
@@ -73,7 +73,7 @@ pub async fn get(
 ) -> Result<Arc<Rendered>, EngineError> {
     let enabled = app.engine().is_enabled();
     let find = |version: Option<VersionKey>| {
-        // What other daemons answer is not part of any version.
+        // The states of other daemons are not part of any version, so they bypass the cache.
         let version = version.filter(|_| pcsd.is_empty())?;
         let found = app.status.find(options, version, rhapsody_host::unix_seconds() as i64, enabled);
         found.filter(|found| found.for_all || user.is_superuser())
@@ -93,7 +93,7 @@ pub async fn get(
     let (snapshot, fencing) = tokio::try_join!(app.engine().snapshot(), app.engine().fence_history())?;
     let quorum = if options.full { app.engine().quorum().await.ok() } else { None };
     let mut silences = if options.full { link_silence::all(app).await } else { Vec::new() };
-    let mut around = Surroundings {
+    let mut surroundings = Surroundings {
         cluster_name: cluster_files::cluster_name(app),
         local_node: app.engine().local_node().await.ok(),
         daemons: daemons(enabled),
@@ -102,7 +102,7 @@ pub async fn get(
         agent_stderr: Vec::new(),
     };
     let may_keep = user.is_superuser();
-    let (of_maker, user) = (app.clone(), user.clone());
+    let (worker_app, user) = (app.clone(), user.clone());
     let making = tokio::task::spawn_blocking(move || {
         let second = rhapsody_host::unix_seconds() as i64;
         let cib = Cib::parse(&snapshot.cib)
@@ -111,7 +111,7 @@ pub async fn get(
         let for_all = !rhapsody_cib::acl::enabled(&cib) && !secrets::of_nodes(&cib);
         let cib = match for_all {
             true => cib,
-            false => acl_filter::of(&of_maker, &user, cib).ok_or_else(|| {
+            false => acl_filter::of(&worker_app, &user, cib).ok_or_else(|| {
                 let text = format!("Permission denied: the ACLs let user '{}' see nothing", user.name);
                 EngineError::Core(CoreError::Denied { text })
             })?,
@@ -119,9 +119,9 @@ pub async fn get(
         let mut status = Status { fencing, ..Status::new(&cib, second) };
         status.warnings.retain(|warning| !(all_settings && warning.code == "SETTING_NOT_SUPPORTED"));
         warnings.extend(crate::commands::tickets::expired(&status.tickets, second));
-        warnings.extend(crate::secrets::warnings(&of_maker, &cib));
-        warnings.extend(crate::address_warnings::all(&of_maker, &cib, &status));
-        warnings.extend(crate::commands::rolling::notes::warnings(&cib));
+        warnings.extend(crate::secrets::warnings(&worker_app, &cib));
+        warnings.extend(crate::address_warnings::all(&worker_app, &cib, &status));
+        warnings.extend(crate::commands::rolling::records::warnings(&cib));
         status.warnings.splice(..0, warnings);
         if acl_filter::elements(&cib) < elements {
             status.seen_in_part();
@@ -129,10 +129,10 @@ pub async fn get(
         }
         status.warnings.extend(not_ready);
         if options.full {
-            around.agent_stderr = rhapsody_status::AgentStderr::all(&cib);
+            surroundings.agent_stderr = rhapsody_status::AgentStderr::all(&cib);
         }
-        let mut text =
-            status.pcs_text(&around, PcsOptions { full: options.full, hide_inactive: options.hide_inactive });
+        let mut text = status
+            .pcs_text(&surroundings, PcsOptions { full: options.full, hide_inactive: options.hide_inactive });
         // ACLs may hide nodes.
         silences.retain(|silence| status.nodes.iter().any(|node| node.name == silence.node));
         link_silence::add_to_status(&mut text, &silences);
@@ -160,7 +160,8 @@ pub async fn get(
     Ok(rendered)
 }
 
-/// The engine answers, so it runs. The embedded core goes by both of the first two names.
+/// The daemons to list. The engine has responded, so they run. The embedded core appears as both corosync and
+/// pacemaker.
 fn daemons(enabled: bool) -> Vec<Daemon> {
     let daemon = |name: &str, enabled| Daemon { name: name.to_owned(), active: true, enabled };
     vec![daemon("corosync", enabled), daemon("pacemaker", enabled), daemon("pcsd", true)]

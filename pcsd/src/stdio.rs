@@ -1,5 +1,5 @@
-//! `rhapsody-pcsd --stdio`: runs root's commands for one `rhapsody` process, on a cluster where our daemon does not
-//! run. It listens on nothing. Each line of stdin is a command, and each line of stdout its result.
+//! `rhapsody-pcsd --stdio`: runs root's commands for one `rhapsody` process, on a cluster where the daemon does not
+//! run. It opens no socket. Each line of stdin is a command, and each line of stdout its result.
 
 use crate::app::App;
 use crate::auth::User;
@@ -48,7 +48,8 @@ fn open(paths: Paths) -> anyhow::Result<Arc<App>> {
     Ok(app)
 }
 
-/// pcs's tokens reach its pcsd on the other nodes. We use a copy, because we add certificate pins to it.
+/// Returns pcs's known hosts, whose tokens are valid for its pcsd on the other nodes. It uses a copy of the file,
+/// because certificate pins are added to it.
 fn hosts_of_pcs(paths: &Paths) -> anyhow::Result<Option<KnownHosts>> {
     let (original, copy) = (paths.at("/var/lib/pcsd/known-hosts"), paths.pcsd("known-hosts.pcs"));
     if paths.known_hosts().exists() || !original.exists() {
@@ -64,7 +65,7 @@ fn hosts_of_pcs(paths: &Paths) -> anyhow::Result<Option<KnownHosts>> {
     Ok(Some(KnownHosts::new(copy)))
 }
 
-/// `None`: the client has gone. A change is completed even then.
+/// Runs a command and returns its result, or `None` if the client left during a read. A change is always completed.
 async fn answer(
     app: &Arc<App>,
     command: Command,

@@ -1,5 +1,5 @@
-//! Tasks of `/api/v2/task/create` and of `/v1`: run beside the request that made them, asked for later, bounded
-//! in number and in life.
+//! Background tasks of `/api/v2/task/create` and of `/v1`. A task outlives the request that created it, and its result
+//! is fetched later. Their number and lifetime are limited.
 
 use crate::app::App;
 use crate::auth::User;
@@ -12,14 +12,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
-/// A task nobody asks for is dropped; so is a result that was read.
+/// A finished task is dropped after this long without a request for it.
 const ABANDONED: Duration = Duration::from_secs(60);
-/// Tasks of one user, the superuser excepted.
+/// The most tasks of one user, except the superuser.
 const OF_USER_MAX: usize = 32;
 /// A task that runs longer is killed.
-const LIFE_MAX: Duration = Duration::from_secs(3600);
+const RUN_TIME_MAX: Duration = Duration::from_secs(3600);
 
-/// The result as text: it takes less than what it says.
+/// A task's work. Its result is JSON text, which takes less memory than a parsed value.
 type Work = Pin<Box<dyn Future<Output = (TaskFinish, Arc<str>)> + Send>>;
 
 #[derive(Clone)]
@@ -38,13 +38,13 @@ struct Task {
     handle: tokio::task::AbortHandle,
     /// Closed when the task has ended in any way.
     outcome: watch::Receiver<Option<Ended>>,
-    /// How long the result is kept unread.
-    kept: Duration,
+    /// How long the result is retained without being read.
+    retention: Duration,
     kill_reason: Option<&'static str>,
 }
 
 impl Task {
-    /// Since its end, or since somebody has asked for it after that.
+    /// The time of the task's end, or of the last request for it if that is later.
     fn unused_since(&self) -> Instant {
         let ended = self.outcome.borrow();
         ended.as_ref().map_or(self.asked, |ended| ended.at.max(self.asked))
@@ -77,13 +77,14 @@ impl Tasks {
         self.spawn(user, shown, reports, ABANDONED, work)
     }
 
-    /// `None`: too many tasks run. Those that have ended make room, the oldest first.
+    /// Starts a task and returns its id, or `None` if too many are running. Finished tasks are evicted, the oldest
+    /// first.
     pub fn spawn(
         &self,
         user: &User,
         command: Command,
         reports: Sink,
-        kept: Duration,
+        retention: Duration,
         work: Work,
     ) -> Option<String> {
         let mut tasks = self.lock();
@@ -113,7 +114,7 @@ impl Tasks {
             asked: now,
             handle,
             outcome,
-            kept,
+            retention,
             kill_reason: None,
         };
         tasks.insert(ident.clone(), task);
@@ -137,7 +138,7 @@ impl Tasks {
         }
     }
 
-    /// How a task stands; other users' tasks are not there.
+    /// Returns the state of a task, or `None` if it does not exist or belongs to another user.
     pub fn result(&self, user: &User, ident: &str) -> Option<TaskResult> {
         let mut tasks = self.lock();
         tidy(&mut tasks);
@@ -165,7 +166,7 @@ impl Tasks {
         })
     }
 
-    /// False: there is no such task of this user.
+    /// Aborts a task. Returns false if the user has no such task.
     pub fn kill(&self, user: &User, ident: &str) -> bool {
         let mut tasks = self.lock();
         let Some(task) = tasks.get_mut(ident).filter(|task| task.owner == user.name) else {
@@ -179,11 +180,11 @@ impl Tasks {
 
 fn tidy(tasks: &mut HashMap<String, Task>) {
     for task in tasks.values_mut() {
-        if !task.handle.is_finished() && task.created.elapsed() > LIFE_MAX {
+        if !task.handle.is_finished() && task.created.elapsed() > RUN_TIME_MAX {
             task.kill_reason = Some("COMPLETION_TIMEOUT");
             task.handle.abort();
         }
     }
-    // A change that runs goes on; only its record is not kept for ever.
-    tasks.retain(|_, task| !task.handle.is_finished() || task.unused_since().elapsed() < task.kept);
+    // Drop only finished tasks, so that a running change continues.
+    tasks.retain(|_, task| !task.handle.is_finished() || task.unused_since().elapsed() < task.retention);
 }

@@ -9,7 +9,7 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-/// Marks a generated pair that no client has seen, as after a command that ran without the daemon.
+/// The file that marks a generated certificate that no client has seen, as after a command that ran without the daemon.
 pub const NEVER_SERVED: &str = "pcsd.crt.unused";
 
 /// A certificate may come from a machine whose clock is ahead by this much.
@@ -23,19 +23,19 @@ pub struct Tls {
 }
 
 struct Served {
-    /// PEM, with its chain.
+    /// The certificate and its chain, in PEM.
     certificate: Vec<u8>,
     config: Arc<rustls::ServerConfig>,
 }
 
 impl Tls {
-    /// Key and certificate of this host, made when neither is there.
+    /// Loads this host's key and certificate, and generates them if neither exists.
     pub fn load(paths: &Paths, host: &str) -> anyhow::Result<Tls> {
-        let (key_path, certificate_path) = places(paths);
+        let (key_path, certificate_path) = file_paths(paths);
         let read = |path: &std::path::Path| {
             let bytes =
                 files::read_optional(path).with_context(|| format!("cannot read {}", path.display()))?;
-            // A power cut may leave a file without anything in it.
+            // A power cut may leave an empty file.
             Ok::<_, anyhow::Error>(bytes.filter(|bytes| !bytes.is_empty()))
         };
         let (key, certificate) = match (read(&key_path)?, read(&certificate_path)?) {
@@ -69,7 +69,7 @@ impl Tls {
         self.served.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// For the next connection.
+    /// The TLS configuration for the next connection.
     pub fn config(&self) -> Arc<rustls::ServerConfig> {
         self.served().config.clone()
     }
@@ -94,7 +94,7 @@ impl Tls {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let (certificate, key) = self.pair()?;
         if certificate.as_bytes() != self.served().certificate {
-            let path = places(&self.paths).1;
+            let path = file_paths(&self.paths).1;
             let served = self.checked(certificate.as_bytes(), key.as_bytes());
             let served = served.with_context(|| format!("{} is not applied", path.display()))?;
             *self.served.write().unwrap_or_else(PoisonError::into_inner) = served;
@@ -103,7 +103,8 @@ impl Tls {
         Ok(())
     }
 
-    /// Refuses a pair that would lock out the clients that verify it. A start skips this: pins ignore dates.
+    /// Refuses a pair that would lock out the clients that verify it. The daemon's start skips this check, because pins
+    /// ignore dates.
     fn checked(&self, certificate: &[u8], key: &[u8]) -> anyhow::Result<Arc<Served>> {
         let config = Arc::new(config_of(certificate, key)?);
         let (from, until) = rhapsody_tls::validity(&chain_of(certificate)?[0])
@@ -120,7 +121,7 @@ impl Tls {
         Ok(Arc::new(Served { certificate: certificate.to_vec(), config }))
     }
 
-    /// Where the site's authorities decide: checks that they accept the certificate, for one of `names` if any.
+    /// If the site has certificate authorities, checks that they accept the certificate, for one of `names` if any.
     pub fn check_issuer(&self, certificate: &[u8], names: &[String]) -> anyhow::Result<()> {
         let authority = Authority::load(&self.paths.site_authorities()).map_err(anyhow::Error::msg)?;
         let Some(authority) = authority else { return Ok(()) };
@@ -130,7 +131,7 @@ impl Tls {
 
     /// Certificate and key as they are on disk.
     pub fn pair(&self) -> anyhow::Result<(String, String)> {
-        let (key, certificate) = places(&self.paths);
+        let (key, certificate) = file_paths(&self.paths);
         let read = |path: &std::path::Path| {
             std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
         };
@@ -138,26 +139,26 @@ impl Tls {
     }
 }
 
-fn places(paths: &Paths) -> (PathBuf, PathBuf) {
+fn file_paths(paths: &Paths) -> (PathBuf, PathBuf) {
     (paths.pcsd("pcsd.key"), paths.pcsd("pcsd.crt"))
 }
 
-/// The certificate is the commit point: a key alone is made again.
+/// Writes the key first and the certificate last.
 fn write(paths: &Paths, certificate: &[u8], key: &[u8]) -> anyhow::Result<()> {
-    let (key_path, certificate_path) = places(paths);
+    let (key_path, certificate_path) = file_paths(paths);
     for (path, bytes) in [(&key_path, key), (&certificate_path, certificate)] {
         files::write_whole(path, bytes, 0o600).with_context(|| format!("cannot write {}", path.display()))?;
     }
     Ok(())
 }
 
-/// What other hosts pin: the first certificate of a PEM file.
+/// The fingerprint that other hosts pin, which is that of the first certificate in a PEM file.
 pub fn fingerprint(certificate: &[u8]) -> Option<String> {
     let first = CertificateDer::pem_slice_iter(certificate).next()?.ok()?;
     Some(rhapsody_tls::fingerprint(&first))
 }
 
-/// Never empty.
+/// Parses a certificate chain. The result is never empty.
 fn chain_of(certificate: &[u8]) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate)
         .collect::<Result<_, _>>()
@@ -168,7 +169,7 @@ fn chain_of(certificate: &[u8]) -> anyhow::Result<Vec<CertificateDer<'static>>> 
     Ok(chain)
 }
 
-/// Refuses a key that does not belong to the certificate.
+/// Builds the server's TLS configuration. Refuses a key that does not belong to the certificate.
 fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerConfig> {
     let chain = chain_of(certificate)?;
     if String::from_utf8_lossy(key).lines().any(|line| line.contains("ENCRYPTED") && line.contains(' ')) {
@@ -214,7 +215,7 @@ mod tests {
 
     #[test]
     fn only_a_pair_replaces_a_pair() {
-        let paths = Paths::below(crate::testing::folder("tls-replace"));
+        let paths = Paths::below(crate::testing::directory("tls-replace"));
         let tls = Tls::load(&paths, "n1").unwrap();
         let (key, certificate) = generate("n1").unwrap();
         let (other, _) = generate("n1").unwrap();
@@ -231,7 +232,7 @@ mod tests {
 
     #[test]
     fn renewed_files_are_served_unless_they_are_incomplete_or_out_of_date() {
-        let paths = Paths::below(crate::testing::folder("tls-reload"));
+        let paths = Paths::below(crate::testing::directory("tls-reload"));
         let tls = Tls::load(&paths, "n1").unwrap();
         let (first, key) = (tls.fingerprint(), rcgen::KeyPair::generate().unwrap());
         let install = |from, until| {
@@ -253,7 +254,7 @@ mod tests {
 
     #[test]
     fn a_pair_is_made_once_and_kept() {
-        let paths = Paths::below(crate::testing::folder("tls"));
+        let paths = Paths::below(crate::testing::directory("tls"));
         Tls::load(&paths, "n1").unwrap();
         let first = std::fs::read(paths.pcsd("pcsd.crt")).unwrap();
         Tls::load(&paths, "n1").unwrap();

@@ -8,7 +8,7 @@ use std::ffi::{CStr, CString, c_char};
 const BUFFER_BYTES: usize = 64 << 10;
 const GROUPS_MAX: usize = 1024;
 
-/// Name of a user id.
+/// Returns the user name for a user id.
 pub fn name_of(uid: u32) -> Option<String> {
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
     let mut found = std::ptr::null_mut();
@@ -23,7 +23,7 @@ pub fn name_of(uid: u32) -> Option<String> {
     }
 }
 
-/// User id and primary group of a name.
+/// Returns a user's id and primary group id.
 pub fn user_ids(name: &str) -> Option<(u32, u32)> {
     let name = CString::new(name).ok()?;
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
@@ -36,7 +36,6 @@ pub fn user_ids(name: &str) -> Option<(u32, u32)> {
     }
 }
 
-/// Id of a group.
 pub fn group_id(name: &str) -> Option<u32> {
     let name = CString::new(name).ok()?;
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
@@ -49,13 +48,13 @@ pub fn group_id(name: &str) -> Option<u32> {
     }
 }
 
-/// Names of all groups of a user; none for an unknown user.
+/// Returns the names of all groups of a user. The list is empty for an unknown user.
 pub fn groups_of(name: &str) -> Vec<String> {
     let Some((_, primary)) = user_ids(name) else { return Vec::new() };
     let Ok(name) = CString::new(name) else { return Vec::new() };
     let mut ids = vec![0 as libc::gid_t; GROUPS_MAX];
     let mut count = GROUPS_MAX as libc::c_int;
-    // SAFETY: `ids` has room for `count` numbers, and the call says how many it wrote.
+    // SAFETY: `ids` has room for `count` numbers, and the call returns how many it wrote.
     let written = unsafe { libc::getgrouplist(name.as_ptr(), primary, ids.as_mut_ptr(), &mut count) };
     if written < 0 {
         tracing::warn!("user {name:?} is in more than {GROUPS_MAX} groups; all of them are ignored");
@@ -84,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn root_is_known_everywhere() {
+    fn root_is_found_and_an_unknown_user_is_not() {
         assert_eq!(name_of(0).as_deref(), Some("root"));
         assert_eq!(user_ids("root").map(|(uid, _)| uid), Some(0));
         assert!(groups_of("root").contains(&"root".to_owned()));

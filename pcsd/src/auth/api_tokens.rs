@@ -1,7 +1,7 @@
-//! The store of named API tokens. Only the SHA-256 of a secret is kept.
+//! The store of named API tokens. Only the SHA-256 of a secret is stored.
 //!
-//! Nodes merge their lists, so no node leads and tokens work while the cluster is down. A revoked token
-//! stays in the list until it has expired: otherwise a node that was off would bring it back.
+//! Nodes merge their lists, so they need no leader and tokens work while the cluster is down. A revoked token stays in
+//! the list until it has expired: otherwise a node that was off would bring it back.
 
 use super::User;
 use anyhow::Context;
@@ -34,7 +34,7 @@ pub struct ApiTokens {
     path: PathBuf,
     cached: Mutex<Option<(Stamp, Arc<ByHash>)>>,
     writing: Mutex<()>,
-    /// Set once the other nodes have been asked what was revoked while this one was off.
+    /// True once this node has asked the others for the revocations that it missed while it was off.
     pub synchronized: watch::Sender<bool>,
     /// Starts an exchange with the other nodes before its regular time.
     pub exchange_due: Notify,
@@ -42,7 +42,7 @@ pub struct ApiTokens {
 
 impl ApiTokens {
     pub fn new(paths: &Paths) -> ApiTokens {
-        // Among the cluster's state, so that a node that leaves the cluster loses them.
+        // The file is part of the cluster's state, so that a node that leaves the cluster loses the tokens.
         let path = paths.state().join("api-tokens.json");
         ApiTokens {
             path,
@@ -53,7 +53,8 @@ impl ApiTokens {
         }
     }
 
-    /// For a host that has just become a node: requests with a token wait until it has asked the other nodes.
+    /// Makes requests with a token wait for the next exchange with the other nodes. Called when this host joins a
+    /// cluster.
     pub fn synchronize_again(&self) {
         self.synchronized.send_replace(false);
         self.exchange_due.notify_one();
@@ -100,7 +101,7 @@ impl ApiTokens {
         }
         let count = |records: &ByHash| records.values().filter(|record| is_revoked(record)).count();
         if count(&all) > count(&old) {
-            // This node's status also names the nodes that lack the revocation.
+            // Exchange at once, so that this node's status also names the nodes that lack the revocation.
             self.exchange_due.notify_one();
         }
         let file = OnDisk { format_version: format::CURRENT, records: all.into_values().collect() };
@@ -140,7 +141,7 @@ pub fn is_valid(record: &TokenRecord) -> bool {
     !record.revoked && record.token.expires_at > unix_seconds()
 }
 
-/// Whether only its revocation keeps the token from working.
+/// Whether the token is revoked and has not expired yet.
 pub fn is_revoked(record: &TokenRecord) -> bool {
     record.revoked && record.token.expires_at > unix_seconds()
 }
@@ -152,7 +153,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_stale_list_restores_a_damaged_file_but_not_a_revoked_token() {
-        let tokens = ApiTokens::new(&Paths::below(crate::testing::folder("api-tokens")));
+        let tokens = ApiTokens::new(&Paths::below(crate::testing::directory("api-tokens")));
         tokens.synchronized.send_replace(true);
         let token = Token {
             name: "ci".into(),

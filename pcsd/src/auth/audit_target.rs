@@ -37,7 +37,7 @@ const SUFFIXES: &[&str] = &["_id", "_ids", "_id_list", "_name", "_names"];
 const NAMES_MAX: usize = 10;
 const CHARS_MAX: usize = 100;
 
-/// Such as `rhapsody.cluster.stop (nodes: n2 n3)`.
+/// Formats a command with its targets, such as `rhapsody.cluster.stop (nodes: n2 n3)`.
 pub fn describe(command: &str, request: &Value) -> String {
     let is_target = |field: &str| FIELDS.contains(&field) || SUFFIXES.iter().any(|end| field.ends_with(end));
     let fields = request.as_object().into_iter().flatten().filter(|(field, _)| is_target(field));

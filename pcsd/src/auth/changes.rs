@@ -1,4 +1,4 @@
-//! The permission that a change of the CIB needs. It follows from what changes, whichever command or tool made it.
+//! Decides whether a change of the CIB needs `grant`. That depends on what changes, not on the command or tool.
 
 use super::User;
 use crate::permissions::{Access, Permission};
@@ -35,8 +35,9 @@ fn switches(cib: &Cib) -> Vec<Option<&str>> {
     pairs.map(|pair| cib.attr(pair, "value")).collect()
 }
 
-/// Each element of the ACLs with its parent's id. A rule that gives access to an element goes with that element, so
-/// it is left out if `after` lacks the element. A rule that denies access is not: the element could be created again.
+/// Lists each element of the ACLs with its parent's id. A rule that gives access to an element may be removed with that
+/// element, so it is left out if `after` lacks the element. A deny rule always counts, because the element could be
+/// created again.
 fn rules<'a>(cib: &'a Cib, after: &Cib) -> Vec<(Option<&'a str>, &'a str, BTreeMap<&'a str, &'a str>)> {
     let ids = std::cell::LazyCell::new(|| {
         after.descendants(after.root()).filter_map(|e| after.attr(e, "id")).collect::<HashSet<_>>()

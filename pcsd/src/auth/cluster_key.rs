@@ -47,13 +47,14 @@ impl Key {
         (bytes.len() >= KEY_BYTES_MIN && app.paths.corosync_conf().exists()).then(|| Key::derive(&bytes))
     }
 
-    /// A key for this purpose only, so that no message is also valid on the cluster's links.
+    /// Derives a key for this purpose only, so that no message is also valid on the cluster's links.
     fn derive(authkey: &[u8]) -> Key {
         let derived = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, authkey), b"rhapsody-pcsd node proof 1");
         Key(hmac::Key::new(hmac::HMAC_SHA256, derived.as_ref()))
     }
 
-    /// The MAC, a line break, and the message as JSON. `context` is [`REQUEST`], or the nonce of the request.
+    /// Returns the MAC, a line break, and the message as JSON. `context` is [`REQUEST`] for a request, and the
+    /// request's nonce for a response.
     fn sign(&self, context: &str, message: &impl Serialize) -> Option<String> {
         let json = serde_json::to_string(message).ok()?;
         let mac = hmac::sign(&self.0, format!("{context}\n{json}").as_bytes());
@@ -82,7 +83,7 @@ pub async fn call(
     key.verify(&request.nonce, response.as_bytes())
 }
 
-/// `/remote/node_proof`
+/// Handles `/remote/node_proof`.
 pub async fn respond(call: Call) -> Reply {
     let app = &call.app;
     let signed = || {

@@ -31,7 +31,7 @@ pub fn parse(header: &str) -> Cookies<'_> {
 }
 
 impl Cookies<'_> {
-    /// The groups of `user`; without a user they mean nothing.
+    /// Decodes the groups of `user`. They are ignored if there is no user cookie.
     pub fn groups(&self) -> Option<Vec<String>> {
         self.user?;
         let bytes = base64::engine::general_purpose::STANDARD.decode(self.groups?).ok()?;

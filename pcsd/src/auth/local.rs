@@ -1,5 +1,4 @@
-//! Accounts of our own where there is no PAM: `users.json`, argon2id hashes, set by
-//! `rhapsody-pcsd passwd USER`.
+//! Local accounts for hosts without PAM. `rhapsody-pcsd passwd USER` stores their argon2id hashes in `users.json`.
 
 use anyhow::{Context, bail};
 use argon2::{Algorithm, Argon2, Params, Version};
@@ -49,13 +48,13 @@ pub fn exists(paths: &Paths, user: &str) -> bool {
     load(paths).is_ok_and(|users| users.users.contains_key(user))
 }
 
-/// What changes with the password of an account that is not locked.
+/// Returns a value that changes with the password, or `None` if the account is unknown or locked.
 pub fn secret_of(paths: &Paths, user: &str) -> Option<String> {
     let account = load(paths).ok()?.users.remove(user).filter(|account| !account.locked)?;
     Some(account.salt + &account.hash)
 }
 
-/// Unknown and locked users cost one hash, as everybody does.
+/// Checks a password. It computes a hash for unknown and locked users too, so that timing does not reveal them.
 pub fn check(paths: &Paths, user: &str, password: &str) -> bool {
     let users = load(paths).unwrap_or_else(|error| {
         tracing::error!("all logins are refused: {error:#}");
@@ -87,7 +86,7 @@ fn hash_with(account: &Account, password: &str) -> Option<[u8; HASH_BYTES]> {
     Some(hash)
 }
 
-/// Sets the password of `user`, making the account where there is none.
+/// Sets the password of `user`, and creates the account if it does not exist.
 pub fn set_password(paths: &Paths, user: &str, password: &str) -> anyhow::Result<()> {
     if password.is_empty() {
         bail!("the password is empty");
@@ -112,7 +111,7 @@ pub fn set_password(paths: &Paths, user: &str, password: &str) -> anyhow::Result
     })
 }
 
-/// A locked account keeps its password and refuses it.
+/// Locks an account. It keeps its password, but cannot log in.
 pub fn lock(paths: &Paths, user: &str) -> anyhow::Result<()> {
     change(paths, |users| match users.users.get_mut(user) {
         Some(account) => {
@@ -138,7 +137,7 @@ mod tests {
 
     #[test]
     fn passwords_are_hashed_checked_and_locked() {
-        let paths = Paths::below(crate::testing::folder("local-users"));
+        let paths = Paths::below(crate::testing::directory("local-users"));
         assert!(!check(&paths, "joe", "secret"));
         set_password(&paths, "joe", "secret").unwrap();
         assert!(check(&paths, "joe", "secret"));
@@ -155,8 +154,8 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_file_lets_nobody_in() {
-        let paths = Paths::below(crate::testing::folder("damaged-users"));
+    fn a_damaged_file_refuses_all_logins() {
+        let paths = Paths::below(crate::testing::directory("damaged-users"));
         set_password(&paths, "joe", "secret").unwrap();
         std::fs::write(paths.pcsd("users.json"), "{").unwrap();
         assert!(!check(&paths, "joe", "secret"));

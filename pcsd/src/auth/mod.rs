@@ -1,6 +1,6 @@
-//! Who is asking: passwords (PAM, or our own file where there is none), tokens, the effective user.
+//! Authentication: passwords (by PAM, or by a local file without it), tokens, and the effective user of a request.
 //!
-//! Every failed login gets the same answer after the same time, whatever was wrong with it.
+//! Every failed login gets the same response after the same delay, whatever the cause.
 
 pub mod accounts;
 pub mod api_tokens;
@@ -22,12 +22,12 @@ use rhapsody_rest::tokens::Scope;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Member of everything, and the account that hosts use among themselves.
+/// The account that has all permissions. Hosts also use it for requests to each other.
 pub const SUPERUSER: &str = "hacluster";
-/// Members may log in.
+/// The group whose members may log in.
 pub const GROUP: &str = "haclient";
 
-/// Names and passwords longer than this are refused unread.
+/// Longer names and passwords are refused without being checked.
 const CREDENTIAL_BYTES_MAX: usize = 512;
 /// A refused login is answered after at least this long, and at whole multiples of it.
 const REFUSAL_STEP: Duration = Duration::from_millis(1000);
@@ -35,9 +35,9 @@ const REFUSAL_STEP: Duration = Duration::from_millis(1000);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
     pub name: String,
-    /// Given with the request by a superuser's proxy; else asked of the system when it matters.
+    /// The groups that a superuser sent when it acted for this user. If `None`, they are looked up on demand.
     pub groups: Option<Vec<String>>,
-    /// Root of this machine, on the local socket; an account elsewhere that is called so is none.
+    /// True only for this machine's root on the local socket. A remote account named root is an ordinary user.
     is_root: bool,
 }
 
@@ -50,7 +50,7 @@ impl User {
         User { name: name.to_owned(), groups, is_root: false }
     }
 
-    /// May what hacluster may, and is called by his own name wherever it is written down.
+    /// Local root. It has the permissions of hacluster, but logs and audit records show its own name.
     pub fn root() -> Self {
         User { is_root: true, ..Self::named("root") }
     }
@@ -59,13 +59,13 @@ impl User {
         Self::named(SUPERUSER)
     }
 
-    /// The holder of an API token. No account or group has a colon in its name, and as a name and a group the
-    /// identity reaches other nodes and the ACLs like that of any user.
+    /// The holder of an API token. The colons keep it distinct from every account and group. As a name and a group,
+    /// this identity reaches other nodes and the ACLs like that of any user.
     pub fn of_token(name: &str, scope: Scope) -> Self {
         Self::in_groups(&format!("token:{name}"), Some(vec![format!("scope:{}", scope.as_str())]))
     }
 
-    /// Of an API token; it takes the place of the permission list.
+    /// The scope, if this user holds an API token. It replaces the permission list.
     pub fn scope(&self) -> Option<Scope> {
         self.name.strip_prefix("token:")?;
         Scope::parse(self.groups.as_ref()?.first()?.strip_prefix("scope:")?)
@@ -75,7 +75,7 @@ impl User {
         self.is_root || self.name == SUPERUSER
     }
 
-    /// A superuser may act as somebody else; for all others the wish is ignored.
+    /// Switches to the named user if this one is a superuser. For other users the name is ignored.
     pub fn acting_as(self, name: Option<&str>, groups: Option<Vec<String>>) -> Self {
         match name {
             Some(name) if self.is_superuser() && !name.is_empty() => User::in_groups(name, groups),
@@ -92,7 +92,7 @@ impl User {
         if uses_pam(paths) {
             return groups;
         }
-        // Root made this account for exactly this purpose.
+        // Root created the local account in order to let it log in, so it counts as a member of the group.
         if local::exists(paths, &self.name) && !groups.iter().any(|group| group == GROUP) {
             groups.push(GROUP.to_owned());
         }
@@ -100,16 +100,16 @@ impl User {
     }
 }
 
-/// PAM decides where its service file is installed; a tree below `RHAPSODY_ROOT` has its own users.
+/// Whether PAM checks passwords, which needs its service file. A tree below `RHAPSODY_ROOT` has its own users.
 pub fn uses_pam(paths: &Paths) -> bool {
     paths.is_system() && paths.pam_service().exists() && pam::available()
 }
 
-/// Checks passwords, a few at a time.
+/// Checks passwords, with throttling and limited concurrency.
 pub struct Logins {
     paths: Paths,
     throttle: throttle::Throttle,
-    /// Password checks are slow on purpose; more than this many would only take memory.
+    /// Limits concurrent password checks. They are slow on purpose, and more at once would only take memory.
     slots: tokio::sync::Semaphore,
 }
 
@@ -128,12 +128,12 @@ impl Logins {
 
     pub async fn login(&self, address: &str, user: &str, password: &str) -> Login {
         let started = Instant::now();
-        let Some(turn) = self.throttle.enter(address, user) else {
+        let Some(attempt) = self.throttle.enter(address, user) else {
             return Login::TooMany;
         };
-        tokio::time::sleep(turn.delay()).await;
+        tokio::time::sleep(attempt.delay()).await;
         let accepted = self.check(user, password).await;
-        turn.done(accepted);
+        attempt.done(accepted);
         if accepted {
             return Login::Accepted;
         }
@@ -143,7 +143,7 @@ impl Logins {
     }
 
     async fn check(&self, user: &str, password: &str) -> bool {
-        // A name that cannot be anybody's costs as much as one that could.
+        // Check invalid credentials as empty ones, so that they take as long as valid ones.
         let sane = !user.is_empty()
             && user.len() <= CREDENTIAL_BYTES_MAX
             && password.len() <= CREDENTIAL_BYTES_MAX

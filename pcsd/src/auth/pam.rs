@@ -1,6 +1,6 @@
-//! PAM, opened at run time: neither building nor running needs it. The only caller of libpam.
+//! Password checks by PAM. libpam is loaded at run time, so it is optional for both building and running.
 //!
-//! Unsafe because it is a foreign interface of C: five functions and one callback.
+//! This is the only caller of libpam. It is unsafe because it uses five C functions and one callback.
 #![allow(unsafe_code)]
 
 use libloading::Library;
@@ -70,8 +70,8 @@ pub fn check(user: &str, password: &str) -> bool {
     services(rules).into_iter().all(|service| check_by(service, user, password))
 }
 
-/// A site's rules for pcs's pcsd apply too. A service that only includes the system's rules is then left out, because
-/// a one-time password can be checked only once.
+/// Chooses the PAM services to check. A site's custom rules for pcs's pcsd apply too. A service that only includes the
+/// system's rules is then left out, because a one-time password can be checked only once.
 fn services(rules: impl Fn(&CStr) -> Option<Vec<u8>>) -> Vec<&'static CStr> {
     let is_custom = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
         ["@include", file] | [_, "include", file] => !file.starts_with("common-") && file != "system-auth",
@@ -98,7 +98,7 @@ fn check_by(service: &CStr, user: &str, password: &str) -> bool {
         if status != PAM_SUCCESS {
             return false;
         }
-        // All refusals are delayed by us, to one and the same time.
+        // Disable PAM's failure delay. The caller delays all refusals by the same time.
         let none: extern "C" fn(c_int, u32, *mut c_void) = no_delay;
         (pam.set_item)(handle, PAM_FAIL_DELAY, none as *const c_void);
         status = (pam.authenticate)(handle, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
@@ -112,7 +112,7 @@ fn check_by(service: &CStr, user: &str, password: &str) -> bool {
 
 extern "C" fn no_delay(_status: c_int, _microseconds: u32, _data: *mut c_void) {}
 
-/// Answers each question for a password; PAM frees what it is given.
+/// The conversation callback. It answers every prompt with the password, and PAM frees the responses.
 extern "C" fn converse(
     count: c_int,
     messages: *mut *const Message,

@@ -17,7 +17,7 @@ fn path(app: &App) -> PathBuf {
     app.paths.at("/var/lib/pcsd/pcs_users.conf")
 }
 
-/// None from a file that others can write, or that belongs to a pcsd of pcs on another port.
+/// Reads the file. It is ignored if other users can write it, or if it belongs to pcs's pcsd on another port.
 fn entries(app: &App) -> Vec<Value> {
     let is_own = |file: std::fs::Metadata| {
         file.is_file() && file.uid() == rustix::process::geteuid().as_raw() && file.mode() & 0o022 == 0
@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn a_token_counts_while_a_protected_file_lists_it_for_a_valid_account() {
-        let app = App::new(Paths::below(crate::testing::folder("pcs-users")), Default::default()).unwrap();
+        let app = App::new(Paths::below(crate::testing::directory("pcs-users")), Default::default()).unwrap();
         let (own, other) = ("a".repeat(36), "b".repeat(36));
         let listed = serde_json::json!([{"username": "hacluster", "token": own}, {"username": "gone", "token": other}]);
         files::write_volatile(&path(&app), listed.to_string().as_bytes(), 0o600).unwrap();

@@ -1,9 +1,9 @@
-//! Refused logins in the log: who and from where, shortly, and never faster than somebody could read.
+//! Logs refused logins with their user and address, at a limited rate.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Lines in each minute; the rest is counted.
+/// The most lines in a minute. Further refusals are only counted.
 const LINES_MAX: u32 = 20;
 const MINUTE: Duration = Duration::from_secs(60);
 const NAME_CHARS_MAX: usize = 32;
@@ -13,12 +13,12 @@ pub struct Refusals(Mutex<Option<Minute>>);
 
 struct Minute {
     began: Instant,
-    told: u32,
-    untold: u64,
+    logged: u32,
+    suppressed: u64,
 }
 
 impl Refusals {
-    pub fn tell(&self, user: &str, from: &str) {
+    pub fn log(&self, user: &str, from: &str) {
         if let Some(line) = self.line(user, from, Instant::now()) {
             tracing::warn!("{line}");
         }
@@ -26,18 +26,18 @@ impl Refusals {
 
     fn line(&self, user: &str, from: &str, now: Instant) -> Option<String> {
         let mut minute = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = minute.take().unwrap_or(Minute { began: now, told: 0, untold: 0 });
+        let before = minute.take().unwrap_or(Minute { began: now, logged: 0, suppressed: 0 });
         let mut after = match now - before.began < MINUTE {
-            true => Minute { told: before.told + 1, ..before },
-            false => Minute { began: now, told: 1, untold: before.untold },
+            true => Minute { logged: before.logged + 1, ..before },
+            false => Minute { began: now, logged: 1, suppressed: before.suppressed },
         };
-        let line = match after.told <= LINES_MAX {
+        let line = match after.logged <= LINES_MAX {
             false => {
-                after.untold += 1;
+                after.suppressed += 1;
                 None
             }
             true => {
-                let others = match std::mem::take(&mut after.untold) {
+                let others = match std::mem::take(&mut after.suppressed) {
                     0 => String::new(),
                     count => format!(" ({count} earlier refusals were not logged)"),
                 };
@@ -49,7 +49,7 @@ impl Refusals {
     }
 }
 
-/// A name that somebody sent, as it may stand in a log.
+/// Truncates and quotes an untrusted user name for the log.
 pub fn short(user: &str) -> String {
     let begin: String = user.chars().take(NAME_CHARS_MAX).collect();
     let more = if begin.len() < user.len() { "..." } else { "" };

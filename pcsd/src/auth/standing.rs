@@ -1,12 +1,12 @@
-//! Whether an account still is what it was when its owner logged in: there, not locked, with the same
-//! password, and one that may log in. It is read where these are kept, at each request: a change counts at
-//! once.
+//! The standing of an account: a fingerprint that stays the same while the account exists, is not locked, has the same
+//! password and may log in. A token is valid only while the standing equals that at its login. It is read from the
+//! account files at each request, so a change takes effect at once.
 
 use super::{accounts, local, may_log_in, uses_pam};
 use rhapsody_host::Paths;
 use rhapsody_tls::fingerprint;
 
-/// Something that changes with the password; `None` when nobody can log in by this name.
+/// Returns a fingerprint that changes with the password, or `None` if the account cannot log in.
 pub fn of(paths: &Paths, user: &str) -> Option<String> {
     if !uses_pam(paths) {
         return local::secret_of(paths, user).map(|secret| fingerprint(secret.as_bytes()));
@@ -37,7 +37,7 @@ fn of_account(user: &str, groups: &[String], shadow: &str) -> Option<String> {
 fn of_password(user: &str, shadow: &str) -> Option<String> {
     match shadow.lines().find(|line| line.split(':').next() == Some(user)) {
         Some(line) => in_shadow(line, rhapsody_host::unix_seconds() / 86_400),
-        // Kept elsewhere (a directory server): the account is all that is seen of it.
+        // The password is stored elsewhere, such as on a directory server, so only the account's existence is known.
         None => Some(fingerprint(user.as_bytes())),
     }
 }
@@ -48,7 +48,7 @@ fn in_shadow(line: &str, today: u64) -> Option<String> {
     // ends its tokens, because it changes this field.
     let password = fields.get(1)?;
     let days = |field: usize| fields.get(field)?.parse::<u32>().ok().map(u64::from);
-    // shadow(5): the last change, how long a password holds, and how long it can be changed after that.
+    // The fields of shadow(5): the day of the last change, the maximum password age, and the inactivity period.
     let inactive = || Some(days(2).filter(|day| *day > 0)? + days(4)? + days(6)? + 1);
     [days(7), inactive()]
         .into_iter()
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_left_the_group_is_out() {
+    fn a_user_outside_the_group_has_no_standing() {
         let of = |user: &str, groups: &[&str]| {
             let groups: Vec<String> = groups.iter().map(|group| (*group).to_owned()).collect();
             of_account(user, &groups, "joe:$y$a:19000:0:99999:7:::\n")
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_changed_locked_or_expired_account_is_another() {
+    fn changing_locking_or_expiring_an_account_changes_its_standing() {
         let of = |line: &str| in_shadow(line, 20_000);
         let before = of("joe:$y$a:19000:0:99999:7:::").unwrap();
         assert_eq!(of("joe:$y$a:19001:0:99999:7::20001:"), Some(before.clone()));

@@ -1,19 +1,19 @@
-//! Repeated failed logins from one address as one user wait longer and longer.
+//! Delays repeated failed logins, increasingly, for each combination of address and user.
 
 use crate::connection_limits::network;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-/// Failures without any delay: people mistype.
+/// This many failures cause no delay, to allow for typing errors.
 const FREE_FAILURES: u32 = 3;
 const DELAY_FIRST: Duration = Duration::from_millis(500);
 const DELAY_MAX: Duration = Duration::from_secs(16);
 /// A failure is forgotten after this long.
-const MEMORY: Duration = Duration::from_secs(600);
-/// Attempts of one (address, user) that may wait at a time.
+const FAILURE_LIFETIME: Duration = Duration::from_secs(600);
+/// The most attempts that may wait at a time for one address and user.
 const WAITING_MAX: u32 = 4;
-/// Pairs remembered; the oldest makes room.
+/// The most entries that are tracked. The oldest is evicted first.
 const ENTRIES_MAX: usize = 4096;
 
 type Key = (String, String);
@@ -29,8 +29,8 @@ struct Entry {
     last: Instant,
 }
 
-/// One attempt that may go on after its delay.
-pub struct Turn {
+/// A login attempt that may proceed after its delay.
+pub struct Attempt {
     entries: Arc<Mutex<HashMap<Key, Entry>>>,
     key: Key,
     delay: Duration,
@@ -38,19 +38,19 @@ pub struct Turn {
 }
 
 fn lock(entries: &Mutex<HashMap<Key, Entry>>) -> MutexGuard<'_, HashMap<Key, Entry>> {
-    // A panic while it was held leaves a map that is still a map.
+    // The map stays usable after a panic under the lock.
     entries.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
 }
 
 impl Throttle {
-    /// `None`: too many are waiting already.
-    pub fn enter(&self, address: &str, user: &str) -> Option<Turn> {
+    /// Registers an attempt. Returns `None` if too many are waiting already.
+    pub fn enter(&self, address: &str, user: &str) -> Option<Attempt> {
         let now = Instant::now();
         let address = address.parse().map_or_else(|_| address.to_owned(), |at| network(at).to_string());
         let key = (address, user.chars().take(64).collect::<String>());
         let mut entries = lock(&self.entries);
         if entries.len() >= ENTRIES_MAX && !entries.contains_key(&key) {
-            entries.retain(|_, entry| entry.waiting > 0 || now - entry.last < MEMORY);
+            entries.retain(|_, entry| entry.waiting > 0 || now - entry.last < FAILURE_LIFETIME);
             if entries.len() >= ENTRIES_MAX {
                 let oldest = entries
                     .iter()
@@ -64,7 +64,7 @@ impl Throttle {
         if entry.waiting >= WAITING_MAX {
             return None;
         }
-        if now - entry.last >= MEMORY {
+        if now - entry.last >= FAILURE_LIFETIME {
             entry.failures = 0;
         }
         entry.waiting += 1;
@@ -73,11 +73,11 @@ impl Throttle {
             Some(more) => DELAY_MAX.min(DELAY_FIRST * 2u32.pow(more.min(10))),
         };
         drop(entries);
-        Some(Turn { entries: self.entries.clone(), key, delay, accepted: false })
+        Some(Attempt { entries: self.entries.clone(), key, delay, accepted: false })
     }
 }
 
-impl Turn {
+impl Attempt {
     pub fn delay(&self) -> Duration {
         self.delay
     }
@@ -87,8 +87,8 @@ impl Turn {
     }
 }
 
-impl Drop for Turn {
-    /// A client that hangs up early has failed as well.
+impl Drop for Attempt {
+    /// Records the result. A client that disconnects early counts as a failure.
     fn drop(&mut self) {
         let mut entries = lock(&self.entries);
         let Some(entry) = entries.get_mut(&self.key) else { return };
@@ -110,13 +110,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failures_wait_longer_and_success_forgets() {
+    fn failures_increase_the_delay_and_success_resets_it() {
         let throttle = Throttle::default();
         let mut delays = Vec::new();
         for _ in 0..12 {
-            let turn = throttle.enter("192.0.2.1", "joe").unwrap();
-            delays.push(turn.delay().as_millis());
-            turn.done(false);
+            let attempt = throttle.enter("192.0.2.1", "joe").unwrap();
+            delays.push(attempt.delay().as_millis());
+            attempt.done(false);
         }
         assert_eq!(delays[..7], [0, 0, 0, 500, 1000, 2000, 4000]);
         assert_eq!(delays[11], 16000);
@@ -129,9 +129,9 @@ mod tests {
     #[test]
     fn memory_and_waiting_are_bounded() {
         let throttle = Throttle::default();
-        let turns: Vec<_> = (0..4).map(|_| throttle.enter("a", "joe").unwrap()).collect();
+        let attempts: Vec<_> = (0..4).map(|_| throttle.enter("a", "joe").unwrap()).collect();
         assert!(throttle.enter("a", "joe").is_none());
-        drop(turns);
+        drop(attempts);
         for number in 0..ENTRIES_MAX * 2 {
             throttle.enter(&format!("h{number}"), "joe").unwrap().done(false);
         }

@@ -19,11 +19,12 @@ use std::time::Duration;
 
 const INTERVAL: Duration = Duration::from_secs(10);
 
-/// Stored, so that a restart neither ends a warning nor starts one about an old revocation.
+/// The pending confirmations. They are stored, so that a restart neither ends a warning nor starts one about an old
+/// revocation.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Confirmations {
     format_version: u32,
-    /// By the hash of a revoked token: the nodes that have not confirmed the revocation.
+    /// The nodes that have not confirmed a revocation, by the hash of the token.
     missing: BTreeMap<String, BTreeSet<String>>,
 }
 
@@ -100,7 +101,8 @@ pub async fn exchange(app: &Arc<App>, time: Duration) -> anyhow::Result<Vec<(Str
     Ok(failed)
 }
 
-/// For a node that this one has no valid token or pin for. Returns the node's revocations afterwards.
+/// Exchanges only revocations, authenticated by the cluster key, with a node for which this one has no valid token or
+/// pin. Returns the node's revocations afterwards.
 async fn exchange_revocations(
     app: &App,
     node: &str,
@@ -123,7 +125,7 @@ async fn exchange_revocations(
     None
 }
 
-/// By the name of a revoked token: the nodes that may still accept it.
+/// Returns the nodes that may still accept a revoked token, by the token's name.
 pub fn unconfirmed(app: &App) -> BTreeMap<String, BTreeSet<String>> {
     let revoked = revoked(app).unwrap_or_default();
     let mut found = BTreeMap::<_, BTreeSet<_>>::new();
@@ -140,7 +142,7 @@ pub fn unconfirmed(app: &App) -> BTreeMap<String, BTreeSet<String>> {
     found
 }
 
-/// For the status.
+/// Returns a status warning for each unconfirmed revocation.
 pub fn warnings(app: &App) -> Vec<Warning> {
     let warning = |(token, nodes): (String, BTreeSet<String>)| {
         let nodes = Vec::from_iter(nodes).join(", ");
@@ -151,7 +153,8 @@ pub fn warnings(app: &App) -> Vec<Warning> {
     unconfirmed(app).into_iter().map(warning).collect()
 }
 
-/// Brings changes to nodes that were off, cut off or added later. A cluster without tokens has no such traffic.
+/// Exchanges tokens periodically, to update nodes that were off, cut off or added later. A cluster without tokens has
+/// no such traffic.
 pub async fn keep_synchronized(app: Arc<App>) {
     let tokens = &app.api_tokens;
     let mut was_woken = false;

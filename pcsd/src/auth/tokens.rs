@@ -1,7 +1,7 @@
-//! Tokens: 32 random bytes given out once; what is kept is their SHA-256.
+//! Login tokens. Each is 32 random bytes that are handed out once; only their SHA-256 is stored.
 //!
-//! One of a person ends with his password, with his account, and after a time. Those by which hosts
-//! know each other are renewed before their time is over, and do not depend on anybody's password.
+//! A user's token expires after a time, and when the password or the account changes. Tokens that hosts use among
+//! themselves are renewed before they expire, and depend on no password.
 
 use super::standing;
 use crate::settings;
@@ -15,9 +15,9 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, RwLock};
 
-/// The token used least recently makes room for a new one.
+/// At this limit, a new token evicts the least recently used one.
 const TOKENS_MAX: usize = 10_000;
-/// `accept_token` of pcs takes no longer ones.
+/// The longest token that pcs's `accept_token` accepts.
 const TOKEN_BYTES_MAX: usize = 256;
 const SECONDS_A_DAY: u64 = 86_400;
 
@@ -26,7 +26,7 @@ struct OnDisk {
     #[serde(default)]
     format_version: u32,
     tokens: Vec<Line>,
-    /// Of the tokens as compact JSON.
+    /// The checksum of `tokens` as compact JSON.
     sha256: String,
 }
 
@@ -35,9 +35,9 @@ struct Line {
     sha256: String,
     user: String,
     created: u64,
-    /// Day since 1970 of the last use, as far as it was written.
+    /// The day of the last use, counted from 1970. It is only as recent as the last write of the file.
     used_day: u64,
-    /// What was known of his account when he logged in; nothing for a host.
+    /// The [`standing`] of the account at the login. It is empty for a host's token.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     standing: String,
 }
@@ -51,15 +51,15 @@ struct Token {
 
 pub struct Tokens {
     path: PathBuf,
-    hold: settings::Tokens,
+    lifetimes: settings::Tokens,
     known: RwLock<HashMap<[u8; 32], Token>>,
     /// Held while the file is written.
     writing: Mutex<()>,
 }
 
 impl Tokens {
-    /// A damaged file is set aside: hosts have to authenticate again, and the log says so.
-    pub fn load(paths: &Paths, hold: settings::Tokens) -> anyhow::Result<Tokens> {
+    /// Loads the tokens. A damaged file is set aside with an error in the log, and hosts have to authenticate again.
+    pub fn load(paths: &Paths, lifetimes: settings::Tokens) -> anyhow::Result<Tokens> {
         let path = paths.pcsd("tokens.json");
         let bytes = files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
         let marker = format::check_json(bytes.as_deref().unwrap_or_default(), format::CURRENT)
@@ -81,16 +81,16 @@ impl Tokens {
         let is_format_0 =
             marker.is_none() && !known.is_empty() && known.values().all(|token| token.standing.is_empty());
         if is_format_0 {
-            migrate(&mut known, paths, &hold);
+            migrate(&mut known, paths, &lifetimes);
         }
-        let tokens = Tokens { path, hold, known: RwLock::new(known), writing: Mutex::new(()) };
+        let tokens = Tokens { path, lifetimes, known: RwLock::new(known), writing: Mutex::new(()) };
         if is_format_0 && let Err(error) = tokens.store() {
             tracing::warn!("the tokens will be migrated again at the next start: {error:#}");
         }
         Ok(tokens)
     }
 
-    /// A new token for a person; it works once this returns and after a restart.
+    /// Creates a token for a user. It is stored durably before this returns.
     pub fn create(&self, user: &str, paths: &Paths) -> anyhow::Result<String> {
         let standing = standing::of(paths, user).context("the account changed during the login")?;
         let token = random()?;
@@ -98,20 +98,20 @@ impl Tokens {
         Ok(token)
     }
 
-    /// A new token for another host, which speaks for the superuser.
+    /// Creates a token with which another host acts as the superuser.
     pub fn create_for_host(&self) -> anyhow::Result<String> {
         let token = random()?;
         self.accept(&token)?;
         Ok(token)
     }
 
-    /// Makes a token made elsewhere valid for another host.
+    /// Registers a host's token that was generated elsewhere.
     pub fn accept(&self, token: &str) -> anyhow::Result<()> {
         self.add(token, super::SUPERUSER, String::new())
     }
 
-    /// Another token for a host whose own has half its time behind it. The old one goes on until its
-    /// end: others may still have it.
+    /// Creates a new token for a host if half the lifetime of `token` has passed. The old one stays valid until it
+    /// expires, because other hosts may still have it.
     pub fn renew(&self, token: &str) -> anyhow::Result<Option<String>> {
         let age = {
             let known = self.known.read().unwrap_or_else(|poisoned| poisoned.into_inner());
@@ -119,7 +119,7 @@ impl Tokens {
             of_host.map(|token| rhapsody_host::unix_seconds().saturating_sub(token.created))
         };
         match age {
-            Some(age) if age >= self.hold.host_hours * 3600 / 2 => self.create_for_host().map(Some),
+            Some(age) if age >= self.lifetimes.host_hours * 3600 / 2 => self.create_for_host().map(Some),
             _ => Ok(None),
         }
     }
@@ -152,25 +152,25 @@ impl Tokens {
         })
     }
 
-    /// Whose token this is, as long as it holds.
+    /// Returns the owner of the token, if it is still valid.
     pub fn user(&self, token: &str, paths: &Paths) -> Option<std::sync::Arc<str>> {
         if token.is_empty() || token.len() > TOKEN_BYTES_MAX {
             return None;
         }
-        // The secret is compared by its hash: the time of a lookup tells nothing about it.
+        // The token is looked up by its hash, so the time of a lookup reveals nothing about it.
         let known = self.known.read().unwrap_or_else(|poisoned| poisoned.into_inner());
         let found = known.get(&hash(token))?;
         let now = rhapsody_host::unix_seconds();
         let hours = match found.standing.is_empty() {
-            true => self.hold.host_hours,
-            false => self.hold.user_hours,
+            true => self.lifetimes.host_hours,
+            false => self.lifetimes.user_hours,
         };
-        let is_over = hours > 0 && now.saturating_sub(found.created) >= hours * 3600;
-        let is_his = || {
+        let is_expired = hours > 0 && now.saturating_sub(found.created) >= hours * 3600;
+        let is_account_unchanged = || {
             let of_host = found.standing.is_empty() && &*found.user == super::SUPERUSER;
             of_host || standing::of(paths, &found.user).as_ref() == Some(&found.standing)
         };
-        if is_over || !is_his() {
+        if is_expired || !is_account_unchanged() {
             return None;
         }
         let today = now / SECONDS_A_DAY;
@@ -180,13 +180,13 @@ impl Tokens {
         Some(found.user.clone())
     }
 
-    /// Forgets all tokens.
+    /// Removes all tokens.
     pub fn clear(&self) -> anyhow::Result<()> {
         self.write().clear();
         self.store()
     }
 
-    /// Forgets these; when one of them is not known, none, and the unknown ones are the answer.
+    /// Removes these tokens. If any is unknown, removes none and returns the unknown ones.
     pub fn remove(&self, tokens: &[String]) -> anyhow::Result<Vec<String>> {
         {
             let mut known = self.write();
@@ -229,11 +229,12 @@ impl Tokens {
     }
 }
 
-/// In format 0 tokens neither expired nor depended on a password. Their lifetime starts now, and those of users are
-/// bound to the present password. Hosts' tokens cannot be told from those of the superuser, which stay unbound.
-fn migrate(known: &mut HashMap<[u8; 32], Token>, paths: &Paths, hold: &settings::Tokens) {
+/// Migrates tokens of format 0, which neither expire nor depend on a password. Their lifetime starts at the migration,
+/// and those of users are bound to the current password. The superuser's tokens stay unbound, because they cannot be
+/// distinguished from those of hosts.
+fn migrate(known: &mut HashMap<[u8; 32], Token>, paths: &Paths, lifetimes: &settings::Tokens) {
     // Format 0 had no setting for lifetimes: with one, these are hosts' tokens of format 1 and keep their age.
-    let restarts_hosts = *hold == settings::Tokens::default();
+    let restarts_hosts = *lifetimes == settings::Tokens::default();
     let now = rhapsody_host::unix_seconds();
     known.retain(|_, token| {
         let is_host = &*token.user == super::SUPERUSER;
@@ -299,7 +300,7 @@ mod tests {
 
     #[test]
     fn tokens_survive_a_restart_and_are_not_stored() {
-        let paths = Paths::below(crate::testing::folder("tokens"));
+        let paths = Paths::below(crate::testing::directory("tokens"));
         local::set_password(&paths, "joe", "secret").unwrap();
         let tokens = with(&paths, 1, 1);
         let token = tokens.create("joe", &paths).unwrap();
@@ -323,7 +324,7 @@ mod tests {
 
     #[test]
     fn a_person_s_token_ends_with_the_password_and_the_account() {
-        let paths = Paths::below(crate::testing::folder("tokens-end"));
+        let paths = Paths::below(crate::testing::directory("tokens-end"));
         let tokens = with(&paths, 1, 1);
         assert!(tokens.create("nobody-here", &paths).is_err());
         for end in [
@@ -340,7 +341,7 @@ mod tests {
 
     #[test]
     fn time_ends_tokens_and_hosts_renew_theirs() {
-        let paths = Paths::below(crate::testing::folder("tokens-time"));
+        let paths = Paths::below(crate::testing::directory("tokens-time"));
         local::set_password(&paths, "joe", "secret").unwrap();
         let tokens = with(&paths, 10, 10);
         let (person, host) = (tokens.create("joe", &paths).unwrap(), tokens.create_for_host().unwrap());
@@ -349,10 +350,10 @@ mod tests {
                 token.created -= hours * 3600;
             }
         };
-        assert_eq!(tokens.renew(&host).unwrap(), None, "it is young");
+        assert_eq!(tokens.renew(&host).unwrap(), None, "the token is too new to renew");
         age(6);
         let renewed = tokens.renew(&host).unwrap().unwrap();
-        assert_eq!(tokens.renew(&person).unwrap(), None, "people log in");
+        assert_eq!(tokens.renew(&person).unwrap(), None, "users' tokens are not renewed");
         assert!([&person, &host, &renewed].iter().all(|token| tokens.user(token, &paths).is_some()));
         age(4);
         assert_eq!((tokens.user(&person, &paths), tokens.user(&host, &paths)), (None, None));
@@ -361,13 +362,13 @@ mod tests {
 
     #[test]
     fn a_damaged_file_is_set_aside() {
-        let paths = Paths::below(crate::testing::folder("tokens-damaged"));
+        let paths = Paths::below(crate::testing::directory("tokens-damaged"));
         let token = with(&paths, 1, 1).create_for_host().unwrap();
         let path = paths.pcsd("tokens.json");
         let text = std::fs::read_to_string(&path).unwrap().replace("hacluster", "somebody");
         std::fs::write(&path, text).unwrap();
         let tokens = with(&paths, 1, 1);
-        assert_eq!(tokens.user(&token, &paths), None, "an edited file is not believed");
+        assert_eq!(tokens.user(&token, &paths), None, "an edited file is not trusted");
         let kept = std::fs::read_dir(path.parent().unwrap())
             .unwrap()
             .filter(|entry| entry.as_ref().unwrap().file_name().to_string_lossy().contains(".bad-"))

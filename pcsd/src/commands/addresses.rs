@@ -5,7 +5,7 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::link_addresses::ServiceAddresses;
 
-/// Refuses the address resources that `cib` has and `other` has not, if a link has their address.
+/// Refuses the address resources that are in `cib` but not in `other`, if a link uses their address.
 pub async fn check(ctx: &Ctx, cib: &Cib, other: &Cib, forced: bool) -> Done {
     let (addresses, paths) = (ServiceAddresses::only_in(cib, other), ctx.app.paths.clone());
     if addresses.is_empty() {

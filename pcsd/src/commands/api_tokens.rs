@@ -11,7 +11,7 @@ use std::time::Duration;
 
 const EXCHANGE_TIME: Duration = Duration::from_secs(5);
 const DAY_SECONDS: u64 = 86_400;
-/// Revoked ones count too, since every exchange carries them.
+/// The most tokens. Revoked ones count too, since every exchange carries them.
 const RECORDS_MAX: usize = 2000;
 
 fn records(ctx: &Ctx) -> Done<Vec<TokenRecord>> {
@@ -106,7 +106,7 @@ async fn offline_nodes(ctx: &Ctx) -> Vec<String> {
 
 /// Merges another node's list, and returns the result.
 pub async fn sync(ctx: &Ctx, theirs: Records) -> Done<Records> {
-    // A host that has left the cluster must not get them back.
+    // Fail on a host that has left the cluster: it must not get the tokens back.
     ctx.nodes()?;
     stored(ctx, ctx.app.api_tokens.merge(theirs.records))?;
     Ok(Records { records: records(ctx)? })

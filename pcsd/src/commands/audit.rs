@@ -1,5 +1,5 @@
-//! Who did what, for the journal: every command that does more than ask. What becomes of the
-//! configuration the core writes down itself.
+//! Audit records in the journal for every command that is not read-only. The core itself records changes of the
+//! configuration.
 
 use crate::app::App;
 use crate::auth::User;
@@ -20,7 +20,7 @@ impl Note {
         let command = self.command;
         let text = if done { command } else { format!("{command}, which failed") };
         tracing::info!("{}: {text}", self.user);
-        // Where no cluster runs there is no journal either, and the log has it.
+        // There is no journal while the cluster is stopped. The log line above is then the only record.
         let _ = self.app.engine().audit(self.user, text).await;
     }
 }

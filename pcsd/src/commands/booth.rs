@@ -1,4 +1,4 @@
-//! `booth config NODE`, `booth pull`, `booth sync`: the files of an instance, from and to other hosts.
+//! `booth config NODE`, `booth pull` and `booth sync`, which copy the files of a booth instance between hosts.
 
 use super::hosts::{unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop};
@@ -30,7 +30,7 @@ pub async fn config(ctx: &Ctx, params: BoothOf) -> Done<Option<String>> {
     Ok(ask(ctx, &params).await?.config.data)
 }
 
-/// Another node's files become this one's.
+/// Copies another node's files to this node.
 pub async fn pull(ctx: &Ctx, params: BoothOf) -> Done {
     let instance = ask(ctx, &params).await?;
     booth::write(&ctx.app.paths, &instance)
@@ -39,7 +39,7 @@ pub async fn pull(ctx: &Ctx, params: BoothOf) -> Done {
     Ok(())
 }
 
-/// This node's files become those of all nodes of the cluster.
+/// Copies this node's files to all nodes of the cluster.
 pub async fn sync(ctx: &Ctx, params: BoothSync) -> Done {
     let name = &params.instance_name;
     let instance = booth::read(&ctx.app.paths, name)
@@ -53,16 +53,16 @@ pub async fn sync(ctx: &Ctx, params: BoothSync) -> Done {
     let data = json!(instance).to_string();
     let ask = Ask::post("remote/booth_set_config", &ctx.user, &[("data_json", &data)]);
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
-    let mut well = true;
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
         match answer {
             Ok(_) => ctx.report(Report::info(messages::booth_config_accepted_by_node()).on_node(node)),
             Err(error) if skip_offline => warn_unreachable(ctx, &node, &ask.path, &error),
             Err(error) => {
-                well = false;
+                all_ok = false;
                 ctx.report(unreachable_report(&node, &ask.path, &error).forceable("SKIP_OFFLINE_NODES"));
             }
         }
     }
-    if well { Ok(()) } else { Err(Stop) }
+    if all_ok { Ok(()) } else { Err(Stop) }
 }

@@ -10,7 +10,7 @@ use rhapsody_rest::Nothing;
 use rhapsody_rest::hosts::CertKey;
 
 pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
-    // There is always a pair: one was made at the first start.
+    // `--force` is always needed, because pcsd creates a certificate at its first start.
     if !params.force_flags.force() {
         return Err(ctx.fail(Report::error(messages::certificate_already_exists()).forceable("FORCE")));
     }
@@ -25,7 +25,7 @@ pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
     Ok(())
 }
 
-/// All nodes of the cluster show this one's certificate from now on.
+/// Installs this node's certificate and key on all nodes of the cluster.
 pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     let nodes = cluster_files::node_names(&ctx.app);
     if nodes.is_empty() {
@@ -47,23 +47,23 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     let form = [("ssl_cert", certificate.as_str()), ("ssl_key", key.as_str())];
     let ask = Ask::post("remote/set_certs", &ctx.user, &form);
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
-    let mut taken = Vec::new();
-    let mut well = true;
+    let mut updated = Vec::new();
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
         match answer {
             Ok(_) => {
                 ctx.report(Report::info(messages::pcsd_ssl_cert_and_key_set_success()).on_node(&*node));
-                taken.push(node);
+                updated.push(node);
             }
             Err(error) => {
-                well = false;
+                all_ok = false;
                 ctx.report(unreachable_report(&node, &ask.path, &error));
             }
         }
     }
-    repin(ctx, |name, _| taken.iter().any(|node| node == name), &fingerprint).await?;
+    repin(ctx, |name, _| updated.iter().any(|node| node == name), &fingerprint).await?;
     warn_of_pins(ctx);
-    if well { Ok(()) } else { Err(Stop) }
+    if all_ok { Ok(()) } else { Err(Stop) }
 }
 
 fn warn_of_pins(ctx: &Ctx) {
@@ -72,20 +72,20 @@ fn warn_of_pins(ctx: &Ctx) {
     }
 }
 
-/// Hosts that are chosen by name and pin show the certificate `fingerprint` now.
+/// Pins `fingerprint` for the known hosts that `matches` selects by name and current pin, and distributes the file.
 async fn repin(
     ctx: &Ctx,
-    is_it: impl Fn(&str, Option<&String>) -> bool,
+    matches: impl Fn(&str, Option<&String>) -> bool,
     fingerprint: &str,
 ) -> Result<(), Stop> {
     let changed = ctx.app.known_hosts.change(|hosts| {
         for (name, host) in hosts.iter_mut() {
-            if is_it(name, host.cert_sha256.as_ref()) {
+            if matches(name, host.cert_sha256.as_ref()) {
                 host.cert_sha256 = Some(fingerprint.to_owned());
             }
         }
     });
     let file = changed.map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))?;
-    hosts::spread(ctx, file).await;
+    hosts::distribute(ctx, file).await;
     Ok(())
 }

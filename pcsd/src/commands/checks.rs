@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::time::Duration;
 
-/// The agent gives an attempt half of it at most.
+/// The timeout of the agent, which uses at most half of it for one attempt.
 const AGENT_TIME: Duration = Duration::from_secs(30);
 const NODE_TIME: Duration = Duration::from_secs(40);
 
@@ -28,7 +28,7 @@ struct Trial {
     id: String,
     agent: String,
     parameters: Vec<(String, String)>,
-    /// The others only look for the agent.
+    /// The nodes that run the check. The others only verify that they have the agent.
     runs_on: Vec<String>,
 }
 
@@ -77,7 +77,7 @@ fn parameters(cib: &Cib, id: &str) -> Option<Vec<(String, String)>> {
     Some(sets.flat_map(|set| nvset::pairs(cib, set)).collect())
 }
 
-/// `None` if the check is as it was.
+/// Plans the trial of a check. Returns `None` if the check is unchanged.
 fn trial(old: &Cib, new: &Cib, check: Element, nodes: &[String]) -> Option<Trial> {
     let (id, agent) = (tree::id(new, check), tree::agent_of(new, check));
     let is_unchanged = |id: &str| parameters(old, id) == parameters(new, id);
@@ -110,7 +110,7 @@ async fn problems(ctx: &Ctx, (old, new): (&Cib, &Cib), trial: &Trial, nodes: &[S
             Ok(Outcome::NotRun) => {}
             Err(error) => super::hosts::warn_unreachable(ctx, &node, rhapsody_rest::CHECK_PART.name, error),
         }
-        // Otherwise the first node to publish its result would attract the resource.
+        // Publish the result in advance. Otherwise the first node to publish its own would attract the resource.
         if is_new_node_check && answer == Ok(Outcome::Passes) {
             let (name, value) = (check::attribute(id), Some("1".to_owned()));
             let update = AttributeUpdate { node: Some(node), name, value, dampen_ms: None };

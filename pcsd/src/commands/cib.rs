@@ -1,4 +1,4 @@
-//! `cluster cib`: the whole document, or a part of it. (`cib-push` is an operation like others.)
+//! `cluster cib`, and access to the live CIB for other commands. (`cib-push` is an ordinary operation.)
 
 use super::{Ctx, Done, Stop, cluster};
 use crate::acl_filter;
@@ -18,7 +18,7 @@ pub async fn current(ctx: &Ctx) -> Result<Cib, Stop> {
     seen(ctx, whole(ctx).await?)
 }
 
-/// The same for a copy that somebody may keep and give back: what it lacks is told.
+/// Like [`current`], for a copy that the user may edit and push back. Reports if elements or secrets are hidden.
 pub async fn copy(ctx: &Ctx) -> Result<Cib, Stop> {
     let whole = whole(ctx).await?;
     let there = acl_filter::elements(&whole);
@@ -32,13 +32,13 @@ pub async fn copy(ctx: &Ctx) -> Result<Cib, Stop> {
     Ok(seen)
 }
 
-/// All of it, to decide with.
+/// The unfiltered live CIB. It is for decisions, and not for output to the user.
 pub async fn whole(ctx: &Ctx) -> Result<Cib, Stop> {
     let snapshot = snapshot(ctx).await?;
     Cib::parse(&snapshot.cib).map_err(|error| ctx.stop(messages::cib_load_error(error)))
 }
 
-/// What of a CIB this user may see.
+/// Filters a CIB to the part that this user may see.
 fn seen(ctx: &Ctx, cib: Cib) -> Result<Cib, Stop> {
     acl_filter::of(&ctx.app, &ctx.user, cib).ok_or_else(|| nothing_seen(ctx))
 }

@@ -25,14 +25,14 @@ const EVENTS_QUIET: Duration = Duration::from_millis(50);
 /// Each reader has its own connection to the engine.
 static EVENT_READERS: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(4);
 
-/// The report of what the cluster refused.
+/// Reports an error of the engine, and stops the command.
 pub fn refused(ctx: &Ctx, error: &EngineError) -> Stop {
     let report = Report::error(error.message());
     let forceable = *error == EngineError::Core(CoreError::NoQuorum);
     ctx.fail(if forceable { report.forceable("FORCE") } else { report })
 }
 
-/// What changes the status, or a node, is a matter of the ACLs too.
+/// Checks that the ACLs allow this user actions that change the status or a node.
 pub async fn check_acls(ctx: &Ctx) -> Result<(), Stop> {
     if ctx.user.is_superuser() {
         return Ok(());

@@ -21,7 +21,7 @@ use tokio::sync::oneshot;
 
 const LEASE: Duration = Duration::from_secs(15);
 const RENEWAL: Duration = Duration::from_secs(5);
-/// How long a command waits for the lock: longer than the lease of a crashed holder.
+/// How long a command waits for the lock. It is longer than the lease of a crashed holder.
 pub const TIMEOUT: Duration = Duration::from_secs(20);
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(250);
@@ -76,7 +76,7 @@ pub async fn at_this_node(ctx: &Ctx, asking: Holder) -> Done<Option<Holder>> {
 /// Holds the lock until it is dropped.
 pub struct Guard(#[allow(dead_code)] oneshot::Sender<()>);
 
-/// Waits for the lock. After `timeout`, the error says what the holder is doing. `more`: hosts that the command
+/// Waits for the lock. After `timeout`, the error describes the holder's command. `more` has the hosts that the command
 /// adds to the cluster.
 pub async fn take(
     app: &Arc<App>,
@@ -84,8 +84,9 @@ pub async fn take(
     more: &BTreeSet<String>,
     timeout: Duration,
 ) -> Result<Guard, String> {
-    let came = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-    let wanted = Holder { id: format!("{came:016}-{}", uuid::Uuid::new_v4().simple()), what: Some(what) };
+    let requested_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+    let wanted =
+        Holder { id: format!("{requested_ms:016}-{}", uuid::Uuid::new_v4().simple()), what: Some(what) };
     let deadline = Instant::now() + timeout;
     let mut pause = PAUSE_MIN;
     let mut asked = BTreeSet::new();

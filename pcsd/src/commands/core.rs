@@ -1,5 +1,5 @@
-//! Requests of the low-level tools (`cibadmin`, `crm_attribute`, ...) of users who are not root: the
-//! core speaks to root alone, so they come through here, where it is known who may what.
+//! Forwards the requests of the low-level tools (`cibadmin`, `crm_attribute`, ...) for users other than root. The core
+//! accepts only root, so pcsd checks the permissions for them.
 
 use super::{Ctx, Done, audit, cib, cluster};
 use crate::acl_filter;
@@ -34,8 +34,9 @@ fn needs(request: &Request) -> Option<Permission> {
     })
 }
 
-/// For the journal, of what changes something beside the configuration. Without values: they may be secrets.
-fn deed(request: &Request) -> Option<String> {
+/// Describes a request for the audit record, if it changes something other than the configuration. Values are left out
+/// because they may be secrets.
+fn audit_text(request: &Request) -> Option<String> {
     let of = |name: &Option<String>| name.clone().unwrap_or_else(|| "all".to_owned());
     Some(match request {
         Request::Cleanup { resource, .. } => format!("a cleanup of {}", of(resource)),
@@ -49,8 +50,8 @@ fn deed(request: &Request) -> Option<String> {
     })
 }
 
-/// Applies a patch to a copy, to check it against permissions and an engine switch. Returns the engine's error for a patch that does
-/// not fit this version, because what it would do to another is unknown.
+/// Applies a patch to a copy, to check it against permissions and an engine switch. Returns the engine's error for a
+/// patch that does not fit this version, because its effect on another version is unknown.
 async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option<CoreError>> {
     let guard = Guard::load(&ctx.app.paths);
     let is_unrestricted = Access::Needs(Permission::Grant).allows(&ctx.user, &ctx.app.paths);
@@ -113,7 +114,7 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
         | Request::ConfirmFenced { .. } => cluster::check_acls(ctx).await?,
         _ => {}
     }
-    let note = deed(&request).map(|deed| audit::note(&ctx.app, &ctx.user, &deed));
+    let note = audit_text(&request).map(|text| audit::note(&ctx.app, &ctx.user, &text));
     let answer = rhapsody_engine::protocol::dispatch(ctx.app.engine(), request).await;
     if let Some(note) = note {
         note.write(answer.is_ok()).await;
@@ -129,7 +130,7 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
         Err(EngineError::Core(error @ CoreError::Denied { .. })) => {
             Err(cluster::refused(ctx, &EngineError::Core(error)))
         }
-        // The tool has its own words and exit codes for them.
+        // The tool has its own messages and exit codes for these errors.
         Err(EngineError::Core(error)) => Ok(Response::Error(error)),
         Err(error) => Err(cluster::refused(ctx, &error)),
     }

@@ -1,5 +1,5 @@
-//! `dr`: a second cluster that takes over when this one is lost. Each node keeps who the other is, in
-//! pcs's file; the two clusters are run by hand, and seen together.
+//! `dr`: a second cluster that takes over when this one is lost. Each node records the other site in pcs's file. The
+//! two clusters are operated manually; these commands only show them together.
 
 use super::hosts::{unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop, cluster};
@@ -15,7 +15,7 @@ use rhapsody_rest::dr::{Role, SetSite, SiteStatus, Sites, Statuses};
 use rhapsody_rest::state::StatusOf;
 use serde_json::{Value, json};
 
-/// What this node knows; `None` where nothing is configured.
+/// Reads this node's file. Returns `None` if no recovery site is configured.
 fn load(ctx: &Ctx) -> Result<Option<Sites>, Stop> {
     let path = Target::DisasterRecovery.path(&ctx.app);
     let unable = |why: String| ctx.stop(messages::dr_config_unreadable(path.display(), why));
@@ -46,13 +46,13 @@ pub async fn set_recovery_site(ctx: &Ctx, params: SetSite) -> Done {
     if !unknown.is_empty() {
         return Err(ctx.stop(messages::host_not_found_of_sites(&unknown)));
     }
-    // The other site first: where it fails, this one is not changed.
-    let well = put(ctx, &theirs, &Sites::seen_by(Role::Recovery, &ours)).await
+    // Write to the other site first, so that this one stays unchanged if that fails.
+    let all_ok = put(ctx, &theirs, &Sites::seen_by(Role::Recovery, &ours)).await
         && put(ctx, &ours, &Sites::seen_by(Role::Primary, &theirs)).await;
-    if well { Ok(()) } else { Err(Stop) }
+    if all_ok { Ok(()) } else { Err(Stop) }
 }
 
-/// Of the cluster that a host is in.
+/// Returns the node names of the cluster that `host` is in.
 async fn nodes_of(ctx: &Ctx, host: &str) -> Result<Vec<String>, Stop> {
     let ask = Ask::get("remote/get_corosync_conf", &ctx.user).within(ctx.request_time(peers::REQUEST_TIME));
     for (node, answer) in peers::ask_all(&ctx.app, &[host.to_owned()], &ask).await {
@@ -72,12 +72,12 @@ async fn put(ctx: &Ctx, nodes: &[String], sites: &Sites) -> bool {
     let file = json!({"dr": {"type": "pcs_disaster_recovery_conf", "data": data, "rewrite_existing": true}});
     let ask = Ask::post("remote/put_file", &ctx.user, &[("data_json", &file.to_string())]);
     let done = messages::file_distribution_success_dr_sent;
-    tell(ctx, nodes, &ask, done, &["written", "rewritten", "same_content"]).await
+    send_to_all(ctx, nodes, &ask, done, &["written", "rewritten", "same_content"]).await
 }
 
-/// The same to all; whether all said one of the codes that are well.
-async fn tell(ctx: &Ctx, nodes: &[String], ask: &Ask, done: fn() -> Message, codes: &[&str]) -> bool {
-    let mut well = true;
+/// Sends the same request to all nodes. Returns whether each responded with one of the success codes.
+async fn send_to_all(ctx: &Ctx, nodes: &[String], ask: &Ask, done: fn() -> Message, codes: &[&str]) -> bool {
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, nodes, ask).await {
         let answer = answer.map(|text| serde_json::from_str::<Value>(&text).unwrap_or_default());
         match answer {
@@ -85,20 +85,20 @@ async fn tell(ctx: &Ctx, nodes: &[String], ask: &Ask, done: fn() -> Message, cod
                 ctx.report(Report::info(done()).on_node(node));
             }
             Ok(answer) => {
-                well = false;
+                all_ok = false;
                 let why = answer["files"]["dr"]["message"].as_str().unwrap_or("unexpected response");
                 ctx.report(Report::error(messages::file_distribution_error_dr(why)).on_node(node));
             }
             Err(error) => {
-                well = false;
+                all_ok = false;
                 ctx.report(unreachable_report(&node, &ask.path, &error));
             }
         }
     }
-    well
+    all_ok
 }
 
-/// Of both sites; a site that does not answer has no text.
+/// Returns the status of both sites. A site that does not respond has no text.
 pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Statuses> {
     let sites = configured(ctx)?;
     let local = status::text(&ctx.app, &ctx.user, params.full, params.hide_inactive).await;
@@ -129,7 +129,7 @@ pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Statuses> {
     Ok(Statuses { local: SiteStatus { role: sites.local.role, text: local.ok() }, remote })
 }
 
-/// Both sites forget each other.
+/// Removes the disaster recovery configuration from the nodes of both sites.
 pub async fn destroy(ctx: &Ctx, _: Nothing) -> Done {
     let sites = configured(ctx)?;
     let mut nodes = sites.remote_nodes();
@@ -137,6 +137,6 @@ pub async fn destroy(ctx: &Ctx, _: Nothing) -> Done {
     let file = json!({"dr": {"type": "pcs_disaster_recovery_conf"}}).to_string();
     let ask = Ask::post("remote/remove_file", &ctx.user, &[("data_json", &file)]);
     let done = messages::file_distribution_success_dr_removed;
-    let well = tell(ctx, &nodes, &ask, done, &["deleted", "not_found"]).await;
-    if well { Ok(()) } else { Err(Stop) }
+    let all_ok = send_to_all(ctx, &nodes, &ask, done, &["deleted", "not_found"]).await;
+    if all_ok { Ok(()) } else { Err(Stop) }
 }

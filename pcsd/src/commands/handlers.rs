@@ -1,4 +1,4 @@
-//! The function for each command. It does not compile if a command lacks its handler or the preview that it
+//! The table of each command's handler. It does not compile if a command lacks its handler or the preview that it
 //! declares, or if their types differ from the declaration.
 
 use super::preview::Scenario;
@@ -23,27 +23,27 @@ type Running<'a, T> = Pin<Box<dyn Future<Output = Done<T>> + Send + 'a>>;
 type Handler = for<'a> fn(&'a Ctx, Value) -> Running<'a, Value>;
 type Previewer = for<'a> fn(&'a Ctx, &'a Cib, Value) -> Running<'a, Scenario>;
 
-/// What a handler may give where its row says `T`.
+/// A type that a handler may return if its command declares the result type `T`.
 trait Answer<T> {
-    fn written(self, ctx: &Ctx) -> Done<Value>;
+    fn into_value(self, ctx: &Ctx) -> Done<Value>;
 }
 
 impl<T: Serialize> Answer<T> for T {
-    fn written(self, ctx: &Ctx) -> Done<Value> {
+    fn into_value(self, ctx: &Ctx) -> Done<Value> {
         serde_json::to_value(self).map_err(|error| ctx.stop(messages::api_invalid_result(&error.to_string())))
     }
 }
 
 /// A status is serialized once for all clients.
 impl Answer<Shown> for Arc<Rendered> {
-    fn written(self, ctx: &Ctx) -> Done<Value> {
+    fn into_value(self, ctx: &Ctx) -> Done<Value> {
         ctx.reports.set_ready(self.json.clone());
         Ok(Value::Null)
     }
 }
 
 fn result<R, T>(ctx: &Ctx, _: Call<R, T>, answer: impl Answer<T>) -> Done<Value> {
-    answer.written(ctx)
+    answer.into_value(ctx)
 }
 
 macro_rules! previewer {
@@ -67,7 +67,7 @@ macro_rules! previewer {
 
 macro_rules! handlers {
     ($($id:ident => $handler:path $(, preview $preview:path)?;)*) => {
-        // With its length, so that a row that is forgotten here does not compile either.
+        // The array has a fixed length, so that a missing row does not compile either.
         static HANDLERS: [(&str, Handler, Option<Previewer>); declared::ALL.len()] = [$((
             rhapsody_rest::$id.name,
             |ctx, params| Box::pin(async move {
@@ -294,7 +294,7 @@ pub fn run<'a>(ctx: &'a Ctx, command: &Declaration, params: Value) -> Running<'a
     }
 }
 
-/// For a command that declares a preview. All operations on the CIB share one function.
+/// Runs the preview of a command that declares one. All operations on the CIB share one function.
 pub fn preview<'a>(
     ctx: &'a Ctx,
     command: &Declaration,

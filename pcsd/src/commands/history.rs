@@ -62,7 +62,7 @@ pub async fn part(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
 /// for the targets that have no later entry.
 pub async fn forget(ctx: &Ctx, params: ForgetHistory) -> Done {
     cluster::check_acls(ctx).await?;
-    // The mark can be set while the core is stopped.
+    // Ignore errors from the engine, because the mark can also be set while the core is stopped.
     let targets = |history: Vec<FenceEvent>| history.into_iter().map(|entry| entry.target).collect();
     let visible = async || ctx.app.engine().fence_history().await.ok().map(targets);
     let before: Option<BTreeSet<String>> = visible().await;

@@ -1,4 +1,4 @@
-//! `host auth`, `host deauth`, and who answers: the known hosts and their spread over the cluster.
+//! `host auth`, `host deauth` and `pcsd status`, and the distribution of the known hosts to all nodes.
 
 use super::{Ctx, Done, Stop};
 use crate::app::App;
@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A refused login takes a while on purpose, also at other servers.
+/// The timeout of a login. Servers delay a refusal on purpose.
 const LOGIN_TIME: Duration = Duration::from_secs(30);
-/// Hosts of one request.
+/// The most hosts in one request.
 const HOSTS_MAX: usize = 128;
 
 pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
@@ -56,11 +56,11 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
     for name in names {
         ctx.report(Report::info(messages::authorization_successful()).on_node(name));
     }
-    spread(ctx, file).await;
+    distribute(ctx, file).await;
     Ok(())
 }
 
-/// The certificate that this host has shown before, be it under another name at the same address.
+/// Returns the pinned certificate of a host, even if it is known by another name at the same address.
 fn pin_of(known: &BTreeMap<String, Host>, name: &str, credentials: &Credentials) -> Option<String> {
     let asked = Host { dest_list: credentials.dest_list.clone(), token: String::new(), cert_sha256: None };
     let asked = asked.destinations(name);
@@ -79,7 +79,7 @@ pub fn load(ctx: &Ctx) -> Result<HostsFile, Stop> {
     ctx.app.known_hosts.load().map_err(|error| ctx.stop(messages::unable_to_read_known_hosts(error)))
 }
 
-/// Hosts that were told to accept a token; those that do are known from now on.
+/// Adds the hosts that already accept the given token to the known hosts.
 pub async fn auth_token(ctx: &Ctx, params: AuthToken) -> Done {
     let ask = Ask::get("remote/check_auth", &ctx.user).within(ctx.request_time(LOGIN_TIME));
     let mut added = BTreeMap::new();
@@ -94,7 +94,7 @@ pub async fn auth_token(ctx: &Ctx, params: AuthToken) -> Done {
             Err(error) => ctx.report(unreachable_report(&name, &ask.path, &error)),
         }
     }
-    spread(ctx, add(ctx, added)?).await;
+    distribute(ctx, add(ctx, added)?).await;
     Ok(())
 }
 
@@ -123,18 +123,18 @@ async fn log_in(
     Err(last)
 }
 
-/// The report of a request that did not get through.
+/// Builds the error report for a failed request to a node.
 pub fn unreachable_report(node: &str, request: &str, error: &PeerError) -> Report {
     Report::error(error.message(request)).on_node(node)
 }
 
-/// The same where it is no reason to stop.
+/// Reports a failed request to a node as a warning.
 pub fn warn_unreachable(ctx: &Ctx, node: &str, request: &str, error: &PeerError) {
     ctx.report(Report::warning(error.message(request)).on_node(node));
 }
 
-/// All nodes of a cluster know the same hosts, so that any of them can manage it.
-pub async fn spread(ctx: &Ctx, file: HostsFile) {
+/// Sends the known hosts to all nodes, so that any of them can manage the cluster.
+pub async fn distribute(ctx: &Ctx, file: HostsFile) {
     let nodes = cluster_files::node_names(&ctx.app);
     let Some(cluster) = cluster_files::cluster_name(&ctx.app).filter(|_| !nodes.is_empty()) else {
         return;
@@ -148,21 +148,21 @@ pub async fn spread(ctx: &Ctx, file: HostsFile) {
         Ask::post("remote/set_configs", &ctx.user, &[("configs", &configs.to_string())])
             .within(ctx.at_least(Duration::from_secs(30)))
     };
-    // Own names are in the list too; this host takes its own file as "the same".
+    // The list includes this node, which accepts its own file as unchanged.
     let answers = peers::ask_all(&ctx.app, &nodes, &send(&file, false)).await;
     let mut rejected = false;
     for (node, answer) in answers {
         match answer.as_deref().map(outcome_of) {
             Ok(Some("accepted")) => {}
             Ok(Some("rejected")) => rejected = true,
-            Ok(_) => ctx.report(not_spread(&node, "the node rejected them")),
-            Err(error) => ctx.report(not_spread(&node, &error.to_string())),
+            Ok(_) => ctx.report(not_distributed(&node, "the node rejected them")),
+            Err(error) => ctx.report(not_distributed(&node, &error.to_string())),
         }
     }
     if !rejected {
         return;
     }
-    // Somebody knew more than we did: take all in, ours winning, and send the sum.
+    // A node has a newer file. Merge the files of all nodes, preferring this node's entries, and send the result.
     let ask = Ask::post("remote/get_configs", &ctx.user, &[("cluster_name", &cluster)]);
     let mut newest = file.data_version;
     let mut merged = BTreeMap::new();
@@ -178,17 +178,17 @@ pub async fn spread(ctx: &Ctx, file: HostsFile) {
         }
     }
     merged.extend(file.known_hosts.clone());
-    let mut sum = file;
-    sum.known_hosts = merged;
-    sum.data_version = newest + 1;
-    if let Err(error) = ctx.app.known_hosts.accept(sum.clone(), true) {
+    let mut combined = file;
+    combined.known_hosts = merged;
+    combined.data_version = newest + 1;
+    if let Err(error) = ctx.app.known_hosts.accept(combined.clone(), true) {
         ctx.warning(messages::unable_to_save_known_hosts(error));
     }
-    for (node, answer) in peers::ask_all(&ctx.app, &nodes, &send(&sum, false)).await {
+    for (node, answer) in peers::ask_all(&ctx.app, &nodes, &send(&combined, false)).await {
         match answer.as_deref().map(outcome_of) {
             Ok(Some("accepted")) => {}
-            Ok(_) => ctx.report(not_spread(&node, "the node rejected them")),
-            Err(error) => ctx.report(not_spread(&node, &error.to_string())),
+            Ok(_) => ctx.report(not_distributed(&node, "the node rejected them")),
+            Err(error) => ctx.report(not_distributed(&node, &error.to_string())),
         }
     }
 }
@@ -202,7 +202,7 @@ fn outcome_of(answer: &str) -> Option<&'static str> {
     }
 }
 
-fn not_spread(node: &str, why: &str) -> Report {
+fn not_distributed(node: &str, why: &str) -> Report {
     Report::warning(messages::unable_to_synchronize_known_hosts(why)).on_node(node)
 }
 
@@ -216,7 +216,7 @@ pub async fn change(ctx: &Ctx, params: Change) -> Done {
     changed.map(drop).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
 }
 
-/// Without names: all.
+/// Removes the named hosts, or all hosts if none is named.
 pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
     let known = load(ctx)?;
     let unknown: Vec<&str> = params
@@ -229,7 +229,7 @@ pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
         let known: Vec<&str> = known.known_hosts.keys().map(String::as_str).collect();
         return Err(ctx.stop(messages::host_not_found_to_deauth(&unknown, &known)));
     }
-    // The cluster's nodes are reached with what is forgotten here, so they are told of the file first.
+    // Distribute the file before it is stored here, because reaching the nodes may need the tokens that it removes.
     let mut file = known;
     if params.hosts.is_empty() {
         file.known_hosts.clear();
@@ -237,18 +237,18 @@ pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
         file.known_hosts.retain(|name, _| !params.hosts.contains(name));
     }
     file.data_version += 1;
-    spread(ctx, file.clone()).await;
+    distribute(ctx, file.clone()).await;
     let accepted = ctx.app.known_hosts.accept(file, true);
     accepted.map(drop).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
 }
 
-/// Addresses and pins, no tokens.
+/// Lists the known hosts with their addresses and pins, but without tokens.
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<BTreeMap<String, Known>> {
     let known = |host: Host| Known { dest_list: host.dest_list, cert_sha256: host.cert_sha256 };
     Ok(load(ctx)?.known_hosts.into_iter().map(|(name, host)| (name, known(host))).collect())
 }
 
-/// Who answers and accepts our token; a host that hangs delays this by two seconds at most.
+/// Reports which hosts respond and accept this node's token. A host that hangs delays this by two seconds at most.
 pub async fn pcsd_status(ctx: &Ctx, params: PcsdStatus) -> Done<IndexMap<String, String>> {
     let nodes = match params.nodes {
         nodes if !nodes.is_empty() => nodes,

@@ -1,4 +1,4 @@
-//! `cluster start`, `stop`, `enable`, `disable`, `destroy`: on this node, on some, on all.
+//! `cluster start`, `stop`, `enable`, `disable` and `destroy`, for this node, for named nodes or for all.
 
 use super::hosts::unreachable_report;
 use super::quorum_view::{self, QuorumView};
@@ -14,36 +14,36 @@ use rhapsody_rest::wait::Wait;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// A node may stop slowly; it is asked again so often (as pcs does), and told it is waited for.
+/// The timeout of one stop request. A slow node gets up to [`STOP_TRIES`] requests, as with pcs.
 const STOP_TIME: Duration = Duration::from_secs(120);
 const STOP_TRIES: usize = 15;
-/// Starting many nodes at once loads what they share.
-const START_TIME_A_GROUP: Duration = Duration::from_secs(60);
+/// The start timeout for each [`START_GROUP`] nodes. Starting many nodes at once loads their shared infrastructure.
+const START_TIME_PER_GROUP: Duration = Duration::from_secs(60);
 const START_GROUP: usize = 8;
 
-/// What may follow once nodes have joined a cluster; told, not taken back.
+/// Enables and starts nodes that have been added to a cluster. Failures are reported, but not rolled back.
 pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: bool, wait: Wait) -> Done {
-    // A new node needs them for its first probes.
+    // A new node needs the secrets for its first probes.
     if ctx.app.secrets.are_used()
         && let Err(error) =
             crate::secrets::exchange(&ctx.app, ctx.at_least(crate::secrets::EXCHANGE_TIME)).await
     {
         ctx.warning(messages::secret_error(&format!("{error:#}")));
     }
-    let mut well = super::api_tokens::distribute(ctx).await.is_ok();
+    let mut all_ok = super::api_tokens::distribute(ctx).await.is_ok();
     if enable {
         ctx.info(messages::cluster_enable_started(nodes));
         let ask = Ask::get("remote/cluster_enable", &ctx.user);
-        well &= everywhere(ctx, nodes, &ask, "CLUSTER_ENABLE_SUCCESS").await;
+        all_ok &= everywhere(ctx, nodes, &ask, "CLUSTER_ENABLE_SUCCESS").await;
     }
     if start {
         ctx.info(messages::cluster_start_started(nodes));
-        well &= start_nodes(ctx, nodes, wait).await.is_ok();
+        all_ok &= start_nodes(ctx, nodes, wait).await.is_ok();
     }
-    if well { Ok(()) } else { Err(Stop) }
+    if all_ok { Ok(()) } else { Err(Stop) }
 }
 
-/// Names of nodes, or none for this node alone.
+/// Returns the nodes that the request selects. An empty list means this node only.
 pub(super) fn names(ctx: &Ctx, params: &Where) -> Result<Vec<String>, Stop> {
     if params.all && !params.nodes.is_empty() {
         return Err(ctx.stop(messages::command_invalid_payload_nodes_and_all()));
@@ -61,27 +61,27 @@ pub(super) fn names(ctx: &Ctx, params: &Where) -> Result<Vec<String>, Stop> {
     Ok(params.nodes.clone())
 }
 
-/// The same request everywhere; each answer's text is told. True when all went well.
+/// Sends the same request to all nodes and reports each response. Returns whether all succeeded.
 pub async fn everywhere(ctx: &Ctx, nodes: &[String], ask: &Ask, code: &str) -> bool {
-    let mut well = true;
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, nodes, ask).await {
         match answer {
             Ok(text) if text.contains(r#""error""#) => {
                 ctx.report(unreachable_report(&node, &ask.path, &PeerError::Refused(text)));
-                well = false;
+                all_ok = false;
             }
             Ok(text) => ctx.report(Report::info(messages::done_by_node(code, &text)).on_node(node)),
             Err(error) => {
                 ctx.report(unreachable_report(&node, &ask.path, &error));
-                well = false;
+                all_ok = false;
             }
         }
     }
-    well
+    all_ok
 }
 
-fn result(well: bool) -> Done {
-    if well { Ok(()) } else { Err(Stop) }
+fn result(all_ok: bool) -> Done {
+    if all_ok { Ok(()) } else { Err(Stop) }
 }
 
 pub async fn start(ctx: &Ctx, params: Where) -> Done {
@@ -104,7 +104,7 @@ pub async fn start(ctx: &Ctx, params: Where) -> Done {
 pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
     let nodes: Vec<String> = nodes.iter().cloned().collect::<indexmap::IndexSet<_>>().into_iter().collect();
     let groups = nodes.len().div_ceil(START_GROUP) as u32;
-    let time = ctx.request_time(START_TIME_A_GROUP * groups);
+    let time = ctx.request_time(START_TIME_PER_GROUP * groups);
     let ask = Ask::get("remote/cluster_start", &ctx.user).within(time + rhapsody_engine::systemd::START_TIME);
     let reports =
         futures_util::future::join_all(nodes.iter().map(|node| start_node(ctx, node, &ask, wait, time)))
@@ -114,9 +114,9 @@ pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
         started.extend((!report.is_error()).then(|| node.clone()));
         ctx.report(report);
     }
-    let well = started.len() == nodes.len();
+    let all_ok = started.len() == nodes.len();
     start_wait(ctx, &started, wait).await?;
-    result(well)
+    result(all_ok)
 }
 
 async fn start_node(ctx: &Ctx, node: &String, ask: &Ask, wait: Wait, silence: Duration) -> Report {
@@ -160,22 +160,22 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
     result(stop_nodes(ctx, &nodes).await)?;
     let form = [("component", "corosync"), ("force", "1")];
     let ask = Ask::post("remote/cluster_stop", &ctx.user, &form).within(ctx.request_time(STOP_TIME));
-    let mut well = true;
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
-        well &= answer.is_ok();
+        all_ok &= answer.is_ok();
         ctx.report(match answer {
             Ok(_) => Report::info(messages::cluster_stop_success("corosync")).on_node(node),
             Err(error) => unreachable_report(&node, &ask.path, &error),
         });
     }
-    result(well)
+    result(all_ok)
 }
 
-/// Resources may take their time: a node that is not done is asked again, the others are not delayed.
+/// Stops the resources on the nodes. A node that times out gets the request again, without delaying the others.
 async fn stop_nodes(ctx: &Ctx, nodes: &[String]) -> bool {
     let first = Instant::now();
     let mut left: Vec<String> = nodes.to_vec();
-    let mut well = true;
+    let mut all_ok = true;
     for attempt in 1..=STOP_TRIES {
         let mut again = Vec::new();
         let asked = first.elapsed().as_secs().to_string();
@@ -192,7 +192,7 @@ async fn stop_nodes(ctx: &Ctx, nodes: &[String]) -> bool {
                 }
                 Err(error) => {
                     ctx.report(unreachable_report(&node, &ask.path, &error));
-                    well = false;
+                    all_ok = false;
                 }
             }
         }
@@ -201,15 +201,15 @@ async fn stop_nodes(ctx: &Ctx, nodes: &[String]) -> bool {
         }
         left = again;
     }
-    well
+    all_ok
 }
 
-/// Stopping some nodes must not stop the others' resources unasked.
+/// Refuses to stop nodes if the others would lose quorum, and so stop their resources.
 pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     let local = ctx.app.engine().members().await.ok().map(|members| members.local);
     let stopping: Vec<String> = match (&local, nodes.is_empty()) {
         (Some(local), true) => vec![local.clone()],
-        // It does not run here: nothing can be lost.
+        // The cluster does not run on this node, so stopping it loses no vote.
         (None, true) => return Ok(()),
         _ => nodes.to_vec(),
     };
@@ -222,7 +222,7 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     let mut seen = false;
     for text in texts {
         if text.contains("Cannot initialize CMAP service") {
-            // Stopped already: it has no vote to take away.
+            // The node is already stopped, so it has no vote to lose.
             seen = true;
         } else if let Some(view) = QuorumView::parse(&text) {
             if view.is_lost_without(&stopping) {
@@ -238,7 +238,7 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     Err(ctx.fail(Report::error(messages::corosync_quorum_loss_unable_to_check()).forceable("FORCE")))
 }
 
-/// At once and without a word to anybody, on this node; it stays down until it is started again.
+/// Kills the cluster on this node at once, without notifying its peers. It stays down until it is started again.
 pub async fn kill(ctx: &Ctx, _: Nothing) -> Done {
     ctx.app.engine().kill().await.map_err(|error| ctx.stop(messages::cluster_kill_failed(error)))
 }
@@ -275,7 +275,7 @@ pub async fn destroy(ctx: &Ctx, params: Where) -> Done {
         ctx.info(messages::cluster_destroy_success());
         return Ok(());
     }
-    // Together, so that no node takes over what another one stops.
+    // Stop all nodes together, so that none takes over the resources that another one stops.
     let stopped = stop_nodes(ctx, &nodes).await;
     let ask = Ask::get("remote/cluster_destroy", &ctx.user).within(ctx.request_time(STOP_TIME));
     result(everywhere(ctx, &nodes, &ask, "CLUSTER_DESTROY_SUCCESS").await && stopped)

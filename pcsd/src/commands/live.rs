@@ -19,8 +19,8 @@ use rhapsody_ops::{Effect, Env, Outcome};
 use rhapsody_rest::wait::Wait;
 use serde_json::Value;
 
-/// Changes of one daemon line up after the first lost race (see [`apply`]): then only those of other
-/// nodes can be faster.
+/// The most attempts at a change. After their first conflict, the changes of one daemon are serialized (see [`apply`]),
+/// so only those of other nodes can cause another.
 pub const ATTEMPTS_MAX: usize = 12;
 
 /// An operation, with the parameters that pcsd handles taken out of its request.
@@ -45,7 +45,7 @@ impl Request {
         self.run_with(ctx, async { Ok(()) }).await
     }
 
-    /// `after_change` runs before the wait, and not in a dry run.
+    /// Runs the operation. `after_change` runs before the wait, and not in a dry run.
     async fn run_with(&self, ctx: &Ctx, after_change: impl Future<Output = Done>) -> Done<Value> {
         let Step { command: name, params } = &self.step;
         let command =
@@ -99,7 +99,7 @@ pub async fn preview(ctx: &Ctx, name: &str, old: &Cib, params: Value) -> Done<Sc
     outcome.done.then(|| Scenario { result: outcome.result, ..Scenario::of(new) }).ok_or(Stop)
 }
 
-/// An engine may upgrade the schema itself.
+/// Lets the engine upgrade the schema if it can, and otherwise runs the operation.
 pub async fn upgrade_schema(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     let request = Request::parse(ctx, name, params)?;
     if !request.dry_run {
@@ -112,7 +112,7 @@ pub async fn upgrade_schema(ctx: &Ctx, name: &str, params: Value) -> Done<Value>
     request.run(ctx).await
 }
 
-/// The engine also has the nodes in its caches.
+/// Removes nodes from the CIB, and then from the engine's caches.
 pub async fn forget_nodes(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     let request = Request::parse(ctx, name, params)?;
     let purge = async {
@@ -130,7 +130,7 @@ pub async fn forget_nodes(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     request.run_with(ctx, purge).await
 }
 
-/// The operation itself, where it may take its time: it may have to ask agents for their metadata.
+/// Runs the operation on a blocking thread, because it may have to run agents for their metadata.
 pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut cib: Cib) -> Result<(Cib, Outcome), Stop> {
     let nodes = corosync::membership(&ctx.app).unwrap_or_default().nodes;
     let nodes =
@@ -146,12 +146,12 @@ pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut cib: Cib) -> Resu
     running.await.map_err(|_| ctx.stop(messages::internal_error()))
 }
 
-/// From `old` to `new`, with a higher version; empty if they are the same.
+/// Returns the patch from `old` to `new`, which raises the version. It is empty if they are the same.
 fn patch(old: &Cib, mut new: Cib) -> String {
     let from = old.version();
     let mut to = new.version();
     if (to.admin_epoch, to.epoch) <= (from.admin_epoch, from.epoch) {
-        // Compared at equal versions, so that nothing but a real change moves the epoch.
+        // Compare at equal versions, so that only a real change raises the epoch.
         new.set_version(from);
         if rhapsody_cib::patch::diff(old, &new).is_none() {
             return String::new();
@@ -174,7 +174,7 @@ fn newly_unsupported(ctx: &Ctx, old: &Cib, new: &Cib) -> Vec<rhapsody_api::Messa
         .collect()
 }
 
-/// The change may have waited for a view that has quorum.
+/// Checks quorum again after a change, which may have waited for a view that has quorum.
 async fn still_lacks_quorum(ctx: &Ctx) -> bool {
     let snapshot = ctx.app.engine().snapshot().await.ok();
     snapshot
@@ -182,10 +182,10 @@ async fn still_lacks_quorum(ctx: &Ctx) -> bool {
         .is_none_or(|cib| node_state::lacks_quorum(&cib))
 }
 
-/// Gives `new` to the cluster. False: the CIB has moved on since `old`, and `may_retry`.
+/// Applies the change from `old` to `new`. Returns false if the CIB has changed since `old` and `may_retry` is set.
 ///
-/// Also when they are the same: that is known only from this node's copy, which a change under way or the part of
-/// the cluster with quorum may be leaving behind.
+/// An empty change is submitted too. This node's copy may be out of date because of a change in progress, or because
+/// another partition has quorum.
 pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_retry: bool) -> Result<bool, Stop> {
     super::engine::guard::check_change(ctx, old, &new, force)?;
     apply_unguarded(ctx, old, new, force, may_retry).await
@@ -205,7 +205,7 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_re
     let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
     let mut change = Change { patch, base, force: false, user: ctx.user.name.clone(), groups };
     let mut answer = ctx.app.engine().apply(change.clone()).await;
-    // The first node of a new cluster may change alone, but not with a request that it took before its first view.
+    // Retry once. The first node of a new cluster may make changes alone, but not one received before its first view.
     if answer == Err(EngineError::Core(CoreError::NoQuorum)) && !force {
         answer = ctx.app.engine().apply(change.clone()).await;
     }
@@ -220,15 +220,15 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_re
             ctx.warning(messages::changed_without_quorum());
         }
     }
-    let mut turn = ctx.turn.lock().await;
+    let mut retry_lock = ctx.retry_lock.lock().await;
     match answer {
         Err(EngineError::Core(CoreError::Stale { .. })) if may_retry => {
-            if turn.is_none() {
-                *turn = Some(ctx.app.changes.clone().lock_owned().await);
+            if retry_lock.is_none() {
+                *retry_lock = Some(ctx.app.changes.clone().lock_owned().await);
             }
             return Ok(false);
         }
-        _ => *turn = None,
+        _ => *retry_lock = None,
     }
     if is_empty && lacks_quorum && !force {
         return Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")));

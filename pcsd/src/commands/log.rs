@@ -1,5 +1,5 @@
-//! `log`: events for people to read, of this node or of all. Read from the files of the journal, so that
-//! they can be had while the cluster does not run.
+//! `log`: readable events of this node or of all nodes. They are read from the journal's files, so the cluster does not
+//! have to run.
 
 use super::hosts::warn_unreachable;
 use super::{Ctx, Done};
@@ -12,9 +12,9 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 
 const TIME: Duration = Duration::from_secs(30);
-/// Of each node, the newest: whoever asks often must not fill the memory.
+/// Only this many of each node's newest events are returned, so that frequent requests cannot fill the memory.
 const EVENTS_MAX: usize = 5000;
-/// Files are read for one asker at a time, for the same reason.
+/// Lets one request at a time read the journal's files, to limit memory.
 pub static READING: Semaphore = Semaphore::const_new(1);
 
 pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
@@ -31,7 +31,7 @@ pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     Ok(events)
 }
 
-/// By node.
+/// Returns the events, grouped by node.
 pub async fn show(ctx: &Ctx, params: Log) -> Done<Vec<OfNode>> {
     let (here, asked) = (cluster_files::own_name(&ctx.app), Period { from: params.from, to: params.to });
     let mut found = vec![OfNode { node: here, events: part(ctx, asked.clone()).await? }];

@@ -1,4 +1,4 @@
-//! Commands of `/api/v2`: ours are in the table of `rhapsody_rest`; every other name is an operation of
+//! Runs the commands of `/api/v2`. pcsd's own are declared in `rhapsody_rest`. Every other name is an operation of
 //! `rhapsody_ops` on the live CIB, or one of `rhapsody_ops::conf` on the corosync.conf of all nodes.
 
 mod addresses;
@@ -63,7 +63,8 @@ use serde_json::Value;
 use std::sync::{Arc, Mutex};
 use tokio::sync::OwnedMutexGuard;
 
-/// A command has failed with the first. Each takes a thousand times the memory of the word that has caused it.
+/// Further error reports are dropped. One is enough to fail the command, and each can take a thousand times the memory
+/// of the input that caused it.
 const ERRORS_MAX: usize = 100;
 
 /// Reports of a running command, readable while it runs.
@@ -96,7 +97,7 @@ impl Sink {
         }
     }
 
-    /// The result as JSON text that is kept ready: sent as it is, instead of the command's value.
+    /// Sets a result that is already serialized as JSON. It is sent instead of the command's return value.
     pub fn set_ready(&self, json: Arc<str>) {
         *self.ready.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(json);
     }
@@ -118,20 +119,20 @@ impl Sink {
     }
 }
 
-/// What a command gets besides its parameters.
+/// The context in which a command runs.
 #[derive(Clone)]
 pub struct Ctx {
     pub app: Arc<App>,
     pub user: User,
     pub options: CommandOptions,
     pub reports: Sink,
-    /// Held from the first lost race of a change until it is made.
-    pub turn: Arc<tokio::sync::Mutex<Option<OwnedMutexGuard<()>>>>,
+    /// The lock that serializes retries. It is held from the first conflict of a change until the change is applied.
+    pub retry_lock: Arc<tokio::sync::Mutex<Option<OwnedMutexGuard<()>>>>,
     /// The cluster lock, if the command is declared `alone`.
     alone: Arc<Mutex<Option<cluster_lock::Guard>>>,
 }
 
-/// The command did not succeed; its reports say why.
+/// The error of a failed command. Its reports have the reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stop;
 
@@ -139,7 +140,7 @@ pub type Done<T = ()> = Result<T, Stop>;
 
 impl Ctx {
     pub fn new(app: Arc<App>, user: User, options: CommandOptions, reports: Sink) -> Ctx {
-        Ctx { app, user, options, reports, turn: Default::default(), alone: Default::default() }
+        Ctx { app, user, options, reports, retry_lock: Default::default(), alone: Default::default() }
     }
 
     /// Takes the cluster lock, also on hosts that are to become nodes: another command may want them.
@@ -179,12 +180,12 @@ impl Ctx {
         Stop
     }
 
-    /// As [`Ctx::fail`], for an error of this node that nothing overrides.
+    /// As [`Ctx::fail`], for an error on this node that cannot be forced.
     pub fn stop(&self, message: Message) -> Stop {
         self.fail(Report::error(message))
     }
 
-    /// The nodes of this node's cluster, for commands that make no sense without.
+    /// Returns the nodes of this node's cluster, and fails outside a cluster.
     pub fn nodes(&self) -> Result<Vec<String>, Stop> {
         let nodes = cluster_files::node_names(&self.app);
         match nodes.is_empty() {
@@ -194,12 +195,12 @@ impl Ctx {
     }
 
     fn request<R: serde::de::DeserializeOwned, T>(&self, _: rest::Call<R, T>, params: Value) -> Done<R> {
-        // Serde names the field; the values stay out of it (passwords are among them).
+        // The error names the field but not its value, which may be a password.
         serde_json::from_value(params)
             .map_err(|error| self.stop(messages::command_invalid_payload(without_values(&error))))
     }
 
-    /// `--request-timeout` can extend this time, but not cut a step short.
+    /// Returns `time`, or `--request-timeout` if that is longer. The option must not cut a step short.
     pub fn at_least(&self, time: std::time::Duration) -> std::time::Duration {
         self.request_time(time).max(time)
     }
@@ -210,7 +211,7 @@ impl Ctx {
     }
 }
 
-/// serde quotes offending values with `"`; field names come in backquotes.
+/// Removes the values from a serde error. serde puts values in double quotes, and field names in backquotes.
 fn without_values(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let mut parts = text.split('"');
@@ -222,12 +223,12 @@ fn without_values(error: &serde_json::Error) -> String {
     out
 }
 
-/// `None` if pcsd has no such command.
+/// Returns a command's declaration, or `None` if pcsd has no such command.
 pub fn declaration(command: &str) -> Option<&'static Declaration> {
     rest::declaration(command).filter(|command| !command.file_only)
 }
 
-/// What a command demands of its caller; `None` if there is no such command.
+/// Returns the access that a command requires, or `None` if there is no such command.
 pub fn access(command: &str) -> Option<Access> {
     declaration(command).map(|command| Needs(command.signature.permission))
 }
@@ -274,7 +275,7 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     }
 }
 
-/// A command as it may be shown again: the answer repeats it, but not its passwords and tokens.
+/// Returns a copy of the command without passwords and tokens, for the response, which repeats it.
 pub fn without_secrets(command: &Command) -> Command {
     let mut command = Command {
         params: shortened(&command.params),

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::time::Duration;
 
-/// Runs `call` as the superuser, so the caller has checked the user's rights.
+/// Runs `call` on the nodes as the superuser. The caller must have checked the user's permissions.
 pub async fn run<T: DeserializeOwned>(
     ctx: &Ctx,
     nodes: &[String],
@@ -36,7 +36,7 @@ pub async fn run<T: DeserializeOwned>(
     answers.into_iter().map(|(node, answer)| (node, answer.and_then(read))).collect()
 }
 
-/// The handler of a part that blocks.
+/// Handles a node's part on a blocking thread.
 pub async fn serve<R: DeserializeOwned + Send + 'static, T: Serialize + Send + 'static>(
     ctx: &Ctx,
     request: Document,

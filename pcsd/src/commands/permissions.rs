@@ -1,4 +1,4 @@
-//! `permission`: who may do what on this cluster. The list is the same on all nodes.
+//! The `permission` commands, which manage the list of users' and groups' permissions. All nodes have the same list.
 
 use super::{Ctx, Done, Stop};
 use crate::app::App;
@@ -40,13 +40,13 @@ fn validated(ctx: &Ctx, mut entry: Entry) -> Done<Entry> {
     if entry.name.trim().is_empty() && !entry.allow.is_empty() {
         return Err(ctx.stop(messages::invalid_option_value_account_without_name(&entry.kind)));
     }
-    // Each once, in the order of the list.
+    // Remove duplicates, and sort the levels as in `LEVELS`.
     entry.allow =
         LEVELS.iter().map(|level| (*level).to_owned()).filter(|level| entry.allow.contains(level)).collect();
     Ok(entry)
 }
 
-/// The whole list at once.
+/// Replaces the whole list.
 pub async fn replace(ctx: &Ctx, request: ReplacePermissions) -> Done {
     let mut new =
         request.permissions.into_iter().map(|entry| validated(ctx, entry)).collect::<Done<Vec<_>>>()?;
@@ -73,16 +73,16 @@ pub async fn replace(ctx: &Ctx, request: ReplacePermissions) -> Done {
     let text =
         permissions::write(&ctx.app.paths, &List { permissions: new, data_version: old.data_version + 1 })
             .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
-    spread(ctx, &text).await;
+    distribute(ctx, &text).await;
     Ok(())
 }
 
-/// What this user or group may do from now on; nothing when no level is named.
+/// Sets the permissions of a user or group. An entry without levels removes them.
 pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
     let entry = validated(ctx, entry)?;
     catch_up(&ctx.app).await;
     let old = load(ctx)?.permissions;
-    // Nobody hands out, or takes away, what he has not himself.
+    // Only a user with `full` may grant or revoke `full`.
     let before = old.into_iter().find(|old| (&old.kind, &old.name) == (&entry.kind, &entry.name));
     let full = |entry: &Entry| entry.allow.iter().any(|level| level == "full");
     if (full(&entry) || before.as_ref().is_some_and(full))
@@ -91,15 +91,15 @@ pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
         return Err(ctx.stop(messages::not_authorized_to_grant_full()));
     }
     let more = more_by_groups(ctx, &entry);
-    let nobody = without_effect(&ctx.app.paths, &entry);
+    let no_effect = without_effect(&ctx.app.paths, &entry);
     let text = permissions::change(&ctx.app.paths, entry)
         .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
-    nobody.into_iter().chain(more).for_each(|message| ctx.warning(message));
-    spread(ctx, &text).await;
+    no_effect.into_iter().chain(more).for_each(|message| ctx.warning(message));
+    distribute(ctx, &text).await;
     Ok(())
 }
 
-/// Why a permission changes nothing, as far as this node knows: accounts may be different on others.
+/// Returns a warning if the entry has no effect on this node. Other nodes may have different accounts.
 fn without_effect(paths: &Paths, entry: &Entry) -> Option<Message> {
     let Entry { kind, name, allow } = entry;
     if allow.is_empty() {
@@ -119,7 +119,7 @@ fn without_effect(paths: &Paths, entry: &Entry) -> Option<Message> {
     (!member).then(|| messages::permissions_without_effect_no_member(name, auth::GROUP))
 }
 
-/// What a user may do besides what is said of him.
+/// Returns a warning if a group gives the user more permissions than the entry does.
 fn more_by_groups(ctx: &Ctx, entry: &Entry) -> Option<Message> {
     let groups = User::named(&entry.name).groups(&ctx.app.paths);
     let all = permissions::list(&ctx.app.paths).ok().filter(|_| entry.kind == "user")?;
@@ -130,8 +130,8 @@ fn more_by_groups(ctx: &Ctx, entry: &Entry) -> Option<Message> {
     Some(messages::permissions_of_group(&entry.name, &more.name, &more.allow))
 }
 
-/// A node that was off, or cut off, hears of what has changed meanwhile.
-pub async fn keep_up(app: Arc<App>) {
+/// Synchronizes the list periodically, so that a node that was off or cut off gets the changes that it missed.
+pub async fn keep_synchronized(app: Arc<App>) {
     let mut interval = tokio::time::interval(INTERVAL);
     loop {
         interval.tick().await;
@@ -141,7 +141,7 @@ pub async fn keep_up(app: Arc<App>) {
     }
 }
 
-/// Takes over what counts in the cluster: this node may have been off when it was changed.
+/// Adopts the list that is current in the cluster. This node may have been off when it was changed.
 pub async fn catch_up(app: &Arc<App>) {
     let Ok(own) = permissions::list(&app.paths) else { return };
     let (nodes, user) = (cluster_files::other_names(app), User::superuser());
@@ -152,7 +152,7 @@ pub async fn catch_up(app: &Arc<App>) {
         Some(List { permissions, data_version: data_version? })
     });
     let agreed = List::agreed(theirs.chain([own.clone()]).collect());
-    // Somebody may have sent a newer one while we asked.
+    // A newer list may have arrived during the requests.
     let is_still = permissions::list(&app.paths).is_ok_and(|now| now == own);
     let Some(agreed) = agreed.filter(|agreed| *agreed != own && is_still) else { return };
     match permissions::write(&app.paths, &agreed) {
@@ -161,11 +161,11 @@ pub async fn catch_up(app: &Arc<App>) {
     }
 }
 
-async fn spread(ctx: &Ctx, text: &str) {
+async fn distribute(ctx: &Ctx, text: &str) {
     let file = json!({"permissions": {
         "type": "pcs_settings_conf", "data": text, "rewrite_existing": true, "if_newer": true,
     }});
-    // Whether he may is decided already.
+    // Send as the superuser, because the user is already authorized.
     let ask = Ask::post("remote/put_file", &User::superuser(), &[("data_json", &file.to_string())]);
     for (node, answer) in
         peers::ask_all(&ctx.app, &cluster_files::other_names(&ctx.app), &ask.within(ctx.at_least(TIME))).await
@@ -195,19 +195,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_given_to_nobody_is_told() {
-        let paths = Paths::below(crate::testing::folder("permissions-nobody"));
+    fn permissions_without_effect_get_a_warning() {
+        let paths = Paths::below(crate::testing::directory("permissions-nobody"));
         local::set_password(&paths, "joe", "secret").unwrap();
-        let said = |kind: &str, name: &str, allow: &[&str]| {
+        let warning = |kind: &str, name: &str, allow: &[&str]| {
             let allow = allow.iter().map(|level| (*level).to_owned()).collect();
             let entry = Entry { kind: kind.into(), name: name.into(), allow };
             without_effect(&paths, &entry).map_or_else(String::new, |message| message.message)
         };
-        assert_eq!(said("user", "joe", &["read"]), "");
-        assert_eq!(said("user", "no-such-user-here", &[]), "", "he is taken off the list");
-        assert!(said("user", "no-such-user-here", &["read"]).contains("no user"));
-        assert!(said("group", "no-such-group-here", &["read"]).contains("no group"));
-        assert!(said("user", "root", &["read"]).contains("anyway"));
-        assert!(said("user", "nobody", &["read"]).contains("cannot log in"));
+        assert_eq!(warning("user", "joe", &["read"]), "");
+        assert_eq!(warning("user", "no-such-user-here", &[]), "", "removing an entry gives no warning");
+        assert!(warning("user", "no-such-user-here", &["read"]).contains("no user"));
+        assert!(warning("group", "no-such-group-here", &["read"]).contains("no group"));
+        assert!(warning("user", "root", &["read"]).contains("anyway"));
+        assert!(warning("user", "nobody", &["read"]).contains("cannot log in"));
     }
 }

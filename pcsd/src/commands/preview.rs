@@ -22,7 +22,7 @@ pub struct Scenario {
     pub fenced: Option<String>,
     /// Replaces the scheduler's actions, where quorum decides what happens.
     pub actions: Option<Vec<String>>,
-    /// The command's answer, if a dry run knows it.
+    /// The command's result, if a dry run can determine it.
     pub result: Value,
 }
 
@@ -50,7 +50,7 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<(Preview, Value)>
     let old = cib::current(ctx).await?;
     let Scenario { cib: new, restarted, fenced, actions: known, result } =
         handlers::preview(ctx, command, &old, params).await?;
-    // An action rolls back its temporary changes.
+    // Only configuration commands have a diff. Other commands roll back their temporary changes.
     let mut diff = Vec::new();
     if command.effect == Effect::Cib {
         resource::check_change(ctx, &old, &new).await?;

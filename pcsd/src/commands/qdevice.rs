@@ -102,7 +102,7 @@ pub fn step<T>(ctx: &Ctx, what: &str, result: anyhow::Result<T>) -> Done<T> {
     result.map_err(|error| ctx.stop(messages::qdevice_certificate_error(what, error)))
 }
 
-/// pcsd and base64(1) wrap their lines.
+/// Decodes base64 and ignores white space, because pcsd and base64(1) wrap their lines.
 pub fn decode(ctx: &Ctx, text: &str) -> Done<Vec<u8>> {
     let decoded = BASE64_STANDARD.decode(text.split_whitespace().collect::<String>());
     step(ctx, "decode the certificate from base64", decoded.map_err(Into::into))

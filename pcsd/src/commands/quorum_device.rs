@@ -1,5 +1,5 @@
-//! What a quorum device needs on the nodes besides its section in corosync.conf: certificates and a running
-//! client. It follows from the difference of the files, so every command that changes the section has it.
+//! Sets up a quorum device's certificates and client on the nodes. The steps follow from the difference between the old
+//! and new corosync.conf, so every command that changes the device's section gets them.
 
 use super::conf::push::{self, Nodes};
 use super::hosts::warn_unreachable;
@@ -28,7 +28,8 @@ fn certificate_authority(conf: &Conf) -> Option<String> {
     options.swap_remove("host").filter(|_| options.get("tls").is_none_or(|tls| tls != "off"))
 }
 
-/// Before the nodes get `after`, so that a failure leaves the votes as they are.
+/// Installs certificates for a new device. This runs before the nodes get `after`, so that a failure leaves the votes
+/// as they are.
 pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> Done {
     if device(after).is_none() || device(after) == device(before) {
         return Ok(());
@@ -104,7 +105,7 @@ pub fn switch_obstacle(app: &App, target: &Capabilities) -> Option<String> {
     Some(format!("the quorum device needs {missing}, which is not installed"))
 }
 
-/// Once `after` is in force.
+/// Starts, restarts or removes the client as needed, once `after` is in force.
 pub async fn activate(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> Done {
     let (old, new) = (device(before), device(after));
     if old == new {
@@ -200,7 +201,7 @@ async fn ca_certificate(ctx: &Ctx, server: &str) -> Done<Vec<u8>> {
     fetch(ctx, server, Ask::get(CA_PATH, &ctx.user)).await
 }
 
-/// corosync.conf may name the server by the address at which it was authenticated.
+/// Finds the server among the known hosts. corosync.conf may name it by the address at which it was authenticated.
 fn known_host(ctx: &Ctx, server: &str) -> Done<Option<String>> {
     let known = conf::first_addresses(ctx)?;
     let found = known.get_key_value(server).or_else(|| known.iter().find(|(_, address)| *address == server));

@@ -15,7 +15,7 @@ fn list(ids: impl Iterator<Item = u32>) -> String {
     ids.map(|id| id.to_string()).collect::<Vec<_>>().join(", ")
 }
 
-/// `client` is the core's account of its connection.
+/// Formats the status. `client` is the core's statistics of its connection to the device.
 pub fn text(
     settings: &Settings,
     witness: &Witness,

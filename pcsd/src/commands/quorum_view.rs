@@ -1,4 +1,4 @@
-//! Members and quorum as other nodes see them, in the words in which pcs's daemon tells them too.
+//! Queries other nodes for their members and quorum, in the text format that pcs's daemon uses too.
 
 use super::Ctx;
 use crate::peers::{self, Ask};
@@ -6,23 +6,23 @@ use std::time::Duration;
 
 const ASK_TIME: Duration = Duration::from_secs(10);
 
-/// Of those who answer.
+/// Returns the quorum text of each node that responds.
 pub async fn texts_of(ctx: &Ctx, nodes: &[String]) -> Vec<String> {
     let ask = Ask::get("remote/get_quorum_info", &ctx.user).within(ctx.at_least(ASK_TIME));
     peers::ask_all(&ctx.app, nodes, &ask).await.into_iter().filter_map(|(_, answer)| answer.ok()).collect()
 }
 
-/// Of those where the cluster runs.
+/// Returns the view of each node that responds and runs the cluster.
 pub async fn of(ctx: &Ctx, nodes: &[String]) -> Vec<QuorumView> {
     texts_of(ctx, nodes).await.iter().filter_map(|text| QuorumView::parse(text)).collect()
 }
 
-/// What corosync-quorumtool's text says.
+/// The parsed output of corosync-quorumtool.
 #[derive(Debug, PartialEq, Eq)]
 pub struct QuorumView {
     pub is_quorate: bool,
     needed: u32,
-    /// With those of a quorum device.
+    /// The total votes, including those of a quorum device.
     total: u32,
     votes: Vec<(String, u32)>,
 }
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_loss_of_quorum_is_foreseen() {
+    fn a_loss_of_quorum_is_predicted() {
         let text = "Quorum information\n------------------\nDate:             Fri\nQuorum provider:  corosync_votequorum\nNodes:            3\nNode ID:          1\nRing ID:          1.9\nQuorate:          Yes\n\nVotequorum information\n----------------------\nExpected votes:   3\nHighest expected: 3\nTotal votes:      3\nQuorum:           2  \nFlags:            Quorate \n\nMembership information\n----------------------\n    Nodeid      Votes Name\n         1          1 n1 (local)\n         2          1 n2\n         3          1 n3\n";
         let view = QuorumView::parse(text).unwrap();
         assert_eq!((view.needed, view.votes.len()), (2, 3));

@@ -1,4 +1,5 @@
-//! Remote and guest nodes in a live cluster: their hosts need a key and a service besides the change of the CIB.
+//! Adds and removes remote and guest nodes in a live cluster. Besides the change of the CIB, their hosts need a key and
+//! a service.
 
 use super::conf::{self, push};
 use super::resource::{self, Step};
@@ -17,7 +18,7 @@ use std::collections::BTreeSet;
 
 const KEY: &str = "pacemaker authkey";
 const SERVICE: Daemon = Daemon::PacemakerRemote;
-/// With these reports the operations leave to their caller what is done here.
+/// The reports by which the operations leave work to their caller. This module does that work, and so drops them.
 const LEFT_TO_CALLER: [&str; 3] =
     ["FILES_DISTRIBUTION_SKIPPED", "FILES_REMOVE_FROM_NODES_SKIPPED", "SERVICE_COMMANDS_ON_NODES_SKIPPED"];
 
@@ -71,7 +72,7 @@ async fn run(ctx: &Ctx, change: Change, command: &str, mut params: Value) -> Don
             Ok(()) => change_cib(ctx, command, params, all_reached).await,
             Err(Stop) => Err(Stop),
         };
-        // After a wait that timed out the node is configured nevertheless.
+        // Release the hosts only if the node is not in the CIB. It is there if only the wait timed out.
         if added.is_err() && node_names(&cib::whole(ctx).await?).iter().all(|node| !hosts.contains(node)) {
             release(ctx, &hosts).await?;
         }
@@ -98,7 +99,7 @@ fn node_names(cib: &Cib) -> BTreeSet<String> {
     tree::primitives(cib).into_iter().filter_map(name).collect()
 }
 
-/// Without an address, the node is reached where it was authenticated.
+/// Defaults the node's address to the one at which it was authenticated.
 fn default_address(ctx: &Ctx, change: Change, params: &mut Value) -> Done {
     let name = params["node_name"].as_str().unwrap_or_default().to_owned();
     let Some(address) = conf::first_addresses(ctx)?.remove(&name) else { return Ok(()) };
@@ -115,7 +116,7 @@ fn default_address(ctx: &Ctx, change: Change, params: &mut Value) -> Done {
 }
 
 async fn change_cib(ctx: &Ctx, command: &str, params: Value, hosts_are_handled: bool) -> Done<Value> {
-    // Only the list is its own: the required and the resulting version are still the caller's.
+    // Only the list of reports is separate. The required and the resulting version are shared with the caller.
     let inner = Ctx { reports: Sink { reports: Default::default(), ..ctx.reports.clone() }, ..ctx.clone() };
     let done = live::run(&inner, command, params).await;
     for report in inner.reports.list() {
@@ -126,7 +127,8 @@ async fn change_cib(ctx: &Ctx, command: &str, params: Value, hosts_are_handled: 
     done
 }
 
-/// The hosts that answer. A new one must have the service, and must not belong to a cluster, whose key it would lose.
+/// Returns the hosts that respond. A new one must have the service, and must not belong to a cluster, whose key it
+/// would lose.
 async fn check_hosts(ctx: &Ctx, nodes: &[String], are_new: bool, skip_offline: bool) -> Done<Vec<String>> {
     let ask = Ask::get("remote/check_host", &ctx.user);
     let mut reached = Vec::new();
@@ -186,7 +188,7 @@ async fn release(ctx: &Ctx, hosts: &[String]) -> Done {
     if removed.await { stopped } else { Err(Stop) }
 }
 
-/// pcsd 0.12 accepts the actions only in pairs.
+/// Runs two actions on the service. pcsd 0.12 accepts them only in pairs.
 async fn manage_service(ctx: &Ctx, hosts: &[String], actions: [ServiceAction; 2]) -> Done {
     let entry = |action: ServiceAction| {
         (

@@ -1,4 +1,4 @@
-//! `cluster report`: what each node can tell, in one tarball.
+//! `cluster report`: collects the diagnostic files of all nodes in one tarball.
 
 use super::{Ctx, Done};
 use crate::backup::Tar;
@@ -10,7 +10,7 @@ use rhapsody_rest as rest;
 use rhapsody_rest::journal::{Files, Period, ReportOf};
 use std::time::Duration;
 
-/// A node may have much to read.
+/// The timeout for a node's part, which may have much to read.
 const TIME: Duration = Duration::from_secs(120);
 
 /// This node's files, in base64 by name.
@@ -19,7 +19,7 @@ pub async fn part(ctx: &Ctx, params: Period) -> Done<Files> {
     Ok(files.into_iter().map(|(name, bytes)| (name, BASE64_STANDARD.encode(bytes))).collect())
 }
 
-/// Of all nodes that answer; outside of a cluster of this host.
+/// Packs the files of all nodes that respond. Outside a cluster, it packs only this host's.
 pub async fn run(ctx: &Ctx, params: ReportOf) -> Done<String> {
     let ReportOf { from, to, folder } = params;
     let is_name = !folder.is_empty() && !folder.contains('/') && !matches!(folder.as_str(), "." | "..");
@@ -34,7 +34,7 @@ pub async fn run(ctx: &Ctx, params: ReportOf) -> Done<String> {
     {
         match answer {
             Ok(files) => parts.push((node, files)),
-            // Where corosync.conf was written by hand, a host is not even authenticated to itself.
+            // If corosync.conf was written manually, this host is not authenticated even to itself.
             Err(_) if node == cluster_files::own_name(&ctx.app) => {
                 parts.push((node, part(ctx, Period { from, to }).await?))
             }
@@ -55,7 +55,7 @@ fn pack(folder: &str, parts: &[(String, Files)]) -> anyhow::Result<Vec<u8>> {
     for (node, files) in parts {
         for (name, content) in files {
             let bytes = BASE64_STANDARD.decode(content).ok();
-            // The names come from another host.
+            // The names come from another host, so they must not point outside the directory.
             let is_plain = name.split('/').all(|part| !matches!(part, "" | "." | ".."));
             if let (Some(bytes), true) = (bytes, is_plain) {
                 tar.add(&format!("{folder}/{node}/{name}"), &bytes, 0o600)?;

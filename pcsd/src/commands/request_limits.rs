@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-/// Concurrent read requests of one user.
+/// The most concurrent read requests of one user.
 const READS_MAX: usize = 2;
-/// Concurrent read requests of all users, since each holds several copies of the CIB. After [`SHARED_TIME`] a
-/// request is taken to be waiting, and no longer counts.
+/// The most concurrent read requests of all users, since each holds several copies of the CIB. After [`SHARED_TIME`] a
+/// request is assumed to be waiting, and stops counting.
 const ALL_READS_MAX: usize = 2;
 const SHARED_TIME: Duration = Duration::from_secs(2);
-/// Commands that mostly wait, and changes.
+/// The most concurrent changes and waiting commands of one user.
 const OTHERS_MAX: usize = 32;
 
 pub struct RequestLimits {

@@ -77,7 +77,7 @@ pub async fn delete(ctx: &Ctx, request: DeleteSecret) -> Done {
     put(ctx, &name, None).await
 }
 
-/// Makes this node's files those of all nodes, including files that were written by other means.
+/// Distributes this node's secret files to all nodes, including files that were written by other means.
 pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     cluster::check_acls(ctx).await?;
     distribute(ctx).await?;
@@ -94,28 +94,29 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
 }
 
 pub async fn exchange(ctx: &Ctx, theirs: SecretRecords) -> Done<SecretRecords> {
-    // A host that has left the cluster must not get them back.
+    // Fail on a host that has left the cluster: it must not get the secrets back.
     ctx.nodes()?;
     checked(ctx, ctx.app.secrets.receive(theirs).and_then(|()| ctx.app.secrets.offer()))
 }
 
 async fn put(ctx: &Ctx, name: &SecretName, value: Option<String>) -> Done {
     cluster::check_acls(ctx).await?;
-    // This finds the highest version, and an unreachable member before anything has changed.
+    // Exchange first, to find the highest version, and to detect an unreachable member before anything changes.
     distribute(ctx).await?;
     let put = writer(ctx).await?;
     checked(ctx, put(&mut ctx.app.secrets.store(), name, value))?;
     distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
 }
 
-/// Records spread by themselves, so a minority must not write one that wins when the partitions join.
+/// Selects the function that writes a record. Records propagate automatically, so one written without quorum must not
+/// win when the partitions join.
 async fn writer(ctx: &Ctx) -> Done<fn(&mut Store, &SecretName, Option<String>) -> anyhow::Result<()>> {
     let lacks_quorum = ctx.app.engine().quorum().await.is_ok_and(|quorum| !quorum.quorate)
         && cib::whole(ctx).await?.property("no-quorum-policy") != Some("ignore");
     Ok(if lacks_quorum { Store::put_without_quorum } else { Store::put })
 }
 
-/// Fails if an online node is not reached. Returns a warning for each other one.
+/// Exchanges the secrets. Fails if an online node is not reached, and returns a warning for each unreached offline one.
 async fn distribute(ctx: &Ctx) -> Done<Vec<Report>> {
     let missed = checked(ctx, secrets::exchange(&ctx.app, ctx.request_time(secrets::EXCHANGE_TIME)).await)?;
     let members = ctx.app.engine().members().await.map(|all| all.members).unwrap_or_default();
@@ -134,11 +135,11 @@ async fn replace_placeholder(ctx: &Ctx, name: &SecretName, value: &str) -> Done 
         return Err(refuse(ctx, name, "is not a secret"));
     }
     configure(ctx, name, value).await?;
-    // The resource is stopped with the parameters of its start, which needs the files.
+    // Wait before the files are removed: the resource is stopped with the parameters of its start, which need them.
     super::wait::quietly(ctx, Wait::AsLongAsUsual).await
 }
 
-/// The primitive, and its set of parameters that has this one.
+/// Returns the primitive, and its attribute set that has the parameter.
 fn locate(ctx: &Ctx, cib: &Cib, name: &SecretName) -> Done<(Element, Option<Element>)> {
     let primitive = tree::find(cib, &name.resource).filter(|found| cib.name(*found) == "primitive");
     let primitive =
@@ -156,7 +157,7 @@ fn configured(ctx: &Ctx, cib: &Cib, name: &SecretName) -> Done<Option<String>> {
     Ok(locate(ctx, cib, name)?.1.and_then(|set| nvpair::get(cib, set, &name.parameter)).map(str::to_owned))
 }
 
-/// An empty value removes the parameter.
+/// Returns a copy of the CIB with the parameter set. An empty value removes it.
 fn with_value(ctx: &Ctx, old: &Cib, name: &SecretName, value: &str) -> Done<Cib> {
     let mut new = old.clone();
     let (primitive, set) = locate(ctx, &new, name)?;

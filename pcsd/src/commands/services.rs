@@ -1,4 +1,4 @@
-//! The services beside the engine: switching them on this host, and asking other hosts to.
+//! Controls the auxiliary services (sbd, the quorum device and pacemaker-remote) on this host and on others.
 
 use super::hosts::unreachable_report;
 use super::{Ctx, Done};
@@ -10,7 +10,7 @@ use rhapsody_rest::daemons::ServiceAction::{self, Disable, Enable, Start, Stop};
 use rhapsody_rest::daemons::ServiceState;
 use serde_json::Value;
 
-/// Ends the answer of a route that had nothing to do. pcs compares the whole text.
+/// The suffix of the response of a route that had nothing to do. pcs compares the whole text.
 pub const SKIPPING: &str = ", skipping";
 
 /// Refuses unless the engine can use the daemon.
@@ -23,10 +23,10 @@ pub fn succeeded(daemon: Daemon, action: ServiceAction) -> Message {
     messages::service_action_succeeded(daemon.name(), verb, done)
 }
 
-/// On this host.
+/// Runs an action on a service of this host.
 pub async fn control(ctx: &Ctx, daemon: Daemon, action: ServiceAction) -> Done {
     let (name, verb) = (daemon.name(), action.words().0);
-    // The client's unit would bring up Corosync with it.
+    // Skip these, because the client's unit would also start Corosync.
     let skipped = match (daemon, action) {
         (Daemon::Qdevice, Enable) if !ctx.app.engine().is_enabled() => Some("corosync is not enabled"),
         (Daemon::Qdevice, Start) if !ctx.app.engine().is_running() => Some("corosync is not running"),
@@ -67,7 +67,7 @@ local_commands! {
     remote_off: PacemakerRemote Stop Disable;
 }
 
-/// The same on other nodes, for sbd and the quorum device client.
+/// Runs an action on sbd or the quorum device client of other nodes.
 pub async fn control_on(ctx: &Ctx, nodes: &[String], daemon: Daemon, action: ServiceAction) -> Done {
     let (prefix, verb) = (if daemon == Daemon::Sbd { "sbd" } else { "qdevice_client" }, action.words().0);
     for (node, answer) in
@@ -82,7 +82,7 @@ pub async fn control_on(ctx: &Ctx, nodes: &[String], daemon: Daemon, action: Ser
     Ok(())
 }
 
-/// The answer of each host; it fails unless all succeed.
+/// Sends a request to each host and returns the responses. Fails unless all succeed.
 pub async fn ask_all(ctx: &Ctx, hosts: &[String], ask: &Ask) -> Done<Vec<(String, String)>> {
     all_succeeded(ctx, &ask.path, peers::ask_all(&ctx.app, hosts, ask).await)
 }
@@ -96,7 +96,7 @@ pub fn all_succeeded(ctx: &Ctx, path: &str, answers: Answers<String>) -> Done<Ve
     reported.collect::<Vec<_>>().into_iter().collect()
 }
 
-/// A service in the answer of `/remote/check_host`.
+/// Extracts a service's state from the response of `/remote/check_host`.
 pub fn state_in(host: &Value, service: &str) -> ServiceState {
     serde_json::from_value(host["services"][service].clone()).unwrap_or_default()
 }

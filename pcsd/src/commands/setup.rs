@@ -1,8 +1,7 @@
-//! `cluster setup`: check every host, clean up, send the keys, and as the commit point corosync.conf.
+//! `cluster setup`: checks and cleans up every host, sends the keys, and commits by sending corosync.conf.
 //!
-//! Until corosync.conf is there a node is in no cluster. When anything fails after the first change,
-//! our files are removed from every node that answers and the others are named; the same command
-//! can then be repeated.
+//! A host is in no cluster until it has corosync.conf. If anything fails after the first change, the files are removed
+//! from every node that responds, and the others are reported. The same command can then be repeated.
 
 use super::hosts::{self, unreachable_report};
 use super::{Ctx, Done, Stop, conf, lifecycle};
@@ -21,10 +20,10 @@ use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// As pcs: enough for corosync's strongest key.
+/// The key length that pcs uses. It is enough for Corosync's strongest cipher.
 const KEY_BYTES: usize = 256;
 const CHECK_TIME: Duration = Duration::from_secs(30);
-/// A running cluster that is destroyed by force stops its resources first.
+/// This timeout allows for a running cluster, when it is destroyed by force, to stop its resources first.
 const DESTROY_TIME: Duration = Duration::from_secs(180);
 
 pub async fn run(ctx: &Ctx, params: Setup) -> Done {
@@ -45,7 +44,7 @@ pub async fn run(ctx: &Ctx, params: Setup) -> Done {
     lifecycle::enable_and_start(ctx, &nodes, params.enable, params.start, params.wait).await
 }
 
-/// Everything that can be known before any host is asked; the rules are those of the file.
+/// Validates the request as far as possible without contacting a host, by the rules for corosync.conf.
 async fn plan(
     ctx: &Ctx,
     params: &Setup,
@@ -75,7 +74,7 @@ async fn plan(
     let short_token = !Capabilities::of(params.engine.unwrap_or_default()).token_ring;
     if short_token && !totem_options.contains_key("token") {
         let token_ms = u64::from(ctx.app.settings.setup.token_ms);
-        // A host's own default holds for any number of nodes.
+        // A token timeout from the host's settings does not grow with the number of nodes.
         let growth_ms = if token_ms == SETUP_TOKEN_MS { SETUP_TOKEN_COEFFICIENT_MS } else { 0 };
         totem_options.insert("token".to_owned(), token_ms.to_string());
         totem_options.entry("token_coefficient".to_owned()).or_insert_with(|| growth_ms.to_string());
@@ -98,7 +97,7 @@ pub fn unknown_hosts(unknown: &[&str]) -> Report {
     Report::error(messages::host_not_found(unknown))
 }
 
-/// All must answer, have what it takes and the addresses that `conf` gives them, and be in no cluster.
+/// Checks that all hosts respond, have the required software and their addresses in `conf`, and are in no cluster.
 pub async fn check_hosts(
     ctx: &Ctx,
     nodes: &[String],
@@ -183,9 +182,9 @@ pub async fn check_hosts(
     if failed || (taken && !forced) { Err(Stop) } else { Ok(()) }
 }
 
-/// Why a host cannot run an engine, from its answer to `check_host`.
+/// Returns the reason, if a host's response to `check_host` shows that it cannot run the engine.
 fn lacks_engine(answer: &Value, engine: EngineKind) -> Option<&str> {
-    // Older versions of ours have only the default engine. pcs's pcsd sends neither field.
+    // Older versions of rhapsody-pcsd have only the default engine. pcs's pcsd sends neither field.
     let is_older = answer["engines"].is_null() && answer["addresses_elsewhere"].is_array();
     match engine {
         _ if engine == EngineKind::default() => None,
@@ -194,7 +193,7 @@ fn lacks_engine(answer: &Value, engine: EngineKind) -> Option<&str> {
     }
 }
 
-/// From the first change up to the commit point.
+/// Makes all changes on the hosts, up to and including the commit by corosync.conf.
 async fn prepare(
     ctx: &Ctx,
     nodes: &[String],
@@ -214,14 +213,14 @@ async fn prepare(
         .collect();
     let hosts = json!({"known_hosts_add": hosts, "known_hosts_remove": {}}).to_string();
     let ask = Ask::post("remote/known_hosts_change", &ctx.user, &[("data_json", &hosts)]);
-    let mut well = true;
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
         if let Err(error) = answer {
             ctx.report(unreachable_report(&node, &ask.path, &error));
-            well = false;
+            all_ok = false;
         }
     }
-    stop_unless(well)?;
+    stop_unless(all_ok)?;
 
     ctx.info(messages::files_remove_from_nodes_started(&["pcsd settings"], nodes));
     let data = json!({"pcsd settings": {"type": "pcsd_settings"}});
@@ -246,24 +245,24 @@ async fn prepare(
     stop_unless(put_files(ctx, nodes, &data).await)
 }
 
-/// Random bytes as they travel.
+/// Generates a random key, encoded in base64.
 pub fn new_key(ctx: &Ctx, label: &str) -> Result<String, Stop> {
     let mut key = [0; KEY_BYTES];
     getrandom::fill(&mut key).map_err(|error| ctx.stop(messages::unable_to_make_key(label, error)))?;
     Ok(base64::engine::general_purpose::STANDARD.encode(key))
 }
 
-/// Puts labelled files on the nodes; true when all are there.
+/// Writes labelled files on the nodes. Returns whether all nodes have all of them.
 pub async fn put_files(ctx: &Ctx, nodes: &[String], data: &Value) -> bool {
     let good = ["written", "rewritten", "same_content"];
     files(ctx, nodes, "remote/put_file", data, &good, messages::file_distribution_success).await
 }
 
-fn stop_unless(well: bool) -> Result<(), Stop> {
-    if well { Ok(()) } else { Err(Stop) }
+fn stop_unless(all_ok: bool) -> Result<(), Stop> {
+    if all_ok { Ok(()) } else { Err(Stop) }
 }
 
-/// Sends labelled files and tells what became of each; true when all went well on all.
+/// Sends a request about labelled files, and reports the result for each. Returns whether all succeeded on all nodes.
 pub async fn files(
     ctx: &Ctx,
     nodes: &[String],
@@ -274,13 +273,13 @@ pub async fn files(
 ) -> bool {
     let ask = Ask::post(path, &ctx.user, &[("data_json", &data.to_string())]);
     let labels: Vec<&String> = data.as_object().map(|map| map.keys().collect()).unwrap_or_default();
-    let mut well = true;
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
         let answer = match answer {
             Ok(text) => serde_json::from_str::<Value>(&text).unwrap_or_default(),
             Err(error) => {
                 ctx.report(unreachable_report(&node, path, &error));
-                well = false;
+                all_ok = false;
                 continue;
             }
         };
@@ -292,11 +291,11 @@ pub async fn files(
                 let why = file["message"].as_str().filter(|text| !text.is_empty());
                 let why = why.or(file["code"].as_str()).unwrap_or("unexpected answer");
                 ctx.report(Report::error(messages::file_distribution_error(label, why)).on_node(&*node));
-                well = false;
+                all_ok = false;
             }
         }
     }
-    well
+    all_ok
 }
 
 async fn roll_back(ctx: &Ctx, nodes: &[String]) {

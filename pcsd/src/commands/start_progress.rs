@@ -1,4 +1,4 @@
-//! What the start of the cluster waits for on each node, and how long a command waits with it.
+//! Finds the systemd units that delay the start of the cluster on a node, and decides when a start is overdue.
 
 use super::{Ctx, Done, cluster, lifecycle};
 use crate::{cluster_files, peers};
@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 const POLL: Duration = Duration::from_secs(1);
 
-/// The systemd units that each node waits for. A node that does not answer is left out.
+/// Returns the systemd units that each node waits for. A node that does not respond is left out.
 pub async fn waits_for(ctx: &Ctx, params: Where) -> Done<BTreeMap<String, Vec<String>>> {
     let nodes = lifecycle::names(ctx, &params)?;
     if !nodes.is_empty() {
@@ -31,7 +31,7 @@ async fn of_nodes(ctx: &Ctx, nodes: &[String]) -> BTreeMap<String, Vec<String>> 
     answers.into_iter().filter_map(|(node, units)| Some((node, units.ok()?.into_values().next()?))).collect()
 }
 
-/// Ends when the start on `node` (`None`: this one) is overdue, with the units that it waits for. While there are
+/// Returns when the start on `node` (`None` for this one) is overdue, with the units that it waits for. While there are
 /// any, the limit is `wait`; otherwise it is `silence`.
 pub async fn overdue(ctx: &Ctx, node: Option<&String>, wait: Wait, silence: Duration) -> Vec<String> {
     let (began, mut progress) = (Instant::now(), Instant::now());

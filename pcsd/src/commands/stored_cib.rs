@@ -6,7 +6,7 @@ use rhapsody_api::messages;
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_rest::Nothing;
 
-/// For `pcs cluster rename`. The cluster writes the name again from corosync.conf.
+/// Removes the `cluster-name` property for `pcs cluster rename`. The cluster sets it again from corosync.conf.
 pub async fn remove_cluster_name(ctx: &Ctx, _: Nothing) -> Done {
     remove_properties(ctx, &["cluster-name"])
 }

@@ -1,4 +1,4 @@
-//! Whether this node periodically takes over newer permissions from the others.
+//! The options that pause or disable this node's periodic synchronization of the permissions.
 
 use super::{Ctx, Done};
 use rhapsody_api::messages;
@@ -17,7 +17,7 @@ struct Stored {
     paused_until: u64,
 }
 
-/// A damaged file does not keep a revoked permission alive.
+/// Reads the options. A damaged file turns synchronization on, so that a revoked permission does not stay valid.
 fn load(paths: &Paths) -> Stored {
     let bytes = files::read_optional(&paths.pcsd(FILE)).ok().flatten().unwrap_or_default();
     serde_json::from_slice(&bytes).unwrap_or_default()

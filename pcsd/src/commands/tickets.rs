@@ -19,7 +19,8 @@ pub async fn cleanup(ctx: &Ctx, request: BoothTicket) -> Done {
     set(ctx, request, None).await
 }
 
-/// Keeps the tickets of the host's other booth instances too: their resources would stop.
+/// Removes the tickets that no booth instance on this host configures. Those of the other instances must stay, or their
+/// resources would stop.
 pub async fn cleanup_unconfigured(ctx: &Ctx, request: BoothInstance) -> Done {
     let name = request.instance_name.as_deref().unwrap_or("booth");
     let by_instance = booth::tickets_by_instance(&ctx.app.paths)
@@ -51,7 +52,7 @@ async fn in_cib(ctx: &Ctx) -> Done<BTreeSet<String>> {
     Ok(states.filter_map(|state| cib.attr(state, "id")).map(str::to_owned).collect())
 }
 
-/// For the status: tickets that booth should have revoked.
+/// Returns a status warning for each ticket that booth should have revoked.
 pub fn expired(
     tickets: &[rhapsody_status::Ticket],
     now: i64,

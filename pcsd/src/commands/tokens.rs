@@ -1,11 +1,11 @@
-//! `pcsd deauth` and `pcsd accept_token`: tokens that open this host.
+//! `pcsd deauth` and `pcsd accept_token`, which manage the tokens that this host accepts.
 
 use super::{Ctx, Done};
 use crate::auth::pcs_users;
 use rhapsody_api::messages;
 use rhapsody_rest::hosts::{AcceptToken, DropTokens};
 
-/// The tokens stop working: who has them has to authenticate to this host again.
+/// Invalidates the given tokens, or all of them. Their holders have to authenticate to this host again.
 pub async fn deauth(ctx: &Ctx, params: DropTokens) -> Done {
     let mut issued = params.tokens.clone();
     issued.retain(|token| {
@@ -23,7 +23,7 @@ pub async fn deauth(ctx: &Ctx, params: DropTokens) -> Done {
     }
 }
 
-/// A token made elsewhere works here from now on, for hacluster.
+/// Accepts a token that was generated elsewhere as one of hacluster.
 pub async fn accept_token(ctx: &Ctx, params: AcceptToken) -> Done {
     // The longest is a file of 256 bytes in base64.
     const BYTES: std::ops::RangeInclusive<usize> = 16..=344;

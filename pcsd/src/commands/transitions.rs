@@ -1,5 +1,4 @@
-//! The inputs of transitions that the nodes keep: which there are, and one of them as it is. Whoever was
-//! the coordinator has those of its time.
+//! Lists and reads the stored inputs of transitions. Each node has those from the times when it was the DC.
 
 use super::config::checkpoint::newest;
 use super::hosts::{unreachable_report, warn_unreachable};
@@ -20,13 +19,13 @@ use std::time::{Duration, UNIX_EPOCH};
 
 const TIME: Duration = Duration::from_secs(30);
 
-/// This node's.
+/// Lists this node's inputs.
 pub async fn part(ctx: &Ctx, _: Nothing) -> Done<Kept> {
-    Ok(kept(&ctx.app.engine().transitions_directory()))
+    Ok(stored_inputs(&ctx.app.engine().transitions_directory()))
 }
 
-fn kept(folder: &Path) -> Kept {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+fn stored_inputs(directory: &Path) -> Kept {
+    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let of_entry = |entry: std::fs::DirEntry| {
         let name = entry.file_name().into_string().ok().filter(|name| is_input(name))?;
         let at = entry.metadata().ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
@@ -39,7 +38,7 @@ fn is_input(name: &str) -> bool {
     name.starts_with("pe-") && name.ends_with(".bz2") && !name.contains('/')
 }
 
-/// By node, of all that answer.
+/// Lists the inputs of each node that responds.
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Kept>> {
     let mut found = IndexMap::new();
     found.insert(cluster_files::own_name(&ctx.app), part(ctx, Nothing {}).await?);
@@ -56,7 +55,7 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Kept>> {
     Ok(found)
 }
 
-/// The CIB that a transition was made from, as far as this user may see it.
+/// Returns the CIB that a transition was computed from, filtered for the user.
 pub async fn input(ctx: &Ctx, params: InputOf) -> Done<String> {
     let InputOf { node, name } = params;
     if let Some(node) = node.filter(|node| *node != cluster_files::own_name(&ctx.app)) {
@@ -95,13 +94,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn inputs_are_known_by_their_names() {
-        let folder = crate::testing::folder("transitions");
+    fn inputs_are_recognized_by_their_names() {
+        let directory = crate::testing::directory("transitions");
         for name in ["pe-input-3.bz2", "pe-input-4.bz2.tmp", "notes"] {
-            std::fs::write(folder.join(name), "").unwrap();
+            std::fs::write(directory.join(name), "").unwrap();
         }
-        assert_eq!(kept(&folder).keys().collect::<Vec<_>>(), ["pe-input-3.bz2"]);
-        assert!(kept(&folder.join("nowhere")).is_empty());
+        assert_eq!(stored_inputs(&directory).keys().collect::<Vec<_>>(), ["pe-input-3.bz2"]);
+        assert!(stored_inputs(&directory.join("nowhere")).is_empty());
         assert!(!is_input("pe-/../../secret.bz2"));
     }
 }

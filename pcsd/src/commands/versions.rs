@@ -8,9 +8,9 @@ pub type Condition = Box<dyn Fn(&Cib) -> Result<(), Message> + Send>;
 
 #[derive(Default)]
 pub struct Versions {
-    /// The first change must be made from one of these.
+    /// The first change must be based on one of these versions.
     pub required: Option<Vec<String>>,
-    /// Must hold for the CIB that the first change is made from.
+    /// A condition for the CIB that the first change is based on.
     pub condition: Option<Condition>,
     /// The error of `condition`, once it has refused a change.
     pub unmet: Option<Message>,
@@ -22,8 +22,8 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// Once a version has matched, later ones with the same content do too: on Pacemaker, stopping a resource
-    /// before its deletion raises the version.
+    /// Checks the preconditions against `base`. Once a version has matched, later ones with the same content do too,
+    /// because on Pacemaker, stopping a resource before its deletion raises the version.
     pub fn check(&mut self, base: &Cib) -> Result<(), Message> {
         if let Some(condition) = self.condition.as_ref().filter(|_| !self.changed) {
             condition(base).inspect_err(|unmet| self.unmet = Some(unmet.clone()))?;

@@ -1,4 +1,4 @@
-//! `--wait`: for nodes to be there, or for the cluster to have nothing left to do.
+//! `--wait`: waits for nodes to be online, or for the cluster to be idle.
 
 use super::{Ctx, Done, Stop};
 use crate::local_node;
@@ -11,16 +11,16 @@ use serde_json::Value;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Without a number: as long as pcs waits for nodes to start.
+/// The default timeout for nodes to start, as in pcs.
 const START_TIME: Duration = Duration::from_secs(15 * 60);
-/// Without a number: as long as pcs waits for an idle cluster.
+/// The default timeout for an idle cluster, as in pcs.
 const IDLE_TIME: Duration = Duration::from_secs(60 * 60);
-/// How often a node that starts is asked.
+/// How often a starting node is polled.
 const POLL: Duration = Duration::from_millis(100);
-/// The core is asked to wait for no longer than this.
-const AT_ONCE: Duration = Duration::from_secs(10);
+/// The longest single wait that is requested from the core.
+const SINGLE_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// For a step that cannot do without waiting.
+/// The timeout for a step that must wait even without `--wait`.
 pub fn at_most(wait: Wait) -> Duration {
     wait.time(IDLE_TIME).unwrap_or(IDLE_TIME)
 }
@@ -29,7 +29,7 @@ fn is_started(status: &Value) -> bool {
     status["online"] == Value::Bool(true) && status["pending"] == Value::Bool(false)
 }
 
-/// Until these nodes are online; each is asked on its own.
+/// Waits until these nodes are online. Each is polled directly.
 pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), Stop> {
     let Some(time) = wait.time(START_TIME) else { return Ok(()) };
     if nodes.is_empty() {
@@ -76,7 +76,7 @@ pub async fn local_start(ctx: &Ctx, wait: Wait) -> Done {
     Err(ctx.stop(messages::wait_for_node_startup_timed_out(&[])))
 }
 
-/// Until the cluster has done all it wants to do; tells that it waits.
+/// Waits until the cluster is idle, and reports that it is waiting.
 pub async fn idle(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
     if wait == Wait::No {
         return Ok(());
@@ -86,16 +86,17 @@ pub async fn idle(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
     quietly(ctx, wait).await
 }
 
-/// The same for a step in the middle of a command.
+/// Like [`idle`] without the report, for a step in the middle of a command.
 pub async fn quietly(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
     let Some(time) = wait.time(IDLE_TIME) else { return Ok(()) };
     let deadline = Instant::now() + time;
     let waited = loop {
-        // Asked anew at times: of a wait that nobody waits for any more, the core is rid soon.
+        // Wait in short requests, so that the core soon drops the wait of a cancelled command.
         let left = deadline.saturating_duration_since(Instant::now());
-        match ctx.app.engine().wait_idle(left.min(AT_ONCE)).await {
-            // The second: the question was lost with a coordinator.
-            Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) if left > AT_ONCE => {}
+        match ctx.app.engine().wait_idle(left.min(SINGLE_WAIT_MAX)).await {
+            // `EngineError::Timeout` means that the request was lost with a DC.
+            Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_))
+                if left > SINGLE_WAIT_MAX => {}
             waited => break waited,
         }
     };

@@ -58,7 +58,7 @@ pub fn create(paths: &Paths) -> Result<()> {
     Ok(())
 }
 
-/// A certificate for the key of a PKCS#10 request, both in DER. Nothing else of the request is used.
+/// Issues a certificate for the key of a PKCS#10 request, both in DER. The rest of the request is ignored.
 pub fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u8>> {
     nss::check_cluster_name(cluster)?;
     let subject =
@@ -88,7 +88,7 @@ pub fn element(sequence: &[u8], index: usize) -> Option<Vec<u8>> {
 }
 
 fn requested_key(request: &[u8]) -> Option<PublicKey> {
-    // RFC 2986: the version and the subject precede it.
+    // RFC 2986: the key follows the version and the subject.
     let info = element(&element(request, 0)?, 2)?;
     let (bits, _) = yasna::parse_der(&element(&info, 1)?, |reader| reader.read_bitvec_bytes()).ok()?;
     [&rcgen::PKCS_RSA_SHA256, &rcgen::PKCS_ECDSA_P256_SHA256, &rcgen::PKCS_ECDSA_P384_SHA384]

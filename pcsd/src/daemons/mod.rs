@@ -1,4 +1,4 @@
-//! The daemons beside the engine, on this host: their services, files and certificates.
+//! The auxiliary daemons of this host: their services, files and certificates.
 //!
 //! Only this module knows which programs provide a quorum device, a watchdog or a remote node. It never
 //! talks to another host: validation and distribution are in `commands`.
@@ -22,9 +22,9 @@ use rhapsody_rest::daemons::{ServiceAction, ServiceState};
 pub enum Daemon {
     /// The client of the quorum device, on every node.
     Qdevice,
-    /// Its server, on a host outside of the cluster.
+    /// corosync-qnetd, the server of the quorum device, on a host outside the cluster.
     Qnetd,
-    /// Our own server.
+    /// Rhapsody's own server of the quorum device.
     Witness,
     Sbd,
     PacemakerRemote,
@@ -47,7 +47,7 @@ impl Daemon {
         self == Daemon::Witness || tool::find(&app.paths, program).is_ok()
     }
 
-    /// Whether the engine of this node can use it, or why not.
+    /// Fails with the reason if this node's engine cannot use the daemon.
     pub fn supported(self, app: &App) -> Result<(), Message> {
         let feature = match self {
             Daemon::Qnetd | Daemon::Witness => return Ok(()),
@@ -81,11 +81,11 @@ impl Daemon {
         }
     }
 
-    /// Stopping or disabling a daemon that is not installed succeeds.
+    /// Runs an action on the daemon's service. Stopping or disabling one that is not installed succeeds.
     pub async fn control(self, app: &App, mut action: ServiceAction) -> Result<()> {
         if self == Daemon::Sbd && sbd::is_built_in(app) {
             sbd::enable_built_in(&app.paths, action == ServiceAction::Enable)?;
-            // The daemon would compete for the watchdog.
+            // Disable the sbd daemon in any case, because it would compete for the watchdog.
             action = ServiceAction::Disable;
         }
         let turns_on = matches!(action, ServiceAction::Start | ServiceAction::Enable);
@@ -99,7 +99,7 @@ impl Daemon {
             Daemon::Witness if !witness::has_unit(&app.paths) => {
                 return witness::control(&app.paths, action).await;
             }
-            // It runs whenever the core does.
+            // The built-in client runs whenever the core does.
             Daemon::Qdevice if turns_on && qdevice::is_built_in(app) => return Ok(()),
             _ => {}
         }
@@ -136,7 +136,7 @@ impl Daemon {
     }
 }
 
-/// Leaves nothing that would start, or speak for the cluster, on a host that is no longer its node.
+/// Stops and disables the daemons, and removes the cluster's certificates, on a host that leaves the cluster.
 pub async fn leave_cluster(app: &App) -> Result<()> {
     if Daemon::Qdevice.supported(app).is_ok() {
         Daemon::Qdevice.control(app, ServiceAction::Stop).await?;

@@ -9,7 +9,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use std::path::Path;
 
-/// A new key, and the PKCS#10 request for it.
+/// Generates a key and the PKCS#10 request for it.
 pub fn request(cluster: &str) -> Result<(KeyPair, Vec<u8>)> {
     nss::check_cluster_name(cluster)?;
     let key = KeyPair::generate()?;
@@ -17,7 +17,7 @@ pub fn request(cluster: &str) -> Result<(KeyPair, Vec<u8>)> {
     Ok((key, request))
 }
 
-/// A certificate (DER) with its key, in the form that [`import`] takes.
+/// Combines a certificate (DER) and its key in the form that [`import`] takes.
 pub fn identity(certificate: &[u8], key: &KeyPair) -> Result<Vec<u8>> {
     let lines: Vec<String> = certificate.chunks(48).map(|line| BASE64_STANDARD.encode(line)).collect();
     let text = format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n"));
@@ -36,7 +36,7 @@ pub fn trusts(paths: &Paths, ca: &[u8]) -> bool {
     stored.is_some() && stored == CertificateDer::from_pem_slice(ca).ok()
 }
 
-/// Replaces the authority, and drops the certificate from the former one.
+/// Replaces the trusted authority, and removes the certificate that the former one issued.
 pub fn trust(paths: &Paths, ca: &[u8]) -> Result<()> {
     let is_valid = CertificateDer::from_pem_slice(ca).is_ok_and(|ca| rhapsody_tls::public_key(&ca).is_ok());
     ensure!(is_valid, "it is not a certificate in PEM");
@@ -44,7 +44,7 @@ pub fn trust(paths: &Paths, ca: &[u8]) -> Result<()> {
     Ok(files::remove(&paths.qdevice_identity()).map(drop)?)
 }
 
-/// Our nodes send PEM, and pcs sends PKCS#12 with an empty password.
+/// Stores this node's certificate and key. Rhapsody sends PEM, and pcs sends PKCS#12 with an empty password.
 pub async fn import(paths: &Paths, bundle: &[u8]) -> Result<()> {
     let mut identity = bundle.to_vec();
     if CertificateDer::from_pem_slice(bundle).is_err() {
@@ -86,7 +86,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_enrolls_and_bad_input_changes_nothing() {
-        let paths = Paths::below(crate::testing::folder("node-certificates"));
+        let paths = Paths::below(crate::testing::directory("node-certificates"));
         authority::create(&paths).unwrap();
         let ca = std::fs::read(paths.witness_ca()).unwrap();
         let (key, asked) = request("another-name").unwrap();

@@ -7,51 +7,51 @@ use std::path::{Path, PathBuf};
 use tokio::sync::{Mutex, MutexGuard};
 
 pub struct Database {
-    pub folder: &'static str,
+    pub directory: &'static str,
     pub script: &'static str,
 }
 
-/// Exclusive access: the scripts use fixed file names.
+/// Exclusive access to a database. It is needed because the scripts use fixed file names.
 pub struct Session<'a> {
     paths: &'a Paths,
-    folder: PathBuf,
+    directory: PathBuf,
     script: &'static str,
     _lock: MutexGuard<'static, ()>,
 }
 
 impl Database {
     pub fn exists(&self, paths: &Paths) -> bool {
-        ["cert9.db", "cert8.db"].iter().any(|name| paths.at(self.folder).join(name).exists())
+        ["cert9.db", "cert8.db"].iter().any(|name| paths.at(self.directory).join(name).exists())
     }
 
     pub async fn lock<'a>(&self, paths: &'a Paths) -> Session<'a> {
         static LOCK: Mutex<()> = Mutex::const_new(());
-        Session { paths, folder: paths.at(self.folder), script: self.script, _lock: LOCK.lock().await }
+        Session { paths, directory: paths.at(self.directory), script: self.script, _lock: LOCK.lock().await }
     }
 }
 
 impl Session<'_> {
     /// Replaces the database with a new one. If that fails, the old one stays.
     pub async fn create(&self, words: &[&str], input: Option<&[u8]>) -> Result<()> {
-        let previous = self.folder.with_extension("previous");
-        if self.folder.exists() {
-            remove_folder(&previous)?;
-            std::fs::rename(&self.folder, &previous).context("cannot move the old certificates aside")?;
+        let previous = self.directory.with_extension("previous");
+        if self.directory.exists() {
+            remove_directory(&previous)?;
+            std::fs::rename(&self.directory, &previous).context("cannot move the old certificates aside")?;
         }
         let created = self.run(words, input).await;
         if created.is_err() {
             self.remove()?;
             if previous.exists() {
-                std::fs::rename(&previous, &self.folder).context("cannot restore the old certificates")?;
+                std::fs::rename(&previous, &self.directory).context("cannot restore the old certificates")?;
             }
         }
-        created.and_then(|_| remove_folder(&previous))?;
-        let parent = self.folder.parent().unwrap_or(&self.folder);
+        created.and_then(|_| remove_directory(&previous))?;
+        let parent = self.directory.parent().unwrap_or(&self.directory);
         rhapsody_host::files::sync_tree(parent).context("cannot sync the certificates")
     }
 
     pub fn remove(&self) -> Result<()> {
-        remove_folder(&self.folder)
+        remove_directory(&self.directory)
     }
 
     /// Runs the script; `input` becomes the file of its option `-c`.
@@ -70,9 +70,10 @@ impl Session<'_> {
         Ok(output)
     }
 
-    /// Runs the script and takes the file that it writes. It exits with 0 after most errors, so only the file tells.
+    /// Runs the script and returns the file that it writes. The script exits with 0 after most errors, so only the file
+    /// shows success.
     pub async fn produce(&self, words: &[&str], input: Option<&[u8]>, name: &str) -> Result<Vec<u8>> {
-        let path = self.folder.join(name);
+        let path = self.directory.join(name);
         files::remove(&path)?;
         let output = self.run(words, input).await?;
         let bytes = files::read_optional(&path)?;
@@ -81,14 +82,14 @@ impl Session<'_> {
     }
 }
 
-pub fn remove_folder(folder: &Path) -> Result<()> {
-    match std::fs::remove_dir_all(folder) {
+pub fn remove_directory(directory: &Path) -> Result<()> {
+    match std::fs::remove_dir_all(directory) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        done => done.with_context(|| format!("cannot remove {}", folder.display())),
+        done => done.with_context(|| format!("cannot remove {}", directory.display())),
     }
 }
 
-/// The name becomes part of a file name and of a certificate's subject.
+/// Validates a cluster name, which becomes part of a file name and of a certificate's subject.
 pub fn check_cluster_name(name: &str) -> Result<()> {
     ensure!(
         !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)),
@@ -104,8 +105,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_failed_creation_keeps_the_old_database() {
-        let paths = Paths::below(crate::testing::folder("nss"));
-        let database = Database { folder: "/nssdb", script: "missing" };
+        let paths = Paths::below(crate::testing::directory("nss"));
+        let database = Database { directory: "/nssdb", script: "missing" };
         files::write_volatile(&paths.at("/nssdb/cert9.db"), b"old", 0o600).unwrap();
         let error = database.lock(&paths).await.create(&["-i"], Some(b"key")).await.unwrap_err();
         assert_eq!(error.to_string(), "missing is not installed on this host");

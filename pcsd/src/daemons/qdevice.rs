@@ -12,12 +12,13 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 
 const DATABASE: Database =
-    Database { folder: "/etc/corosync/qdevice/net/nssdb", script: "corosync-qdevice-net-certutil" };
+    Database { directory: "/etc/corosync/qdevice/net/nssdb", script: "corosync-qdevice-net-certutil" };
 
-/// The core is the client. A host that is in no cluster yet may get either engine, and both can use a database.
+/// Whether the core is the client. A host that is in no cluster yet may get either engine, so it uses a database if it
+/// can, which both engines read.
 pub fn is_built_in(app: &App) -> bool {
-    let is_open = !app.paths.corosync_conf().exists() && tool::find(&app.paths, DATABASE.script).is_ok();
-    !app.engine().capabilities().external_daemons && !is_open
+    let is_undecided = !app.paths.corosync_conf().exists() && tool::find(&app.paths, DATABASE.script).is_ok();
+    !app.engine().capabilities().external_daemons && !is_undecided
 }
 
 pub fn has_database(paths: &Paths) -> bool {
@@ -28,7 +29,7 @@ pub fn is_initialized(paths: &Paths) -> bool {
     has_database(paths) || paths.qdevice_ca().exists()
 }
 
-/// Starts afresh, trusting this certificate authority.
+/// Initializes the certificate store to trust this certificate authority.
 pub async fn initialize(app: &App, ca_certificate: &[u8]) -> Result<()> {
     let (paths, database) = (&app.paths, DATABASE.lock(&app.paths).await);
     if !is_built_in(app) {
@@ -45,13 +46,13 @@ pub async fn destroy(paths: &Paths) -> Result<()> {
     DATABASE.lock(paths).await.remove().and_then(|()| node_certificates::remove(paths))
 }
 
-/// Generates a key; the PKCS#10 request for it.
+/// Generates a key, and returns the PKCS#10 request for it.
 pub async fn certificate_request(paths: &Paths, cluster: &str) -> Result<Vec<u8>> {
     nss::check_cluster_name(cluster)?;
     DATABASE.lock(paths).await.produce(&["-r", "-n", cluster], None, "qdevice-net-node.crq").await
 }
 
-/// Stores the answer to [`certificate_request`]; certificate and key as PKCS#12, for the other nodes.
+/// Stores the certificate for a [`certificate_request`]. Returns it with its key as PKCS#12, for the other nodes.
 pub async fn accept_signed(paths: &Paths, certificate: &[u8]) -> Result<Vec<u8>> {
     DATABASE.lock(paths).await.produce(&["-M"], Some(certificate), "qdevice-net-node.p12").await
 }
@@ -64,7 +65,7 @@ pub async fn import(app: &App, bundle: &[u8]) -> Result<()> {
 }
 
 async fn certutil(paths: &Paths, words: &[&str]) -> Result<String> {
-    tool::run(paths, "certutil", &[&["-d", DATABASE.folder], words].concat()).await
+    tool::run(paths, "certutil", &[&["-d", DATABASE.directory], words].concat()).await
 }
 
 pub async fn trusts(paths: &Paths, ca_certificate: &[u8]) -> bool {

@@ -9,7 +9,7 @@ use rhapsody_host::Paths;
 
 const SOCKET: &str = "/run/corosync-qnetd/corosync-qnetd.sock";
 const DATABASE: Database =
-    Database { folder: "/etc/corosync/qnetd/nssdb", script: "corosync-qnetd-certutil" };
+    Database { directory: "/etc/corosync/qnetd/nssdb", script: "corosync-qnetd-certutil" };
 const TOOL: &str = "corosync-qnetd-tool";
 
 fn is_ours(paths: &Paths) -> bool {
@@ -26,23 +26,26 @@ pub fn is_initialized(paths: &Paths) -> bool {
 }
 
 pub async fn initialize(paths: &Paths) -> Result<()> {
-    // Two at once would mix their keys.
+    // Concurrent initializations would mix their keys.
     let _lock = DATABASE.lock(paths).await;
     if authority::exists(paths) { Ok(()) } else { authority::create(paths) }
 }
 
 pub async fn destroy(paths: &Paths) -> Result<()> {
     let database = DATABASE.lock(paths).await;
-    if authority::exists(paths) { nss::remove_folder(&paths.witness()) } else { database.remove() }
+    if authority::exists(paths) { nss::remove_directory(&paths.witness()) } else { database.remove() }
 }
 
 pub fn ca_certificate(paths: &Paths) -> Result<Vec<u8>> {
-    let path =
-        if is_ours(paths) { paths.witness_ca() } else { paths.at(DATABASE.folder).join("qnetd-cacert.crt") };
+    let path = if is_ours(paths) {
+        paths.witness_ca()
+    } else {
+        paths.at(DATABASE.directory).join("qnetd-cacert.crt")
+    };
     rhapsody_host::files::read_optional(&path)?.with_context(|| format!("{} does not exist", path.display()))
 }
 
-/// A certificate for a PKCS#10 request, both in DER.
+/// Issues a certificate for a PKCS#10 request, both in DER.
 pub async fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u8>> {
     if is_ours(paths) {
         return authority::sign(paths, request, cluster);
@@ -65,7 +68,7 @@ pub async fn status(paths: &Paths, verbose: bool, cluster: Option<&str>) -> Resu
     Ok(summary + &tool::run(paths, TOOL, &words).await?)
 }
 
-/// None if the server is not running.
+/// Returns the names of the connected clusters. The list is empty if the server is not running.
 pub async fn connected_clusters(paths: &Paths) -> Vec<String> {
     let list = status(paths, false, None).await.unwrap_or_default();
     list.lines()

@@ -13,7 +13,8 @@ pub fn is_built_in(app: &App) -> bool {
     !app.engine().capabilities().external_daemons
 }
 
-/// `unit` is the state of the sbd daemon, which runs beside the core only if it has a disk.
+/// The state of the built-in sbd. `unit` is that of the sbd daemon, which runs alongside the core only if it has a
+/// disk.
 pub fn built_in_state(paths: &Paths, unit: ServiceState) -> ServiceState {
     let has_disks = Settings::read(paths).is_ok_and(|settings| !settings.disks.is_empty());
     let feeder = std::fs::read_to_string(paths.watchdog("pid")).ok().and_then(|text| text.parse().ok());
@@ -24,7 +25,7 @@ pub fn built_in_state(paths: &Paths, unit: ServiceState) -> ServiceState {
     }
 }
 
-/// Takes effect at the next start of the core.
+/// Enables or disables the built-in sbd. This takes effect at the next start of the core.
 pub fn enable_built_in(paths: &Paths, enabled: bool) -> anyhow::Result<()> {
     if enabled {
         Settings::read(paths).map_err(anyhow::Error::msg)?;
@@ -35,7 +36,7 @@ pub fn enable_built_in(paths: &Paths, enabled: bool) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The text of the configuration; `None` where there is none.
+/// Returns the text of the configuration, or `None` if there is none.
 pub fn config(paths: &Paths) -> std::io::Result<Option<String>> {
     input::optional_file(sysconfig::path(paths), Kind::Settings)
 }
@@ -45,7 +46,7 @@ pub fn settings(paths: &Paths) -> std::io::Result<BTreeMap<String, String>> {
 }
 
 pub fn write_config(paths: &Paths, text: &str) -> std::io::Result<()> {
-    // What could not be read back is not written.
+    // Refuse a text that could not be read back.
     let text = input::stream(text.as_bytes(), Kind::Settings)?;
     files::write_whole(&sysconfig::path(paths), text.as_bytes(), 0o644)
 }
@@ -59,7 +60,7 @@ pub fn check_disk(path: String) -> DiskCheck {
     }
 }
 
-/// Goes by the device number, because opening a watchdog arms it.
+/// Identifies a watchdog by its device number, because opening one arms it.
 pub fn check_watchdog(path: String) -> WatchdogCheck {
     let file = std::fs::metadata(&path).ok().filter(|_| path.starts_with('/'));
     let is_supported = file.as_ref().filter(|file| file.file_type().is_char_device()).is_some_and(|file| {
@@ -77,7 +78,7 @@ mod tests {
 
     #[test]
     fn the_existing_file_is_read_and_written() {
-        let paths = Paths::below(crate::testing::folder("sbd"));
+        let paths = Paths::below(crate::testing::directory("sbd"));
         assert_eq!(config(&paths).unwrap(), None);
         let [sysconfig, default] = paths.sbd();
         for (path, text) in [(default, "SBD_OPTS=debian"), (sysconfig, "SBD_OPTS=redhat")] {

@@ -6,14 +6,15 @@ use rhapsody_host::Paths;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const FOLDERS: [&str; 6] = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
+const DIRECTORIES: [&str; 6] =
+    ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 /// Longer than systemd waits for a unit, so that its reason is the one reported.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Looks below `RHAPSODY_ROOT` if that is set: the machine's programs would change the machine's files.
+/// Finds a program, below `RHAPSODY_ROOT` if that is set: the machine's programs would change the machine's files.
 pub fn find(paths: &Paths, program: &str) -> Result<PathBuf> {
-    let mut candidates = FOLDERS.iter().map(|folder| paths.at(folder).join(program));
-    // Our tool of the same name would ask this daemon again.
+    let mut candidates = DIRECTORIES.iter().map(|directory| paths.at(directory).join(program));
+    // Skip Rhapsody's tool of the same name, which would call this daemon again.
     let is_ours = |path: &PathBuf| path.canonicalize().is_ok_and(|target| target.ends_with("rhapsody"));
     candidates
         .find(|path| path.is_file() && !is_ours(path))
@@ -27,5 +28,5 @@ pub async fn run(paths: &Paths, program: &str, words: &[&str]) -> Result<String>
 
 pub async fn output(paths: &Paths, program: &str, words: &[&str]) -> Result<Output> {
     let mut command = tokio::process::Command::new(find(paths, program)?);
-    Ok(tool::run(command.args(words).env_clear().env("PATH", FOLDERS.join(":")), "", TIMEOUT).await?)
+    Ok(tool::run(command.args(words).env_clear().env("PATH", DIRECTORIES.join(":")), "", TIMEOUT).await?)
 }

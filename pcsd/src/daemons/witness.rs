@@ -1,4 +1,5 @@
-//! The process of our witness. Where systemd does not run it, pcsd starts it, and again after a crash.
+//! Controls the process of Rhapsody's witness. Where systemd does not run it, pcsd starts it and restarts it after a
+//! crash.
 
 use anyhow::{Context, Result, bail, ensure};
 use rhapsody_engine::{programs, systemd, tool};
@@ -42,14 +43,14 @@ fn process(paths: &Paths) -> Option<Process> {
     std::fs::read_to_string(paths.witness_pid()).ok()?.parse().ok()
 }
 
-/// For hosts without [the unit](has_unit).
+/// Runs a service action on a host without [the unit](has_unit).
 pub async fn control(paths: &Paths, action: ServiceAction) -> Result<()> {
     let _changing = CHANGING.lock().await;
     match action {
         ServiceAction::Enable => files::write_whole(&enabled_flag(paths), b"", 0o600)?,
         ServiceAction::Disable => drop(files::remove(&enabled_flag(paths))?),
         ServiceAction::Start => start(paths).await?,
-        // It has stored everything that it has confirmed, so there is nothing to finish.
+        // Killing is safe, because the witness stores everything before it confirms it.
         ServiceAction::Stop | ServiceAction::Kill => {
             let Some(process) = process(paths) else { return Ok(()) };
             files::write_volatile(&paths.witness_pid(), b"", 0o600)?;
@@ -95,7 +96,7 @@ async fn start(paths: &Paths) -> Result<()> {
     bail!("it is not ready after {} s", TIMEOUT.as_secs())
 }
 
-/// Runs for as long as pcsd does.
+/// Starts the witness at boot and after a crash, for as long as there is no systemd unit for it.
 pub async fn supervise(paths: Paths) {
     let mut is_due_at_boot = enabled_flag(&paths).exists() && !paths.witness_pid().exists();
     while !has_unit(&paths) {

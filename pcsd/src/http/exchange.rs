@@ -1,4 +1,4 @@
-//! One request and one answer, without the HTTP library's types: what handlers see.
+//! The request and response types of the handlers for pcs's routes, independent of the HTTP library.
 
 use crate::app::App;
 use crate::auth::User;
@@ -6,23 +6,23 @@ use axum::body::Bytes;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// A request whose sender may make it.
+/// An authenticated and authorized request.
 pub struct Call {
     pub app: Arc<App>,
     pub user: User,
-    /// Address of the client, `unix` for the local socket.
+    /// The client's address, or `unix` for the local socket.
     pub peer: Arc<str>,
     pub path: String,
     pub content_type: Option<String>,
     pub query: String,
     pub body: Bytes,
-    /// What the client was recognised by.
+    /// The token that authenticated the client.
     pub token: Option<String>,
     /// Closed when the client has gone away.
     pub waits: tokio::sync::watch::Receiver<()>,
 }
 
-/// One answer.
+/// A response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
     pub status: u16,
@@ -43,7 +43,7 @@ impl Reply {
         Self::new(200, HTML, text)
     }
 
-    /// 400 with a text for people: the convention of v0.
+    /// Status 400 with a readable message, which is how v0 reports errors.
     pub fn refused(text: impl Into<Bytes>) -> Self {
         Self::new(400, HTML, text)
     }
@@ -59,12 +59,12 @@ impl Reply {
         }
     }
 
-    /// JSON in the clothes of v0.
+    /// JSON with the HTML content type, as v0 sends it.
     pub fn v0(value: &Value) -> Self {
         Self::new(200, HTML, value.to_string())
     }
 
-    /// An error as v2 shapes it.
+    /// An error in the format of v2.
     pub fn v2_error(status: u16, message: Option<&str>) -> Self {
         Self::json_with(
             status,
@@ -89,7 +89,7 @@ fn reason(status: u16) -> &'static str {
 }
 
 impl Call {
-    /// Arguments of query and body; those of the body come first.
+    /// Returns the arguments of the query and the body. Those of the body take precedence.
     pub fn form(&self) -> Form {
         let mut pairs = Vec::new();
         if let Ok(body) = std::str::from_utf8(&self.body) {
@@ -99,7 +99,7 @@ impl Call {
         Form(pairs)
     }
 
-    /// An argument of the body that is no text.
+    /// Returns a binary argument of the body.
     pub fn form_bytes(&self, name: &str) -> Option<Vec<u8>> {
         let mut parts = self.body.split(|byte| *byte == b'&');
         parts.find_map(|part| Some(decode_bytes(part.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?)))
@@ -115,7 +115,7 @@ impl Form {
         self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 
-    /// A JSON argument, with v0's error.
+    /// Parses a JSON argument. The error is a v0 response.
     pub fn json(&self, name: &str) -> Result<Value, Reply> {
         let text =
             self.get(name).ok_or_else(|| Reply::refused(format!("Missing mandatory parameter '{name}'")))?;
@@ -128,7 +128,7 @@ fn decode_into(text: &str, pairs: &mut Vec<(String, String)>) {
     pairs.extend(form_urlencoded::parse(text.as_bytes()).into_owned());
 }
 
-/// `form_urlencoded` decodes only to text.
+/// Decodes a form value to bytes. `form_urlencoded` decodes only to text.
 fn decode_bytes(bytes: &[u8]) -> Vec<u8> {
     let parts =
         bytes.split(|byte| *byte == b'+').map(|part| percent_encoding::percent_decode(part).collect());
@@ -141,7 +141,7 @@ pub fn encode(pairs: &[(&str, &str)]) -> String {
     encode_bytes(&pairs)
 }
 
-/// The same for values that are no text.
+/// Like [`encode`], for binary values.
 pub fn encode_bytes(pairs: &[(&str, &[u8])]) -> String {
     let mut out = String::new();
     for (name, value) in pairs {

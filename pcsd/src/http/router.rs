@@ -5,7 +5,7 @@ use crate::app::App;
 use axum::Router;
 use std::sync::{Arc, OnceLock};
 
-/// Built at the first request for it: many nodes never get one.
+/// Returns the router. It is built on first use, because many nodes never get a request for it.
 pub fn get(app: &Arc<App>) -> Router {
     static ROUTER: OnceLock<Router> = OnceLock::new();
     ROUTER.get_or_init(|| v1::router().merge(console::router()).with_state(app.clone())).clone()

@@ -1,4 +1,5 @@
-//! `/var/lib/pacemaker/cib`, from which the original pcs makes backups and lists checkpoints. It is only written.
+//! Copies the CIB to `/var/lib/pacemaker/cib`, from which the original pcs makes backups and lists checkpoints. The
+//! copies are never read back.
 
 use anyhow::Context;
 use rhapsody_engine::Engine;
@@ -8,10 +9,10 @@ use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 const DIRECTORY: &str = "/var/lib/pacemaker/cib";
-/// Where the files that Pacemaker wrote are kept: a takeover may still need them.
+/// The subdirectory for the files that Pacemaker wrote, which a takeover may still need.
 const SAVED: &str = "pre-rhapsody";
 
-/// Where Pacemaker itself is installed, the directory is its own.
+/// Whether Rhapsody is installed in place of Pacemaker. Otherwise the directory belongs to Pacemaker.
 fn replaces_pacemaker(paths: &Paths) -> bool {
     fs::read_link(paths.at("/usr/sbin/pacemakerd")).is_ok_and(|target| target.ends_with("rhapsody"))
         && paths.at(DIRECTORY).is_dir()
@@ -50,7 +51,7 @@ pub(super) fn export(paths: &Paths, engine: &dyn Engine) -> anyhow::Result<()> {
     copy().with_context(|| format!("cannot copy the configuration to {}", directory.display()))
 }
 
-/// For a destroyed cluster: automation takes `cib.xml` as the sign that there is one.
+/// Removes the copies when the cluster is destroyed, because automation treats `cib.xml` as the sign of a cluster.
 pub fn remove(paths: &Paths) -> anyhow::Result<()> {
     if replaces_pacemaker(paths) {
         prune(&paths.at(DIRECTORY), |_| false).with_context(|| format!("cannot clear {DIRECTORY}"))?;
@@ -58,7 +59,7 @@ pub fn remove(paths: &Paths) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Removes the copies that are not to be kept, and sets Pacemaker's own files aside. True if there were any.
+/// Removes the copies that `keep` rejects, and sets Pacemaker's own files aside. Returns whether there were any.
 fn prune(directory: &Path, keep: impl Fn(&str) -> bool) -> std::io::Result<bool> {
     let is_pacemakers = directory.join("cib.xml.sig").exists();
     let names = fs::read_dir(directory)?.flatten().filter_map(|entry| entry.file_name().into_string().ok());
@@ -88,7 +89,7 @@ mod tests {
 
     #[tokio::test]
     async fn checkpoints_are_copied_only_in_place_of_pacemaker_and_its_files_are_kept() {
-        let paths = Paths::below(crate::testing::folder("mirror-cib"));
+        let paths = Paths::below(crate::testing::directory("mirror-cib"));
         let engines = rhapsody_engine::Engines::new(&paths).unwrap();
         engines.record_current().unwrap();
         let (directory, daemon) = (paths.at(DIRECTORY), paths.at("/usr/sbin/pacemakerd"));

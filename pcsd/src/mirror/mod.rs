@@ -1,7 +1,7 @@
 //! Files that other programs expect at the paths of pcs and Pacemaker.
 //!
-//! Ours stay below `/var/lib/rhapsody`, and these are copies: purging Debian's packages deletes their directories,
-//! which must not reset a cluster's permissions or certificates.
+//! Rhapsody's files stay below `/var/lib/rhapsody`, and these are copies: purging Debian's packages deletes their
+//! directories, which must not reset a cluster's permissions or certificates.
 
 pub mod cib;
 mod pcs;
@@ -45,7 +45,7 @@ fn await_change(events: Option<&OwnedFd>) {
     let mut waits = Vec::from_iter(events.map(|events| PollFd::new(events, PollFlags::IN)));
     let _ = poll(&mut waits, Some(&RESCAN));
     std::thread::sleep(DEBOUNCE);
-    // Which file it was does not matter. Events that do not fit cause one more pass.
+    // Discard the events, since it does not matter which file changed. Those that do not fit cause one more pass.
     let _ = events.map(|events| rustix::io::read(events, &mut [0_u8; 16384]));
 }
 

@@ -38,7 +38,7 @@ fn import_hosts(app: &App, bytes: &[u8]) -> anyhow::Result<()> {
     app.known_hosts.accept(file, true).map(drop)
 }
 
-/// Of both sides after the last pass.
+/// The digests of both sides after the last pass.
 #[derive(PartialEq, Serialize, Deserialize)]
 struct Digests {
     ours: String,
@@ -46,21 +46,22 @@ struct Digests {
 }
 
 pub struct PcsFiles {
-    /// By the first name of each group.
+    /// The digests of each group, by its first file name.
     seen: BTreeMap<String, Digests>,
-    /// A certificate that was generated and never served gives way to one that pcs has left.
+    /// Whether a certificate was served before. One that was generated and never served is replaced by one that pcs has
+    /// left.
     had_certificate: bool,
     is_foreign: bool,
 }
 
-/// The original pcsd may be serving on another port than ours, and then the directory is its own.
+/// Whether the original pcsd may be serving on another port. The directory then belongs to it.
 pub fn is_foreign(paths: &Paths, port: u16) -> bool {
     let pcs_port = || PcsDefaults::load(paths).ok()?.port().ok()?;
     super::has_original_pcs(paths) && pcs_port().unwrap_or(DEFAULT_PORT) != port
 }
 
 impl PcsFiles {
-    /// To be called before the first certificate is generated.
+    /// Loads the state. Call this before the first certificate is generated.
     pub fn load(paths: &Paths, port: u16) -> PcsFiles {
         // Without the state, the newer side wins.
         let state = files::read_optional(&paths.pcsd(STATE)).ok().flatten().unwrap_or_default();
@@ -118,7 +119,7 @@ impl PcsFiles {
 #[derive(Default)]
 struct Snapshot {
     contents: Vec<Option<Vec<u8>>>,
-    /// Of the newest; `None` if there is no file.
+    /// The modification time of the newest file, or `None` if there is none.
     modified: Option<SystemTime>,
 }
 
@@ -175,7 +176,7 @@ mod tests {
         {"local_cluster": [{"type": "group", "name": "haclient", "allow": ["read"]}]}}"#;
 
     fn host(name: &str) -> Paths {
-        let paths = Paths::below(crate::testing::folder(name));
+        let paths = Paths::below(crate::testing::directory(name));
         fs::create_dir_all(paths.at(DIRECTORY)).unwrap();
         paths
     }
@@ -251,7 +252,7 @@ mod tests {
                 fs::write(&path, text).unwrap();
                 fs::File::open(path).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
             }
-            // As by a command that runs without the daemon.
+            // Generate a certificate, as a command that runs without the daemon does.
             App::new(paths.clone(), Settings::default()).unwrap();
             if !is_first {
                 assert!(files::remove(&paths.pcsd(crate::tls::NEVER_SERVED)).unwrap());

@@ -47,7 +47,8 @@ impl Secrets {
         self.offer().is_ok_and(|own| !own.records.is_empty() || !own.present.is_empty())
     }
 
-    /// Merges what a peer has sent. What is new here is probably new on the other nodes too.
+    /// Merges the records that a peer has sent. If the names change, the other nodes' lists are forgotten, because they
+    /// have probably changed too.
     pub fn receive(&self, theirs: SecretRecords) -> anyhow::Result<()> {
         let mut store = self.store();
         let before = store.names();
@@ -108,7 +109,7 @@ async fn was_removed(app: &Arc<App>, nodes: &[String], timeout: Duration) -> boo
     !files.is_empty() && files.iter().all(leaves_out)
 }
 
-/// After the first exchange, a cluster without secrets has no such traffic.
+/// Exchanges the secrets periodically. After the first exchange, a cluster without secrets has no such traffic.
 pub async fn keep_synchronized(app: Arc<App>) {
     let mut is_first = true;
     loop {
@@ -135,7 +136,7 @@ pub fn needed(cib: &Cib) -> Vec<SecretName> {
     tree::primitives(cib).into_iter().flat_map(of_primitive).collect()
 }
 
-/// For the status: the nodes that lack a secret.
+/// Returns a status warning for each secret that a node lacks.
 pub fn warnings(app: &App, cib: &Cib) -> Vec<Warning> {
     let needed = needed(cib);
     if needed.is_empty() {

@@ -14,13 +14,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 const CHECKSUM: &str = ".sign";
 /// Pacemaker 2.1 cannot load a longer value.
 const VALUE_BYTES_MAX: usize = 254;
-/// Versions are microseconds since 1970. One from a node without quorum is in milliseconds, and so below this.
+/// Versions are microseconds since 1970. One from a node without quorum is in milliseconds, and so below this value.
 const QUORATE_VERSION_MIN: u64 = 1_000_000_000_000_000;
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct Version {
     number: u64,
-    /// Kept, because a node that was off would bring the secret back.
+    /// Deletions are recorded, because a node that was off would otherwise bring the secret back.
     deleted: bool,
 }
 
@@ -48,7 +48,7 @@ pub fn check_name(name: &SecretName) -> Result<()> {
     Ok(())
 }
 
-/// Refuses what would not reach the agent unchanged.
+/// Refuses a value that would not reach the agent unchanged.
 pub fn check_value(value: &str) -> Result<()> {
     ensure!((1..=VALUE_BYTES_MAX).contains(&value.len()), "a secret must have 1 to {VALUE_BYTES_MAX} bytes");
     ensure!(
@@ -63,7 +63,7 @@ impl Store {
         Store { directory: paths.local_secrets(), index: paths.state().join("secrets.json") }
     }
 
-    /// Of the value and of its checksum.
+    /// The paths of the value and of its checksum.
     fn paths(&self, name: &SecretName) -> Result<[PathBuf; 2]> {
         check_name(name)?;
         Ok(["", CHECKSUM]
@@ -98,7 +98,8 @@ impl Store {
         Ok(value)
     }
 
-    /// What this node offers to the others. Files that pcsd did not write may differ between nodes on purpose.
+    /// Returns the records to offer to other nodes. Files that pcsd did not write are left out, because they may differ
+    /// between nodes on purpose.
     pub fn records(&self) -> Result<Vec<SecretRecord>> {
         let record = |(name, version): (SecretName, Version)| {
             let value = if version.deleted { None } else { Some(self.verified(&name).ok()?) };
@@ -112,7 +113,8 @@ impl Store {
         self.put_at(now_us(), name, value)
     }
 
-    /// For the first node of a new cluster. It replaces no value of a quorate cluster, now or when the nodes meet.
+    /// Sets or deletes a secret without quorum, as on the first node of a new cluster. It never replaces a value that
+    /// was set with quorum, not even when the nodes meet.
     pub fn put_without_quorum(&mut self, name: &SecretName, value: Option<String>) -> Result<()> {
         let is_replaceable = match self.versions()?.get(name) {
             Some(version) => version.number < QUORATE_VERSION_MIN,
@@ -122,7 +124,7 @@ impl Store {
         self.put_at(now_us() / 1000, name, value)
     }
 
-    /// For a backup that is restored on one node. It gets the lowest version, so any other node's value replaces it.
+    /// Restores a secret from a backup on one node. It gets the lowest version, so any other node's value replaces it.
     pub fn put_old(&mut self, name: &SecretName, value: &str) -> Result<()> {
         let mut versions = self.versions()?;
         self.write(name, Some(value))?;
@@ -142,7 +144,7 @@ impl Store {
         self.merge(vec![SecretRecord { name: name.clone(), version, value }])
     }
 
-    /// Takes the newer records, and those whose files were lost.
+    /// Adopts the newer records, and those whose files were lost.
     pub fn merge(&mut self, records: Vec<SecretRecord>) -> Result<()> {
         let mut versions = self.versions()?;
         for SecretRecord { name, version, value } in records {
@@ -159,7 +161,7 @@ impl Store {
         Ok(())
     }
 
-    /// For a node that leaves the cluster.
+    /// Removes the files of all distributed secrets, when this node leaves the cluster.
     pub fn remove_distributed(&mut self) -> Result<()> {
         self.versions()?.keys().try_for_each(|name| self.write(name, None))
     }
@@ -216,7 +218,7 @@ mod tests {
 
     #[test]
     fn a_secret_from_a_backup_yields_to_any_other_value() {
-        let mut store = Store::new(&Paths::below(crate::testing::folder("secrets-old")));
+        let mut store = Store::new(&Paths::below(crate::testing::directory("secrets-old")));
         let password = name("db", "password");
         store.put(&password, Some("autumn".into())).unwrap();
         let of_others = store.records().unwrap();
@@ -228,7 +230,7 @@ mod tests {
 
     #[test]
     fn a_stale_node_restores_a_lost_file_but_not_a_deleted_secret() {
-        let mut store = Store::new(&Paths::below(crate::testing::folder("secrets")));
+        let mut store = Store::new(&Paths::below(crate::testing::directory("secrets")));
         let password = name("db", "password");
         store.put(&password, Some("pä ss".into())).unwrap();
         let stale = store.records().unwrap();
@@ -244,7 +246,7 @@ mod tests {
     #[test]
     fn a_node_without_quorum_replaces_no_value_of_the_others() {
         let [mut quorate, mut alone] = ["secrets-quorate", "secrets-alone"]
-            .map(|name| Store::new(&Paths::below(crate::testing::folder(name))));
+            .map(|name| Store::new(&Paths::below(crate::testing::directory(name))));
         let password = name("db", "password");
         quorate.put(&password, Some("real".into())).unwrap();
         alone.put_without_quorum(&password, Some("typo".into())).unwrap();

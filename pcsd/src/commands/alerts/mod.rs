@@ -1,4 +1,4 @@
-//! What pcsd adds to the engine's alerts: `alert test`, one message for each failover, and a watch on the programs.
+//! pcsd's additions to the engine's alerts: `alert test`, a summary of each failover, and checks of the alert programs.
 
 mod programs;
 mod summaries;
@@ -13,7 +13,7 @@ use rhapsody_rest::services::AlertTest;
 use serde_json::json;
 use std::time::Duration;
 
-/// Longer than an alert's default timeout.
+/// The timeout for a node's response. It is longer than an alert's default timeout.
 const NODE_TIME: Duration = Duration::from_secs(45);
 
 pub async fn test(ctx: &Ctx, request: AlertTest) -> Done {
@@ -40,7 +40,7 @@ pub async fn test(ctx: &Ctx, request: AlertTest) -> Done {
     Ok(())
 }
 
-/// Programs and recipients come from the CIB, never from the request.
+/// Sends this node's test messages. Programs and recipients come from the CIB, never from the request.
 pub async fn test_part(ctx: &Ctx, request: Document) -> Done<Document> {
     let (app, cib) = (&ctx.app, cib::whole(ctx).await?);
     let (cluster, node) =

@@ -23,7 +23,7 @@ pub struct Message {
 
 #[derive(Serialize, Deserialize)]
 pub struct Sent {
-    /// Of the recipient, or of an alert without any.
+    /// The id of the recipient, or of the alert if it has no recipients.
     pub id: String,
     pub failure: Option<String>,
 }
@@ -35,7 +35,8 @@ pub fn selected(cib: &Cib, alert: Option<&str>) -> Vec<Target> {
     all
 }
 
-/// Other programs may act on a kind that they do not know, so they get no summaries.
+/// Whether the target is one of Rhapsody's alert programs. Only those get summaries, because others might act on an
+/// unknown kind of alert.
 pub fn is_ours(target: &Target) -> bool {
     ["webhook", "mail"]
         .iter()
@@ -53,9 +54,9 @@ pub async fn send(app: &App, cib: &Cib, targets: Vec<Target>, message: &Message)
         ("timestamp_epoch", now.timestamp().as_second().to_string()),
     ];
     let run_all = move || {
-        let around =
+        let surroundings =
             Surroundings::find(&paths.run(), &paths.log(), paths.at("/run/resource-agents"), paths.root());
-        let run = |target: &Target| run(target, &target.command(&around, facts.clone()));
+        let run = |target: &Target| run(target, &target.command(&surroundings, facts.clone()));
         std::thread::scope(|scope| {
             let running: Vec<_> = targets.iter().map(|target| scope.spawn(|| run(target))).collect();
             running.into_iter().filter_map(|thread| thread.join().ok()).collect()
@@ -73,13 +74,14 @@ pub async fn send(app: &App, cib: &Cib, targets: Vec<Target>, message: &Message)
     sent
 }
 
-/// Every reader sees the reason, and only our programs are known to print no secrets.
+/// Runs one alert program. Every reader of the CIB sees the reason for a failure, so stderr is used only from
+/// Rhapsody's programs, which print no secrets.
 fn run(target: &Target, command: &Command) -> Sent {
     let finished = exec::run(command);
-    let said =
+    let last_line =
         finished.stderr.lines().next_back().filter(|_| is_ours(target) && finished.end == End::Exited(1));
-    let said = said.map(|line| secrets::scrub_given(line.to_owned(), &target.options));
-    let reason = said.or_else(|| alerts::failure(&finished.end));
+    let last_line = last_line.map(|line| secrets::scrub_given(line.to_owned(), &target.options));
+    let reason = last_line.or_else(|| alerts::failure(&finished.end));
     let failure =
         reason.map(|text| text.chars().filter(|c| !c.is_control()).take(REASON_CHARS_MAX).collect());
     Sent { id: alerts::subject(&target.id).to_owned(), failure }
@@ -126,7 +128,7 @@ fn own_attributes(app: &App, cib: &Cib) -> BTreeMap<String, String> {
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// Only a change is sent, because each runs the scheduler.
+/// Sets a node attribute only if its value changes, because each update runs the scheduler.
 async fn publish(app: &App, published: &BTreeMap<String, String>, name: String, value: Option<String>) {
     if published.get(&name) != value.as_ref()
         && let Err(error) =

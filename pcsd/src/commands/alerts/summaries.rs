@@ -12,7 +12,7 @@ const STEADY_MS: u64 = 15_000;
 /// A service that keeps failing must not flood a channel: at most this many messages in this time.
 const BURST: (usize, u64) = (10, 600_000);
 
-/// The answer of `cluster check`.
+/// The result of `cluster check`.
 #[derive(Clone)]
 pub struct Prospect {
     pub is_ready: bool,
@@ -22,7 +22,7 @@ pub struct Prospect {
 #[derive(Default)]
 pub struct Summaries {
     cluster: String,
-    /// Failovers that began earlier are dealt with.
+    /// Failovers that began before this time have been handled.
     since_ms: u64,
     overdue_id: Option<String>,
     announced_ready: Option<bool>,
@@ -37,12 +37,12 @@ impl Summaries {
         Summaries { cluster, since_ms, ..Summaries::default() }
     }
 
-    /// The oldest failover that is not dealt with; `all` has the newest first.
+    /// The oldest failover that has not been handled. `all` has the newest first.
     pub fn pending<'a>(&self, all: &'a [Failover]) -> Option<&'a Failover> {
         all.iter().rfind(|failover| failover.started_ms >= self.since_ms)
     }
 
-    /// An ended failover waits until its resources have stayed up.
+    /// Whether to report the failover yet. One that has ended is due once its resources have stayed up.
     pub fn is_due(&self, failover: &Failover, now_ms: u64) -> bool {
         match failover.ended_ms() {
             Some(ended_ms) => now_ms > ended_ms + STAY_UP_MS,
@@ -52,7 +52,7 @@ impl Summaries {
         }
     }
 
-    /// The message has the readiness too, because a lost node usually changes that.
+    /// Queues the message for a failover. It includes the readiness, because a lost node usually changes that.
     pub fn note_failover(&mut self, failover: &Failover, prospect: Option<Prospect>) {
         let mut text = format!("Cluster {}: {}.", self.cluster, failover.reason());
         match failover.duration_ms {

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 const TICK: Duration = Duration::from_secs(2);
 const READINESS_INTERVAL: Duration = Duration::from_secs(8);
-/// Between inspections of an unchanged configuration: usually, and while a repair is awaited.
+/// The time between inspections of an unchanged configuration. It is shorter while a program cannot be executed.
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(60);
 const INSPECTION_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(10);
 
@@ -63,7 +63,7 @@ async fn current(app: &App) -> Option<Cib> {
     parse(app.engine().snapshot().await.ok()?.cib).await
 }
 
-/// During an election no node would send a message.
+/// Whether there is a DC. Only the DC sends summaries, so one that is due during an election would be lost.
 async fn has_dc(app: &App) -> bool {
     current(app).await.is_some_and(|cib| node_state::dc(&cib).is_some())
 }

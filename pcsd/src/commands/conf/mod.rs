@@ -1,5 +1,5 @@
-//! Operations on the cluster's corosync.conf: this node's file, changed by `rhapsody_ops::conf`, sent
-//! to all nodes, taken by those that run.
+//! Operations on the cluster's corosync.conf. `rhapsody_ops::conf` changes this node's file, which is then sent to all
+//! nodes and reloaded by the running ones.
 
 pub mod nodes;
 pub mod push;
@@ -15,8 +15,8 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::ToSocketAddrs;
 
-/// Runs an operation on the file; what it changed goes to all nodes. `skip_offline` is taken out of
-/// its parameters, for operations that know no flags.
+/// Runs an operation on the file, and sends the result to all nodes if it changed. `skip_offline` is removed from the
+/// parameters, because some operations accept no flags.
 pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
     let skip_offline = skips_offline(&params);
     params.as_object_mut().and_then(|params| params.shift_remove("skip_offline"));
@@ -33,7 +33,7 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
     Ok(result)
 }
 
-/// A quorum device on another host needs new certificates.
+/// Like [`run`], and then renews the certificates, which a quorum device on another host needs.
 pub async fn update_quorum_device(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     let skip_offline = skips_offline(&params);
     let result = run(ctx, name, params).await?;
@@ -49,7 +49,7 @@ pub fn has_flag(params: &Value, wanted: &str) -> bool {
     params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == wanted))
 }
 
-/// This node's file, as it is in force.
+/// Reads and parses this node's corosync.conf.
 pub fn read(ctx: &Ctx) -> Result<Conf, Stop> {
     let path = ctx.app.paths.corosync_conf().display().to_string();
     let why = match crate::corosync::text(&ctx.app.paths) {
@@ -66,7 +66,7 @@ pub fn read(ctx: &Ctx) -> Result<Conf, Stop> {
     Err(ctx.fail(Report::error(messages::unable_to_read_corosync_config(&path, &why))))
 }
 
-/// The operation itself, on a thread where looking up a name may take its time.
+/// Runs the operation on a blocking thread, because it may look up host names.
 pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut conf: Conf) -> Result<(Conf, Outcome), Stop> {
     let known_hosts = first_addresses(ctx)?;
     let name = name.to_owned();
@@ -85,7 +85,7 @@ fn known_hosts(ctx: &Ctx) -> Result<BTreeMap<String, Host>, Stop> {
     Ok(file.known_hosts)
 }
 
-/// Where each known host was authenticated.
+/// Returns the first address of each known host, at which it was authenticated.
 pub fn first_addresses(ctx: &Ctx) -> Result<BTreeMap<String, String>, Stop> {
     let address = |(name, host): (String, Host)| {
         let first = host.destinations(&name).into_iter().next()?;

@@ -1,11 +1,11 @@
-//! `cluster node add`, `remove`, `clear`, and a node's new name: the nodelist, and what else each
-//! node has to know or to forget.
+//! `cluster node add`, `remove` and `clear`, and the renaming of a node. They change the node list, and add or remove
+//! the related keys, known hosts and CIB entries.
 
 use super::super::cib::current;
 use super::super::hosts::unreachable_report;
 use super::super::setup::{check_hosts, put_files, unknown_hosts};
 use super::super::{Ctx, Done, Stop, cluster, lifecycle, live, quorum_device, sbd};
-use super::push::{self, NotTaken};
+use super::push::{self, ReloadError};
 use crate::peers::{self, Ask};
 use crate::{cluster_files, permissions};
 use base64::Engine as _;
@@ -21,11 +21,11 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A node that is removed moves its resources first.
+/// This timeout allows for a removed node to move its resources first.
 const DESTROY_TIME: Duration = Duration::from_secs(180);
 const FORGET_TIME: Duration = Duration::from_secs(60);
 
-/// The file as the operation leaves it.
+/// Runs the operation on a copy of `before`, and returns the changed file.
 pub async fn changed<R: Serialize>(
     ctx: &Ctx,
     call: Call<R, ()>,
@@ -53,39 +53,39 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     let request =
         nodes::Add { nodes: params.nodes.iter().map(NewNode::member).collect(), force_flags: flags.clone() };
     let after = changed(ctx, conf::CLUSTER_NODE_ADD, &request, &before).await?;
-    let there = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
+    let current_nodes = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
     check_hosts(ctx, &new, &after, ctx.app.engine().capabilities().engine, forced).await?;
     quorum_device::check_installed(ctx, &after, &new).await?;
     let sbd_plan = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
-    let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &there.running).await?;
-    if !forced && lacks_quorum(&after, &there.running) && has_services_to_lose(ctx).await {
+    let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &current_nodes.running).await?;
+    if !forced && lacks_quorum(&after, &current_nodes.running) && has_services_to_lose(ctx).await {
         return Err(ctx
             .fail(Report::error(messages::corosync_quorum_will_be_lost_by_adding(&new)).forceable("FORCE")));
     }
-    let after = push::next(ctx, &before, after, &there.reached).await?;
+    let after = push::next(ctx, &before, after, &current_nodes.reached).await?;
 
-    if prepare(ctx, &new, &push::names(&after), &there.reached, &known).await.is_err() {
-        return Err(taken_back(ctx, &new).await);
+    if prepare(ctx, &new, &push::names(&after), &current_nodes.reached, &known).await.is_err() {
+        return Err(roll_back_addition(ctx, &new).await);
     }
-    let had = push::Had::unchanged(&there.reached, &before);
+    let previous = push::Previous::unchanged(&current_nodes.reached, &before);
     if push::send(ctx, &new, None, &after, false).await.is_err()
         || quorum_device::distribute_certificate(ctx, &after, &new).await.is_err()
         || sbd::setup::install(ctx, &sbd_plan, &Default::default()).await.is_err()
-        || push::send(ctx, &there.reached, Some(&had), &after, skip_offline).await.is_err()
+        || push::send(ctx, &current_nodes.reached, Some(&previous), &after, skip_offline).await.is_err()
     {
-        return Err(taken_back(ctx, &new).await);
+        return Err(roll_back_addition(ctx, &new).await);
     }
-    // The members count the new nodes before these may vote.
-    match push::put_in_force(ctx, &there.running, &had).await {
+    // Reload before the new nodes start, so that the members expect their votes.
+    match push::put_in_force(ctx, &current_nodes.running, &previous).await {
         Ok(()) => {}
-        Err(NotTaken::Refused) => return Err(taken_back(ctx, &new).await),
-        Err(NotTaken::Unknown) => return Err(Stop),
+        Err(ReloadError::Refused) => return Err(roll_back_addition(ctx, &new).await),
+        Err(ReloadError::Unknown) => return Err(Stop),
     }
     ctx.unlock_cluster();
     lifecycle::enable_and_start(ctx, &new, params.enable, params.start, params.wait).await
 }
 
-/// The new nodes count as expected votes before they have started.
+/// Whether the running nodes lack quorum under `conf`. New nodes count as expected votes before they have started.
 fn lacks_quorum(conf: &Conf, running: &[String]) -> bool {
     let (settings, device) = (conf.settings(), conf.witness().map_or(0, |witness| u64::from(witness.votes)));
     let votes = |only_running: bool| -> u64 {
@@ -107,7 +107,7 @@ async fn has_services_to_lose(ctx: &Ctx) -> bool {
         && resources.any(|e| cib.name(e) == "primitive" && cib.attr(e, "class") != Some("stonith"))
 }
 
-/// Everything that makes a host one of ours, but for corosync.conf.
+/// Clears the new hosts, and gives them all the files that a node needs except corosync.conf.
 async fn prepare(
     ctx: &Ctx,
     new: &[String],
@@ -126,10 +126,10 @@ async fn prepare(
         let host = |name: &String| Some((name.clone(), serde_json::to_value(known.get(name)?).ok()?));
         names.iter().filter_map(host).collect()
     };
-    // From each node every other one can be reached.
+    // Every node must be able to authenticate to every other one.
     let old: Vec<String> = members.iter().filter(|name| !new.contains(name)).cloned().collect();
-    introduce(ctx, new, of(all)).await?;
-    introduce(ctx, &old, of(new)).await?;
+    add_known_hosts(ctx, new, of(all)).await?;
+    add_known_hosts(ctx, &old, of(new)).await?;
     let mut data = Map::new();
     for (label, kind, path) in [
         (
@@ -149,7 +149,7 @@ async fn prepare(
             data.insert(label.to_owned(), file);
         }
     }
-    // What it had as a node of another cluster counts for nothing here.
+    // Overwrite any permissions that the host has left from another cluster.
     let permissions = permissions::text(&ctx.app.paths)
         .map_err(|error| ctx.fail(Report::error(messages::permissions_unreadable(format!("{error:#}")))))?;
     let file = json!({"type": "pcs_settings_conf", "data": permissions, "rewrite_existing": true});
@@ -160,14 +160,14 @@ async fn prepare(
 }
 
 /// Gives nodes the tokens and certificates of hosts.
-async fn introduce(ctx: &Ctx, nodes: &[String], hosts: Map<String, Value>) -> Result<(), Stop> {
+async fn add_known_hosts(ctx: &Ctx, nodes: &[String], hosts: Map<String, Value>) -> Result<(), Stop> {
     let data = json!({"known_hosts_add": hosts, "known_hosts_remove": {}}).to_string();
     let ask = Ask::post("remote/known_hosts_change", &ctx.user, &[("data_json", &data)]);
-    told(ctx, nodes, &ask).await
+    send_to_all(ctx, nodes, &ask).await
 }
 
-/// The same request to all of them; what goes wrong is told.
-async fn told(ctx: &Ctx, nodes: &[String], ask: &Ask) -> Result<(), Stop> {
+/// Sends the same request to all nodes, and reports each failure.
+async fn send_to_all(ctx: &Ctx, nodes: &[String], ask: &Ask) -> Result<(), Stop> {
     let mut done = Ok(());
     for (node, answer) in peers::ask_all(&ctx.app, nodes, ask).await {
         if let Err(error) = answer {
@@ -178,8 +178,8 @@ async fn told(ctx: &Ctx, nodes: &[String], ask: &Ask) -> Result<(), Stop> {
     done
 }
 
-/// Nothing of this cluster stays on hosts that did not become nodes of it.
-async fn taken_back(ctx: &Ctx, new: &[String]) -> Stop {
+/// Rolls back a failed addition: removes this cluster's files from the new hosts.
+async fn roll_back_addition(ctx: &Ctx, new: &[String]) -> Stop {
     let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(ctx.at_least(DESTROY_TIME));
     let mut left = Vec::new();
     for (node, answer) in peers::ask_all(&ctx.app, new, &destroy).await {
@@ -208,7 +208,7 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
     if !running.is_empty() && !params.force_flags.force() {
         lifecycle::quorum_check(ctx, gone).await?;
     }
-    stops_all(ctx, gone, params.force_flags.force()).await?;
+    check_no_unmanaged_resources(ctx, gone, params.force_flags.force()).await?;
     let silent: Vec<&String> = gone.iter().filter(|name| !leaving.contains(name)).collect();
     if !silent.is_empty() {
         ctx.report(Report::warning(messages::nodes_to_remove_unreachable(&silent)));
@@ -226,15 +226,15 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
     if !lifecycle::everywhere(ctx, &leaving, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }
-    let had = push::Had { destroyed: leaving, ..push::Had::unchanged(&staying, &before) };
-    push::send(ctx, &staying, Some(&had), &after, skip_offline).await?;
-    push::put_in_force(ctx, &running, &had).await?;
+    let previous = push::Previous { destroyed: leaving, ..push::Previous::unchanged(&staying, &before) };
+    push::send(ctx, &staying, Some(&previous), &after, skip_offline).await?;
+    push::put_in_force(ctx, &running, &previous).await?;
     forget(ctx, &running, gone).await
 }
 
-/// What is in maintenance or unmanaged is not stopped with the cluster, and runs on: once the others have
-/// forgotten the node, they start it once more.
-async fn stops_all(ctx: &Ctx, gone: &[String], forced: bool) -> Result<(), Stop> {
+/// Refuses to remove a node that runs resources that are unmanaged or in maintenance. Those do not stop with the
+/// cluster, and the other nodes would start a second copy once the node is removed.
+async fn check_no_unmanaged_resources(ctx: &Ctx, gone: &[String], forced: bool) -> Result<(), Stop> {
     if !ctx.app.engine().is_running() {
         return Ok(());
     }
@@ -260,7 +260,7 @@ async fn stops_all(ctx: &Ctx, gone: &[String], forced: bool) -> Result<(), Stop>
     done
 }
 
-/// What is left of them in the CIB, through a node that runs.
+/// Removes the nodes' entries from the CIB, through one of the running nodes.
 async fn forget(ctx: &Ctx, running: &[String], gone: &[String]) -> Done {
     let data = json!({ "node_list": gone }).to_string();
     let ask = Ask::post("remote/remove_nodes_from_cib", &ctx.user, &[("data_json", &data)]);
@@ -290,7 +290,7 @@ async fn forget(ctx: &Ctx, running: &[String], gone: &[String]) -> Done {
     Ok(())
 }
 
-/// Removes what the CIB still has of a node that is none any more.
+/// Removes the entries that the CIB still has for a former node.
 pub async fn clear(ctx: &Ctx, params: ClearNode) -> Done {
     let name = &params.node_name;
     let forced = params.allow_clear_cluster_node || params.force_flags.force();
@@ -304,13 +304,13 @@ pub async fn clear(ctx: &Ctx, params: ClearNode) -> Done {
             return Err(Stop);
         }
     }
-    stops_all(ctx, std::slice::from_ref(name), params.force_flags.force()).await?;
+    check_no_unmanaged_resources(ctx, std::slice::from_ref(name), params.force_flags.force()).await?;
     let forget = table::CLUSTER_NODE_FORGET;
     let request = node_forget::Request { node_list: vec![params.node_name] };
     live::forget_nodes(ctx, forget.name, forget.params(&request)).await.map(drop)
 }
 
-/// A new name in corosync.conf; the hosts know whom it means before they get it.
+/// Renames a node in corosync.conf. The new name is added to the nodes' known hosts before they get the file.
 pub async fn rename(ctx: &Ctx, params: rename::Node) -> Done {
     let skip_offline = params.force_flags.skip_offline();
     let before = super::read(ctx)?;
@@ -323,10 +323,10 @@ pub async fn rename(ctx: &Ctx, params: rename::Node) -> Done {
         && !known.contains_key(&params.new_name)
         && let Ok(host) = serde_json::to_value(host)
     {
-        introduce(ctx, &nodes.reached, [(params.new_name.clone(), host)].into_iter().collect()).await?;
+        add_known_hosts(ctx, &nodes.reached, [(params.new_name.clone(), host)].into_iter().collect()).await?;
     }
-    let had = push::Had::unchanged(&nodes.reached, &before);
-    push::send(ctx, &nodes.reached, Some(&had), &after, skip_offline).await?;
+    let previous = push::Previous::unchanged(&nodes.reached, &before);
+    push::send(ctx, &nodes.reached, Some(&previous), &after, skip_offline).await?;
     Ok(())
 }
 

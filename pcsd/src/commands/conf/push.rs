@@ -1,6 +1,6 @@
-//! A changed corosync.conf on its way to all nodes: everybody is asked first, then everybody gets it,
-//! then those that run take it. When one cannot write it, or the running cluster refuses it, they get
-//! the old one back: a file that is on the disk counts at the next start.
+//! Distributes a changed corosync.conf. All nodes are queried first, then all receive the file, and then the running
+//! cluster reloads it. If a node cannot write it or the cluster refuses it, the old file is restored, because the file
+//! on disk takes effect at the next start.
 
 use super::super::hosts::unreachable_report;
 use super::super::{Ctx, Stop, quorum_device, quorum_view, sbd, services};
@@ -14,21 +14,21 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A node has a file that the change was not made from.
+/// The report code for a node whose file differs from the one that the change was based on.
 const DIFFERS: &str = "COROSYNC_CONFIG_DIFFERS";
 const ASK_TIME: Duration = Duration::from_secs(30);
-/// The running cluster agrees on the new file in this time.
+/// The timeout for the running cluster to agree on the new file.
 pub const RELOAD_TIME: Duration = Duration::from_secs(60);
 
-/// How the nodes of a cluster stand, as they say themselves.
+/// The state of the cluster's nodes, as they report it.
 pub struct Nodes {
-    /// Those that answer.
+    /// The nodes that responded.
     pub reached: Vec<String>,
-    /// Those of them where the cluster runs.
+    /// The reached nodes on which the cluster runs.
     pub running: Vec<String>,
 }
 
-/// Names of the nodes of a file.
+/// Returns the names of the nodes in the file.
 pub fn names(conf: &Conf) -> Vec<String> {
     conf.settings().nodes.into_iter().map(|node| node.name).collect()
 }
@@ -45,13 +45,13 @@ pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -
     check_addresses(ctx, before, &after, &nodes.running).await?;
     let after = next(ctx, before, after, &nodes.reached).await?;
     quorum_device::prepare(ctx, before, &after, &nodes).await?;
-    let had = Had::unchanged(&nodes.reached, before);
-    send(ctx, &had.nodes, Some(&had), &after, skip_offline).await?;
-    put_in_force(ctx, &nodes.running, &had).await?;
+    let previous = Previous::unchanged(&nodes.reached, before);
+    send(ctx, &previous.nodes, Some(&previous), &after, skip_offline).await?;
+    put_in_force(ctx, &nodes.running, &previous).await?;
     quorum_device::activate(ctx, before, &after, &nodes).await
 }
 
-/// No node would start with such a file.
+/// Refuses a change to unsafe settings, with which no node would start.
 pub fn refuse_unsafe(ctx: &Ctx, after: &Conf, before: &Conf) -> Result<(), Stop> {
     match after.unsafe_since(before).filter(|_| !ctx.app.engine().capabilities().all_settings) {
         Some(problem) => Err(ctx.stop(messages::corosync_config_invalid_not_sent(&problem.to_string()))),
@@ -59,13 +59,13 @@ pub fn refuse_unsafe(ctx: &Ctx, after: &Conf, before: &Conf) -> Result<(), Stop>
     }
 }
 
-/// A running node that keeps none of its addresses must have the new ones: the others would lose it.
+/// If all addresses of a running node change, checks that it has the new ones. Otherwise its peers would lose it.
 async fn check_addresses(ctx: &Ctx, before: &Conf, after: &Conf, running: &[String]) -> Result<(), Stop> {
-    let had: BTreeMap<String, Vec<(u8, String)>> =
+    let previous: BTreeMap<String, Vec<(u8, String)>> =
         before.settings().nodes.into_iter().map(|node| (node.name, node.addresses)).collect();
     let mut done = Ok(());
     for node in after.settings().nodes.into_iter().filter(|node| running.contains(&node.name)) {
-        let known = had.get(&node.name).map(Vec::as_slice).unwrap_or_default();
+        let known = previous.get(&node.name).map(Vec::as_slice).unwrap_or_default();
         let new = node.addresses.iter().filter(|address| !known.contains(address));
         let new: Vec<&str> = new.map(|(_, address)| address.as_str()).collect();
         if new.len() < node.addresses.len() {
@@ -73,7 +73,7 @@ async fn check_addresses(ctx: &Ctx, before: &Conf, after: &Conf, running: &[Stri
         }
         let ask = Ask::post("remote/check_host", &ctx.user, &[("addresses", &new.join(" "))]);
         let ask = ask.within(ctx.request_time(ASK_TIME));
-        // Who does not answer is missed by others here.
+        // A node that does not respond is ignored here; other steps report it.
         for (name, answer) in peers::ask_all(&ctx.app, &[node.name], &ask).await {
             let answer: Value =
                 answer.ok().and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
@@ -92,31 +92,31 @@ async fn check_addresses(ctx: &Ctx, before: &Conf, after: &Conf, running: &[Stri
     done
 }
 
-/// What nodes had before they were sent a new file.
-pub struct Had<'a> {
+/// The file that nodes had before they were sent a new one, for a rollback.
+pub struct Previous<'a> {
     pub nodes: Vec<String>,
     pub conf: &'a Conf,
-    /// Nodes that left the cluster before, and do not come back with it.
+    /// Nodes that have already left the cluster. A rollback does not bring them back.
     pub destroyed: Vec<String>,
 }
 
-impl Had<'_> {
-    pub fn unchanged<'a>(nodes: &[String], conf: &'a Conf) -> Had<'a> {
-        Had { nodes: nodes.to_vec(), conf, destroyed: Vec::new() }
+impl Previous<'_> {
+    pub fn unchanged<'a>(nodes: &[String], conf: &'a Conf) -> Previous<'a> {
+        Previous { nodes: nodes.to_vec(), conf, destroyed: Vec::new() }
     }
 
-    /// Gives it back to those of them that took the new one, and says how that went: of the nodes
-    /// destroyed, and of those that still have the new one.
-    async fn give_back(&self, ctx: &Ctx, took: &[String], said: fn(&[String], &[String]) -> Message) {
+    /// Restores the old file on the `updated` nodes. Reports the error that `message` builds from the destroyed nodes
+    /// and those that still have the new file.
+    async fn roll_back(&self, ctx: &Ctx, updated: &[String], message: fn(&[String], &[String]) -> Message) {
         let mut left = Vec::new();
-        for (node, answer) in put(ctx, took, self.conf, &[]).await {
+        for (node, answer) in put(ctx, updated, self.conf, &[]).await {
             left.extend(answer.is_err().then_some(node));
         }
-        ctx.report(Report::error(said(&self.destroyed, &left)));
+        ctx.report(Report::error(message(&self.destroyed, &left)));
     }
 }
 
-/// Who is there, and where the cluster runs. Nobody may be missing, unless that is overridden.
+/// Finds out which nodes respond and which run the cluster. Fails if one does not respond, unless `skip_offline`.
 pub async fn ask_nodes(ctx: &Ctx, names: &[String], skip_offline: bool) -> Result<Nodes, Stop> {
     let ask = Ask::post("remote/status", &ctx.user, &[("version", "2"), ("brief", "1")])
         .within(ctx.request_time(ASK_TIME));
@@ -151,11 +151,11 @@ pub fn omitted(report: Report, skip_offline: bool) -> Report {
     Report { context: report.context, ..Report::warning(report.message) }
 }
 
-/// What a running cluster cannot take is refused while one runs.
+/// Refuses changes that a running cluster cannot reload, if any node runs.
 pub fn check_running(ctx: &Ctx, before: &Conf, after: &Conf, running: &[String]) -> Result<(), Stop> {
     let (old, new) = (before.settings(), after.settings());
     let mut stops = needs_stop(&old, &new);
-    // Corosync takes these only at its start; sbd and the quorum device rely on the file being in force.
+    // Corosync reads these only at its start, and sbd and the quorum device rely on the file being in force.
     let [old, new] =
         [old.quorum, new.quorum].map(|quorum| (quorum.auto_tie_breaker, quorum.last_man_standing));
     if old != new && ctx.app.engine().capabilities().external_daemons {
@@ -167,7 +167,7 @@ pub fn check_running(ctx: &Ctx, before: &Conf, after: &Conf, running: &[String])
     must_be_stopped(ctx, &stops, running)
 }
 
-/// Unless it is, tells what cannot be changed.
+/// Fails if any node runs, and reports the changes that need a stopped cluster.
 pub fn must_be_stopped(ctx: &Ctx, changes: &[impl AsRef<str>], running: &[String]) -> Result<(), Stop> {
     if running.is_empty() {
         return Ok(());
@@ -176,11 +176,11 @@ pub fn must_be_stopped(ctx: &Ctx, changes: &[impl AsRef<str>], running: &[String
     Err(ctx.fail(Report::error(message)))
 }
 
-/// The changed file as the one that follows `before` on all nodes. Where a node has something else than
-/// `before` or an older one, somebody's change would be lost: then it is not made.
+/// Gives the changed file the version that follows `before`. Fails if a node has a file that is newer, or that is
+/// different at the same version, because another change would be lost.
 pub async fn next(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -> Result<Conf, Stop> {
     let version = before.config_version();
-    // Nodes that find each other write down what they have heard, each for himself.
+    // With node discovery each node records the nodes that it has found, so their files may differ.
     let are_written = !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths);
     let mut done = Ok(());
     for (node, there) in files_of(ctx, nodes).await {
@@ -196,23 +196,25 @@ pub async fn next(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -
     done?;
     after.succeed(version.max(after.config_version()));
     check(ctx, &after)?;
-    are_enough(ctx, before, &after, nodes).await?;
+    check_enough_reached(ctx, before, &after, nodes).await?;
     Ok(after)
 }
 
-/// The nodes that stay and do not answer must not be most: they may go on by a file that these do not know.
-async fn are_enough(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &[String]) -> Result<(), Stop> {
+/// Fails if the unreachable nodes have most of the remaining votes and no reached node has quorum. The unreachable ones
+/// may then be running with a file that the reached ones do not know.
+async fn check_enough_reached(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &[String]) -> Result<(), Stop> {
     let stay = names(after);
     let voters = before.settings().nodes.into_iter().filter(|node| stay.contains(&node.name));
-    let (here, away): (Vec<_>, Vec<_>) = voters.partition(|node| nodes.contains(&node.name));
-    let [here, away] = [here, away].map(|nodes| nodes.iter().map(|node| u64::from(node.votes)).sum::<u64>());
-    if here >= away || quorum_view::of(ctx, nodes).await.iter().any(|view| view.is_quorate) {
+    let (here, unreachable): (Vec<_>, Vec<_>) = voters.partition(|node| nodes.contains(&node.name));
+    let [here, unreachable] =
+        [here, unreachable].map(|nodes| nodes.iter().map(|node| u64::from(node.votes)).sum::<u64>());
+    if here >= unreachable || quorum_view::of(ctx, nodes).await.iter().any(|view| view.is_quorate) {
         return Ok(());
     }
     Err(ctx.stop(messages::corosync_config_too_few_nodes(nodes)))
 }
 
-/// The file with a version above that of every node that answers: none of them may hold it for old.
+/// Gives the file a version above that of every node that responds, so that none rejects it as old.
 pub async fn newest(ctx: &Ctx, mut conf: Conf, nodes: &[String]) -> Result<Conf, Stop> {
     let versions = files_of(ctx, nodes).await.into_iter().map(|(_, there)| there.config_version());
     conf.succeed(versions.fold(conf.config_version(), u64::max));
@@ -220,7 +222,7 @@ pub async fn newest(ctx: &Ctx, mut conf: Conf, nodes: &[String]) -> Result<Conf,
     Ok(conf)
 }
 
-/// What no node would take is not sent to any.
+/// Validates the file before it is sent, since no node would accept an invalid one.
 fn check(ctx: &Ctx, conf: &Conf) -> Result<(), Stop> {
     crate::corosync::check(&conf.tidy()).map_err(|error| {
         ctx.fail(Report::error(messages::corosync_config_invalid_not_sent(&format!("{error:#}"))))
@@ -233,18 +235,18 @@ async fn files_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, Conf)> {
     answers.filter_map(|(node, answer)| Some((node, Conf::parse(&answer.ok()?).ok()?))).collect()
 }
 
-/// Writes the file on the nodes. `had`: what they get back when one of them cannot.
+/// Writes the file on the nodes. If that fails on one, the others are rolled back to `previous`.
 pub async fn send(
     ctx: &Ctx,
     nodes: &[String],
-    had: Option<&Had<'_>>,
+    previous: Option<&Previous<'_>>,
     after: &Conf,
     skip_offline: bool,
 ) -> Result<(), Stop> {
     ctx.report(Report::info(messages::corosync_config_distribution_started()));
     let mut written = Vec::new();
     let mut failed = false;
-    let flags: &[&str] = if had.is_some() { &["if_newer"] } else { &["if_newer", "by_hand"] };
+    let flags: &[&str] = if previous.is_some() { &["if_newer"] } else { &["if_newer", "by_hand"] };
     for (node, answer) in put(ctx, nodes, after, flags).await {
         match answer {
             Ok(_) => written.push(node),
@@ -263,14 +265,15 @@ pub async fn send(
         }
         return Ok(());
     }
-    if let Some(had) = had {
-        had.give_back(ctx, &written, messages::corosync_config_distribution_failed_given_back).await;
+    if let Some(previous) = previous {
+        previous.roll_back(ctx, &written, messages::corosync_config_distribution_failed_given_back).await;
     }
     Err(Stop)
 }
 
-/// `if_newer`: a node that has something newer meanwhile, or something else that is as new, keeps it.
-/// `by_hand`: it was not made of what the nodes had, so that those whom it leaves out were not asked.
+/// Sends the file with these flags:
+/// - `if_newer`: a node keeps its own file if that is newer, or different at the same version.
+/// - `by_hand`: the file was not derived from the nodes' file, so the nodes that it leaves out were not consulted.
 async fn put(ctx: &Ctx, nodes: &[String], conf: &Conf, flags: &[&str]) -> Vec<(String, Result<(), Report>)> {
     let text = conf.tidy();
     let mut form = vec![("corosync_conf", text.as_str())];
@@ -292,53 +295,55 @@ async fn put(ctx: &Ctx, nodes: &[String], conf: &Conf, flags: &[&str]) -> Vec<(S
     answers.collect()
 }
 
-/// Why a file that the nodes have is not in force.
+/// The reason why a distributed file is not in force.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NotTaken {
-    /// The cluster said no.
+pub enum ReloadError {
+    /// The cluster refused the reload.
     Refused,
-    /// It may yet take it, or has: whoever could tell does not answer.
+    /// A node did not respond, so the cluster may have reloaded the file or may still do so.
     Unknown,
 }
 
-impl From<NotTaken> for Stop {
-    fn from(_: NotTaken) -> Stop {
+impl From<ReloadError> for Stop {
+    fn from(_: ReloadError) -> Stop {
         Stop
     }
 }
 
-/// The running cluster takes the file that its nodes were sent, or they get back what they had.
-pub async fn put_in_force(ctx: &Ctx, running: &[String], had: &Had<'_>) -> Result<(), NotTaken> {
+/// Makes the running cluster reload the distributed file. If it refuses, restores the previous file on the nodes.
+pub async fn put_in_force(ctx: &Ctx, running: &[String], previous: &Previous<'_>) -> Result<(), ReloadError> {
     let done = ask_for_reload(ctx, running).await;
     match done {
         Ok(()) => {}
-        Err(NotTaken::Refused) => {
-            had.give_back(ctx, &had.nodes, messages::corosync_config_reload_not_possible_given_back).await;
+        Err(ReloadError::Refused) => {
+            previous
+                .roll_back(ctx, &previous.nodes, messages::corosync_config_reload_not_possible_given_back)
+                .await;
         }
-        Err(NotTaken::Unknown) => stays_on_the_nodes(ctx),
+        Err(ReloadError::Unknown) => report_failed_reload(ctx),
     }
     done
 }
 
-/// The running cluster takes the file that its nodes have.
+/// Makes the running cluster reload the file that its nodes have, without a rollback.
 pub async fn reload(ctx: &Ctx, running: &[String]) -> Result<(), Stop> {
     let done = ask_for_reload(ctx, running).await;
     done.map_err(|_| {
-        stays_on_the_nodes(ctx);
+        report_failed_reload(ctx);
         Stop
     })
 }
 
-fn stays_on_the_nodes(ctx: &Ctx) {
+fn report_failed_reload(ctx: &Ctx) {
     ctx.report(Report::error(messages::corosync_config_reload_not_possible()));
 }
 
-/// One of the nodes that run tells the cluster to take its new file.
-async fn ask_for_reload(ctx: &Ctx, running: &[String]) -> Result<(), NotTaken> {
+/// Requests a reload through one running node after the other, until one has a definite result.
+async fn ask_for_reload(ctx: &Ctx, running: &[String]) -> Result<(), ReloadError> {
     let ask = Ask::get("remote/reload_corosync_conf", &ctx.user).within(ctx.request_time(RELOAD_TIME));
     let mut why = Vec::new();
     let mut refused = true;
-    // This node first, if it runs: its own pcsd asks for the reload on the shortest way.
+    // Try this node first if it runs, because its own pcsd is the quickest to reach.
     let mut order = running.to_vec();
     let own = cluster_files::own_name(&ctx.app);
     order.sort_by_key(|node| *node != own);
@@ -363,9 +368,9 @@ async fn ask_for_reload(ctx: &Ctx, running: &[String]) -> Result<(), NotTaken> {
                     why.push(Report::error(messages::corosync_config_reload_error(reason)).on_node(node));
                     let is_refusal = answer["refused"] == Value::Bool(true);
                     if is_refusal && refused {
-                        // The cluster has said it; the next node would think about it as long.
+                        // The refusal is the cluster's. Another node would take as long and return the same.
                         why.into_iter().for_each(|report| ctx.report(report));
-                        return Err(NotTaken::Refused);
+                        return Err(ReloadError::Refused);
                     }
                     refused &= is_refusal;
                 }
@@ -373,9 +378,9 @@ async fn ask_for_reload(ctx: &Ctx, running: &[String]) -> Result<(), NotTaken> {
         }
     }
     if why.is_empty() {
-        // It does not run, or was stopped meanwhile; the next start takes the file.
+        // The cluster does not run, or was stopped meanwhile. It reads the file at its next start.
         return Ok(());
     }
     why.into_iter().for_each(|report| ctx.report(report));
-    Err(if refused { NotTaken::Refused } else { NotTaken::Unknown })
+    Err(if refused { ReloadError::Refused } else { ReloadError::Unknown })
 }

@@ -1,4 +1,4 @@
-//! corosync.conf and its key as whole files: sent to all nodes, written here, read again.
+//! Commands that distribute, write or reload corosync.conf and its key as whole files.
 
 use super::super::quorum_view::{self, QuorumView};
 use super::super::{Ctx, Done, Stop, setup};
@@ -12,19 +12,20 @@ use rhapsody_rest::files::{Authkey, Everywhere, SetConf};
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// As the core demands it.
+/// The key lengths that the core accepts.
 const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
 /// Corosync does not start with a shorter key.
 const COROSYNC_KEY_BYTES_MIN: usize = 128;
 
-/// This node's file for all of them, whatever they have; those that run take it.
+/// Sends this node's file to all nodes, whichever file they have, and reloads the running cluster.
 pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let conf = super::read(ctx)?;
     let in_force = std::fs::read_to_string(ctx.app.paths.corosync_conf_in_force()).unwrap_or_default();
     push::refuse_unsafe(ctx, &conf, &Conf::parse(&in_force).unwrap_or_default())?;
     let names = push::names(&conf);
     let nodes = push::ask_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
-    // The cluster would refuse it; but from the disks it would come with the next processes, and they would be fenced.
+    // Refuse a file that leaves out a member. The cluster would refuse to reload it, but restarted nodes would read it
+    // from disk and then be fenced.
     let here = ctx.app.engine().members().await.map(|all| all.members).unwrap_or_default();
     let here = here.into_iter().filter(|member| member.online).map(|member| member.name);
     let there = quorum_view::of(ctx, &nodes.running).await.into_iter().flat_map(QuorumView::members);
@@ -38,8 +39,8 @@ pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     Ok(())
 }
 
-/// Nodes that found each other stand in the file from now on: in this node's, and where the cluster runs
-/// it gives it to the others, which need no access to each other for that.
+/// Writes the discovered nodes into this node's file. A running cluster passes the file to the other nodes, so their
+/// pcsds need no access to each other.
 pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     let mut conf = super::read(ctx)?;
     if !conf.searches().is_empty() {
@@ -58,7 +59,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     Ok(())
 }
 
-/// The cluster takes what is in this node's file.
+/// Makes the cluster reload this node's file.
 pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
     let reloading = ctx.app.engine().reload(ctx.at_least(push::RELOAD_TIME)).await;
     reloading.map_err(|error| {
@@ -68,7 +69,7 @@ pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
     Ok(())
 }
 
-/// On this node only, without telling anybody.
+/// Replaces the file on this node only, without a reload.
 pub async fn set(ctx: &Ctx, params: SetConf) -> Done {
     match cluster_files::replace_corosync_conf(&ctx.app, &params.file_content, false) {
         Ok(()) => Ok(()),
@@ -79,7 +80,7 @@ pub async fn set(ctx: &Ctx, params: SetConf) -> Done {
     }
 }
 
-/// A new link key for all nodes. Those that run change to it when one of them is told to reload.
+/// Sends a new link key to all nodes. The running nodes switch to it with the reload that follows.
 pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
     let key = match params.key {
         Some(text) => checked_key(ctx, &text, params.force_flags.force())?,

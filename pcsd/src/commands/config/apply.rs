@@ -23,7 +23,7 @@ use std::sync::Arc;
 /// The request of any of the commands that apply a configuration.
 #[derive(Clone)]
 pub struct Request {
-    /// The error is that of a file that cannot be parsed.
+    /// The wanted configuration, or the error from parsing its file.
     wanted: Arc<Result<Wanted, String>>,
     force: bool,
 }
@@ -86,7 +86,7 @@ pub async fn preview(ctx: &Ctx, old: &Cib, request: impl Into<Request>) -> Done<
     Ok(Scenario::of(new))
 }
 
-/// The new CIB, and the reports of the steps. Those of a refusal are reported at once.
+/// Returns the new CIB and the reports of the steps. If the plan is refused, it emits the reports itself.
 async fn run_steps(ctx: &Ctx, old: &Cib, request: Request) -> Done<(Cib, Vec<Report>)> {
     let nodes = corosync::membership(&ctx.app).unwrap_or_default().nodes;
     let nodes = nodes.into_iter().map(|it| NodeNames { name: it.name, addresses: it.addresses }).collect();
@@ -130,7 +130,7 @@ fn describe(refusal: Refusal) -> String {
     format!("{}{problem}", refusal.place.map(|place| place + ": ").unwrap_or_default())
 }
 
-/// Many steps have the same warning.
+/// Emits each distinct report once, because many steps have the same warning.
 fn report_once(ctx: &Ctx, reports: Vec<Report>) {
     let mut seen = HashSet::new();
     let is_new = |report: &Report| seen.insert((report.is_error(), report.message.message.clone()));

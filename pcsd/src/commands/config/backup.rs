@@ -1,4 +1,5 @@
-//! `config backup` and `config restore`: this node's files as a tarball, and back on all nodes.
+//! `config backup`, which packs this node's files into a tarball, and `config restore`, which installs one on all
+//! nodes.
 
 use crate::backup::{self, Backup};
 use crate::commands::hosts::unreachable_report;
@@ -32,9 +33,9 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     let form = http::encode_bytes(&[("tarball", &bytes)]);
     let ask = Ask { form: Some(form), ..Ask::get("remote/config_restore", &ctx.user) };
     let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
-    let mut well = true;
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
-        // What went wrong is told with a 200, too.
+        // This route also returns its errors with status 200.
         let answer = answer.and_then(|text| match text.trim() {
             "Succeeded" => Ok(()),
             _ => Err(PeerError::Refused(text)),
@@ -42,12 +43,12 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
         match answer {
             Ok(()) => ctx.report(Report::info(messages::config_restore_success()).on_node(node)),
             Err(error) => {
-                well = false;
+                all_ok = false;
                 ctx.report(unreachable_report(&node, &ask.path, &error));
             }
         }
     }
-    if well { Ok(()) } else { Err(Stop) }
+    if all_ok { Ok(()) } else { Err(Stop) }
 }
 
 fn nodes_of(backup: &Backup) -> Vec<String> {
@@ -59,7 +60,7 @@ fn nodes_of(backup: &Backup) -> Vec<String> {
 /// All nodes must answer and be stopped before the first of them is changed.
 async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     let ask = Ask::get("remote/check_host", &ctx.user).within(ctx.request_time(peers::REQUEST_TIME));
-    let mut well = true;
+    let mut all_ok = true;
     for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
         let answer = answer.and_then(|text| {
             serde_json::from_str::<Value>(&text)
@@ -67,17 +68,17 @@ async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
         });
         match answer {
             Ok(host) if is_running(&host) => {
-                well = false;
+                all_ok = false;
                 ctx.report(Report::error(messages::cluster_is_running()).on_node(node));
             }
             Ok(_) => {}
             Err(error) => {
-                well = false;
+                all_ok = false;
                 ctx.report(unreachable_report(&node, &ask.path, &error));
             }
         }
     }
-    if well { Ok(()) } else { Err(Stop) }
+    if all_ok { Ok(()) } else { Err(Stop) }
 }
 
 fn is_running(host: &Value) -> bool {

@@ -1,4 +1,4 @@
-//! Earlier configurations that this node has kept; nothing of the cluster has to run.
+//! Checkpoints: the earlier configurations that this node has stored. The cluster does not have to run.
 
 use crate::acl_filter;
 use crate::commands::{Ctx, Done, Stop, cib};
@@ -13,7 +13,7 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Checkpoints> {
     Ok(Checkpoints { checkpoints: found })
 }
 
-/// The CIB of one.
+/// Returns the CIB of a checkpoint, filtered for the user.
 pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
     let number = params.number;
     let found = ctx
@@ -31,7 +31,7 @@ pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
     Ok(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml())
 }
 
-/// The configuration whose ACLs count: that of the cluster, or the last one where it does not run.
+/// Returns the configuration whose ACLs apply: the live one, or the stored one if the cluster does not run.
 pub async fn newest(ctx: &Ctx) -> Result<Cib, Stop> {
     if ctx.app.engine().is_running() {
         return cib::whole(ctx).await;

@@ -1,4 +1,4 @@
-//! `config`: checkpoints, backup and restore.
+//! The `config` commands: apply, checkpoints, backup and restore.
 
 pub mod apply;
 pub mod backup;

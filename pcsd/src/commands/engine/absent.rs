@@ -1,4 +1,5 @@
-//! Nodes that die during a switch: it finishes without them and fences them, and they catch up later.
+//! Handles nodes that fail during an engine switch. The switch fences them and finishes without them, and they catch up
+//! later.
 
 use super::node::{self, Facts, Task};
 use super::state::{Finished, State};
@@ -13,7 +14,7 @@ use rhapsody_engine::EngineKind;
 use rhapsody_rest::ENGINE_SWITCH_PART;
 use rhapsody_rest::cluster::engine::EngineSwitch;
 
-/// What the nodes answer at the beginning of a request.
+/// The nodes' responses at the beginning of a request.
 #[derive(Default)]
 pub struct Census {
     pub facts: Vec<(String, Facts)>,
@@ -48,7 +49,7 @@ impl Census {
         newest.filter(|state| state.serial > self.last_finished().serial).cloned()
     }
 
-    /// The cluster's engine, and the nodes that missed the end of the switch to it.
+    /// Returns the cluster's engine and the nodes that missed the end of the switch to it, if there are any.
     fn behind(&self) -> Option<(EngineKind, Vec<String>)> {
         let serial = self.last_finished().serial;
         let engine = self.facts.iter().find(|(_, facts)| facts.finished.serial == serial)?.1.engine;
@@ -60,7 +61,7 @@ impl Census {
         (!nodes.is_empty()).then_some((engine, nodes))
     }
 
-    /// Brings those nodes in, and returns whether there were any.
+    /// Completes the last switch on the nodes that missed its end. Returns whether there were any.
     pub async fn catch_up(&self, ctx: &Ctx, request: &EngineSwitch) -> Done<bool> {
         let Some((engine, nodes)) = self.behind() else { return Ok(false) };
         let missed = format!("{} missed the end of the last switch", nodes.join(", "));
@@ -106,7 +107,7 @@ impl Census {
             return Ok(false);
         }
         let online = online(ctx).await;
-        if lost.iter().any(|(node, error)| online.contains(node) || shows_life(error)) {
+        if lost.iter().any(|(node, error)| online.contains(node) || shows_host_is_up(error)) {
             return self.require_all(ctx, to).map(|()| false);
         }
         if !request.force_flags.skip_offline() {
@@ -157,8 +158,8 @@ impl Census {
     }
 }
 
-/// A host whose pcsd is stopped, busy or misconfigured is not fenced for that.
-fn shows_life(error: &PeerError) -> bool {
+/// Whether the error shows that the host is up. It is not fenced for a stopped, busy or misconfigured pcsd.
+fn shows_host_is_up(error: &PeerError) -> bool {
     !matches!(error, PeerError::Unreachable(reason) if !reason.to_lowercase().contains("refused"))
 }
 
@@ -167,7 +168,7 @@ async fn online(ctx: &Ctx) -> Vec<String> {
     members.into_iter().filter(|member| member.online).map(|member| member.name).collect()
 }
 
-/// A node that was left out may still run its resources, which the new engine cannot know.
+/// Fences the nodes that were left out. They may still run their resources, which the new engine cannot know.
 pub async fn fence(ctx: &Ctx, state: &mut State) -> Done {
     let engine = ctx.app.engine();
     while let Some((node, since)) = state.to_fence.pop_first() {

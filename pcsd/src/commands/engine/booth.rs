@@ -1,4 +1,5 @@
-//! A boothd keeps calling the tools of the engine that started it, and no ticket can be revoked during a switch.
+//! Protects booth and its tickets during an engine switch. A boothd keeps calling the tools of the engine that started
+//! it, and no ticket can be revoked during a switch.
 
 use crate::commands::cluster::refused;
 use crate::commands::{Ctx, Done, cib, resource};
@@ -32,7 +33,7 @@ fn leases(cib: &Cib) -> Vec<(String, u64)> {
     Status::new(cib, unix_seconds() as i64).tickets.into_iter().filter_map(lease).collect()
 }
 
-/// A switch can be interrupted for any length of time, so no lease is long enough.
+/// Refuses a switch while a ticket has a lease. A switch can be interrupted for any time, so no lease is long enough.
 pub fn check_tickets(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
     for (ticket, _) in leases(cib) {
         let risk = format!(
@@ -61,10 +62,10 @@ pub async fn revoke_expired(ctx: &Ctx, began: u64) -> Done {
     Ok(())
 }
 
-/// Whether the engine would do nothing if this site still had its tickets. Such a plan must not wait for `--force`,
-/// because another site may be running the resources.
-pub async fn is_cause_of_plan(ctx: &Ctx, to: EngineKind, cib: &Cib) -> Done<bool> {
-    for granted in with_tickets_back(cib) {
+/// Whether the engine would do nothing if this site still had its tickets. Such a transition must not wait for
+/// `--force`, because another site may be running the resources.
+pub async fn is_cause_of_actions(ctx: &Ctx, to: EngineKind, cib: &Cib) -> Done<bool> {
+    for granted in with_tickets_granted(cib) {
         if super::steps::planned(ctx, to, granted).await?.is_empty() {
             return Ok(true);
         }
@@ -72,8 +73,8 @@ pub async fn is_cause_of_plan(ctx: &Ctx, to: EngineKind, cib: &Cib) -> Done<bool
     Ok(false)
 }
 
-/// The CIB with each ticket granted that is not, and with all of them.
-fn with_tickets_back(cib: &Cib) -> Vec<Cib> {
+/// Returns copies of the CIB: one for each ungranted ticket with that ticket granted, and one with all of them granted.
+fn with_tickets_granted(cib: &Cib) -> Vec<Cib> {
     let mut grants = migration::tickets(cib);
     let granted = Some("true".to_owned());
     grants
@@ -87,7 +88,7 @@ fn with_tickets_back(cib: &Cib) -> Vec<Cib> {
     choices.map(with).collect()
 }
 
-/// A restarted boothd finds its lease in the CIB.
+/// Restarts the booth daemons, so that they use the new engine. Each finds its leases in the CIB.
 pub async fn restart(ctx: &Ctx) -> Done {
     let status = Status::new(&cib::whole(ctx).await?, unix_seconds() as i64);
     for resource_id in daemons(&status).map(|daemon| daemon.id.clone()).collect::<Vec<_>>() {
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn each_lost_ticket_and_all_of_them_are_tried_as_the_cause_of_a_plan() {
+    fn each_lost_ticket_and_all_of_them_are_tried_as_the_cause_of_actions() {
         let cib = Cib::parse(
             "<cib><configuration/><status><tickets><ticket_state id='a' granted='false'/>\
              <ticket_state id='b' granted='true'/><ticket_state id='c' granted='false'/></tickets></status></cib>",
@@ -119,7 +120,7 @@ mod tests {
             let tickets = Status::new(cib, 0).tickets.into_iter();
             tickets.filter(|ticket| ticket.granted).map(|ticket| ticket.id).collect()
         };
-        let tried: Vec<_> = with_tickets_back(&cib.unwrap()).iter().map(granted).collect();
+        let tried: Vec<_> = with_tickets_granted(&cib.unwrap()).iter().map(granted).collect();
         assert_eq!(tried, ["ab", "bc", "abc"]);
     }
 }

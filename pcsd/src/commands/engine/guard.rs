@@ -1,4 +1,4 @@
-//! When pcsd sets the guard of a switch, and how its commands obey it.
+//! The guard that blocks changes during an engine switch: when pcsd sets it, and how commands check it.
 
 use super::state::{self, Step};
 use crate::app::App;
@@ -9,7 +9,8 @@ use rhapsody_cib::Cib;
 use rhapsody_engine::migration::guard::Guard;
 use std::time::Duration;
 
-/// Far longer than the pause between two steps, in which the switch does not hold the cluster lock.
+/// A guard of this age without the cluster lock means that the switch was interrupted. The pause between two steps, in
+/// which the lock is free, is far shorter.
 const BETWEEN_STEPS: Duration = Duration::from_secs(5);
 
 /// Sets this node's guard for the recorded step.
@@ -25,7 +26,8 @@ pub(super) fn update(app: &App) -> anyhow::Result<()> {
     guard.store(&app.paths).context("cannot guard the cluster against changes")
 }
 
-/// `forced` counts only after an interruption, because scripts pass `--force` by habit.
+/// Refuses a change that the guard forbids. `forced` counts only after an interruption, because scripts often pass
+/// `--force` routinely.
 pub fn check_change(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool) -> Done {
     let Err(refusal) = Guard::load(&ctx.app.paths).check_change(old, new) else { return Ok(()) };
     let is_interrupted =

@@ -20,16 +20,16 @@ pub struct LastStatus {
     /// This node's transient attributes.
     pub attributes: BTreeMap<String, String>,
     pub tickets: BTreeMap<String, TicketValues>,
-    /// The engine has run since the switch began, so whatever is missing here was deleted.
+    /// True if the engine has run since the switch began, so that anything missing here was deleted.
     pub is_complete: bool,
 }
 
-/// Saved, because the command may be killed after the engine has stopped.
+/// The file in which the status is saved, because the command may be killed after the engine has stopped.
 pub fn path(paths: &Paths) -> PathBuf {
     paths.run().join("engine-switch-status.json")
 }
 
-/// Stops the engine, if it runs.
+/// Stops the engine if it runs, and returns its last attributes and tickets.
 pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
     let (engine, node) = (app.engine(), cluster_files::own_name(app));
     let mut last: LastStatus = state::read(&path(&app.paths))?.unwrap_or_default();
@@ -42,7 +42,8 @@ pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
             while let Some(event) = events.as_mut().and_then(|events| events.try_recv().ok()) {
                 last.apply(&event, &node);
             }
-            // Nothing counts as deleted any more, because the engine erases the attributes of a node that leaves.
+            // From here on a missing value does not count as deleted, because the engine erases the attributes of a
+            // node that leaves.
             last.read(app, &node, false).await?;
         }
     };
@@ -50,7 +51,7 @@ pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
         stopped = engine.stop() => stopped?,
         failed = follow => return failed,
     }
-    // What was accepted after the last read.
+    // Apply the updates that the engine accepted after the last read.
     while let Some(events) = &mut events
         && let Ok(Some(event)) = tokio::time::timeout(POLL, events.recv()).await
     {

@@ -1,4 +1,4 @@
-//! `cluster engine` and `cluster engine switch`. These alone deal with both engines.
+//! `cluster engine` and `cluster engine switch`, the only commands that deal with both engines.
 
 mod absent;
 mod booth;
@@ -28,7 +28,7 @@ pub async fn show(ctx: &Ctx, _: Nothing) -> Done<EngineInfo> {
     })
 }
 
-/// For the status, while a switch is not finished.
+/// Returns the message for the status while a switch is unfinished.
 pub fn unfinished(app: &App) -> Option<rhapsody_api::Message> {
     state::load(&app.paths).ok()?.map(|state| messages::engine_switch_unfinished(state.to, state.from))
 }
@@ -73,8 +73,8 @@ pub async fn switch(ctx: &Ctx, request: EngineSwitch) -> Done<SwitchProgress> {
     })
 }
 
-/// Takes steps, and returns whether none is left. A step is announced when it is recorded as the next one, so that
-/// a client which takes one at a time shows it while it runs.
+/// Runs steps, and returns whether none is left. A step is announced when it is recorded as the next one, so that a
+/// client which requests one at a time shows it while it runs.
 async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &EngineSwitch) -> Done<bool> {
     loop {
         if is_recorded {

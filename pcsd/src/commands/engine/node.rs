@@ -1,4 +1,4 @@
-//! One node's part of a switch.
+//! The tasks that each node performs for an engine switch.
 
 use super::guard;
 use super::last_status::{self, LastStatus};
@@ -39,7 +39,7 @@ pub enum Task {
     Start,
     Enable,
     Finish(Finished),
-    /// On a node that missed the end of a switch to this engine.
+    /// Completes the switch to this engine on a node that missed its end.
     CatchUp(EngineKind, Finished),
 }
 
@@ -51,7 +51,7 @@ pub struct Facts {
     pub corosync_conf: String,
     pub state: Option<State>,
     pub finished: Finished,
-    /// The digest of what the other engine has stored.
+    /// The digest of the configuration that the other engine has stored.
     pub leftover: Option<String>,
 }
 
@@ -87,7 +87,7 @@ pub async fn everywhere(ctx: &Ctx, state: &State, task: Task) -> Done {
 }
 
 pub async fn part(ctx: &Ctx, request: SwitchPart) -> Done<Value> {
-    // A task goes on when its coordinator dies, and must not overlap with those of the next one.
+    // A task continues if the node that requested it dies, and must not overlap with the tasks of the next request.
     static RUNNING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     let _running = RUNNING.lock().await;
     perform(&ctx.app, request.task).await.map_err(|error| ctx.stop(messages::cluster_request_failed(error)))
@@ -126,7 +126,7 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
             return Ok(json!(obstacles));
         }
         Task::Record(state) => {
-            // Once the engine is stopped, it could no longer be detected.
+            // Record the current engine now, because it cannot be detected once it is stopped.
             app.engines.record(engine.capabilities().engine)?;
             state::store(&app.paths, state.as_ref())?;
             guard::update(app)?;
@@ -143,7 +143,7 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
         Task::CatchUp(to, finished) => catch_up(app, to, &finished).await?,
         Task::Install => install(app).await?,
         Task::Start => {
-            // A reboot has removed it.
+            // Set the guard again, because a reboot removes it.
             guard::update(app)?;
             engine.start().await?;
         }
@@ -191,7 +191,7 @@ fn erase(app: &App, engine: EngineKind) -> anyhow::Result<()> {
     app.engines.get(engine).erase()
 }
 
-/// The node joins without a configuration, and gets the cluster's.
+/// Switches a node that missed the end of a switch. It joins without a configuration, and receives the cluster's.
 async fn catch_up(app: &App, to: EngineKind, finished: &Finished) -> anyhow::Result<()> {
     let old = app.engine();
     if old.capabilities().engine != to {

@@ -1,4 +1,4 @@
-//! Everything that is checked before a switch changes anything.
+//! The checks that run before an engine switch changes anything.
 
 use super::node::{self, Facts, Task};
 use super::state::{State, Step};
@@ -15,7 +15,7 @@ use std::time::Duration;
 
 const IDLE_TIME: Duration = Duration::from_secs(120);
 
-/// The state with which the switch begins.
+/// Runs all checks, and returns the initial state of the switch.
 pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced: bool) -> Done<State> {
     let (from, nodes, cib) = (ctx.app.engine().capabilities().engine, ctx.nodes()?, cib::whole(ctx).await?);
     let written = rhapsody_host::text_file::read(&ctx.app.paths.corosync_conf()).unwrap_or_default();
@@ -23,7 +23,7 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
     let migration::Findings { mut obstacles, warnings } = migration::check(Capabilities::of(to), &cib, &conf);
     warnings.into_iter().for_each(|text| ctx.warning(messages::engine_switch_caveat(to, text)));
     obstacles.extend(steps::absent(&cib, &nodes).iter().map(|node| format!("node '{node}' is not online")));
-    // It shows as online, but its stand-in keeps the port that the new engine needs.
+    // A detached node shows as online, but its stand-in holds the port that the new engine needs.
     let detached = node_state::all(&cib)
         .filter(|(_, state)| node_state::attributes(&cib, *state).any(|(name, _)| name == "#away"));
     obstacles.extend(detached.map(|(node, _)| format!("the core of '{node}' is detached; start it first")));
@@ -46,7 +46,7 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
     check_maintenance(ctx, to, cib.clone()).await?;
     check_pending_changes(ctx, to, cib.clone()).await?;
     let planned = steps::planned(ctx, to, migration::without_failures(cib.clone())).await?;
-    steps::refuse_plan(ctx, to, &planned, forced)?;
+    steps::refuse_actions(ctx, to, &planned, forced)?;
     super::booth::check(ctx, to, &cib, forced)?;
     Ok(State {
         serial: 0,
@@ -64,7 +64,8 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
     })
 }
 
-/// Rules and meta attributes can exempt a resource from maintenance mode.
+/// Checks that stopping the engine would touch no resource. Rules and meta attributes can exempt one from maintenance
+/// mode.
 async fn check_maintenance(ctx: &Ctx, to: EngineKind, mut cib: Cib) -> Done {
     migration::set_maintenance(&mut cib, Some("true"));
     let planned =
@@ -73,7 +74,8 @@ async fn check_maintenance(ctx: &Ctx, to: EngineKind, mut cib: Cib) -> Done {
     refuse(ctx, to, touched.map(|action| format!("maintenance mode would not prevent: {action}")).collect())
 }
 
-/// Only the running engine knows the parameters that a resource was started with, and needs them to stop it.
+/// Refuses a switch while a resource runs with outdated parameters. Only the running engine knows those parameters, and
+/// they are needed to stop the resource.
 pub async fn check_pending_changes(ctx: &Ctx, to: EngineKind, cib: Cib) -> Done {
     let planned =
         steps::planned(ctx, ctx.app.engine().capabilities().engine, pending::isolate(cib.clone())).await?;

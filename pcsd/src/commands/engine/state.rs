@@ -1,4 +1,4 @@
-//! How far a switch has come. Every node stores it, so that any of them can continue.
+//! The progress of an engine switch. Every node stores it, so that any of them can continue the switch.
 
 use anyhow::Context;
 use rhapsody_api::{Message, messages};
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Each can be repeated after an interruption.
+/// The steps of a switch. Each can be repeated after an interruption.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Step {
@@ -48,7 +48,7 @@ impl Step {
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct State {
-    /// Of the nodes' copies, the one with the highest number is current.
+    /// Orders the nodes' copies: the one with the highest number is current.
     pub serial: u64,
     pub from: EngineKind,
     pub to: EngineKind,
@@ -58,15 +58,15 @@ pub struct State {
     pub maintenance: Option<String>,
     /// The nodes that start the cluster at boot.
     pub enabled: Vec<String>,
-    /// With its status; empty before the first step.
+    /// The saved CIB, with its status. It is empty before the first step.
     pub cib: String,
-    /// The digests of the configurations that the new engine had from an earlier use. `None`: they are unknown.
+    /// The digests of the configurations that the new engine had from an earlier use, or `None` if unknown.
     #[serde(default)]
     pub leftovers: Option<BTreeSet<String>>,
     /// The nodes that the switch continues without.
     #[serde(default)]
     pub left_out: BTreeSet<String>,
-    /// Those of them that must still be fenced, with the time when they were left out.
+    /// The left-out nodes that must still be fenced, with the time when they were left out.
     #[serde(default)]
     pub to_fence: BTreeMap<String, i64>,
     #[serde(default)]
@@ -84,7 +84,7 @@ pub struct Finished {
 }
 
 impl State {
-    /// The way back from where the switch is now.
+    /// Returns the state that rolls the switch back from its current step.
     pub fn reversed(self) -> State {
         let step = match self.step {
             Step::Freeze => Step::Resume,
@@ -140,7 +140,7 @@ pub fn finish(paths: &Paths, finished: &Finished) -> anyhow::Result<()> {
     store(paths, None)
 }
 
-/// `None`: the switch is finished.
+/// Stores the state, or removes it if `state` is `None` because the switch is finished.
 pub fn store(paths: &Paths, state: Option<&State>) -> anyhow::Result<()> {
     if state.is_some_and(|state| state.step == Step::Freeze) {
         files::remove(&super::last_status::path(paths))?;

@@ -1,4 +1,4 @@
-//! The steps of a switch, on the node that coordinates it.
+//! The steps of an engine switch, as run by the node that received the command.
 
 use super::last_status::LastStatus;
 use super::node::{self, Task, everywhere, participants};
@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 const JOIN_TIME: Duration = Duration::from_secs(180);
 const IDLE: Wait = Wait::For(Duration::from_secs(600));
-/// Attributes with a write delay reach the CIB late.
+/// How long to wait for planned actions to disappear. Attributes with a write delay reach the CIB late.
 const SETTLE_TIME: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(250);
 
@@ -28,7 +28,7 @@ pub async fn take(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
         }
         Step::Stop => stop(ctx, state).await,
         Step::Install => {
-            // Somebody may have started the cluster since an interruption.
+            // The cluster may have been started manually since an interruption.
             if let Ok(running) = ctx.app.engine().snapshot().await {
                 super::booth::check_tickets(ctx, state.to, &parse(ctx, &running.cib)?, forced)?;
             }
@@ -37,7 +37,7 @@ pub async fn take(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
             everywhere(ctx, state, Task::Install).await
         }
         Step::Start => start(ctx, state).await,
-        // A node may have rebooted or been left out since the start.
+        // Run the start again, because a node may have rebooted or been left out since.
         Step::Restore => {
             start(ctx, state).await?;
             restore(ctx, state).await
@@ -45,7 +45,7 @@ pub async fn take(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
         Step::Resume => {
             start(ctx, state).await?;
             super::booth::revoke_expired(ctx, state.began).await?;
-            // The resources of a node that was left out are recovered now.
+            // Planned actions are expected if a node was left out, because its resources must be recovered.
             resume(ctx, state, forced || !state.left_out.is_empty()).await?;
             super::booth::restart(ctx).await
         }
@@ -121,7 +121,7 @@ async fn start(ctx: &Ctx, state: &mut State) -> Done {
 
 async fn restore(ctx: &Ctx, state: &State) -> Done {
     let (engine, mut saved) = (ctx.app.engine(), parse(ctx, &state.cib)?);
-    // A node's transient attributes end with its boot. An old promotion score would promote stale data.
+    // Skip rebooted nodes, since a reboot clears transient attributes. An old promotion score would promote stale data.
     let mut nodes = participants(ctx, state)?;
     let facts = node::on::<node::Facts>(ctx, &nodes, Task::Describe).await?;
     let mut updates = migration::attributes_to_restore(&saved, &cib::whole(ctx).await?);
@@ -131,7 +131,7 @@ async fn restore(ctx: &Ctx, state: &State) -> Done {
     for update in updates {
         engine.set_attribute(update).await.map_err(|error| refused(ctx, &error))?;
     }
-    // What was done to a ticket on the new engine is newer.
+    // Ticket changes on the new engine are newer than the saved ones.
     migration::update_tickets(&mut saved, migration::tickets(&cib::whole(ctx).await?));
     for (ticket, values) in migration::tickets(&saved) {
         engine.set_ticket(ticket, Some(values)).await.map_err(|error| refused(ctx, &error))?;
@@ -150,23 +150,23 @@ async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
         if actions.is_empty() || !state.left_out.is_empty() || Instant::now() >= deadline {
             break (actions, forced);
         }
-        if super::booth::is_cause_of_plan(ctx, state.to, &cib).await? {
+        if super::booth::is_cause_of_actions(ctx, state.to, &cib).await? {
             break (actions, true);
         }
         sleep(4 * POLL).await;
     };
-    refuse_plan(ctx, state.to, &actions, forced)?;
+    refuse_actions(ctx, state.to, &actions, forced)?;
     set_maintenance(ctx, maintenance).await?;
     wait::quietly(ctx, IDLE).await
 }
 
-/// What this engine's own scheduler would do to resources and nodes.
+/// Returns the actions that this engine's own scheduler would take on resources and nodes.
 pub async fn planned(ctx: &Ctx, engine: EngineKind, cib: Cib) -> Done<Vec<String>> {
     let simulation = ctx.app.engines.get(engine).simulate(cib.clone()).await;
     Ok(migration::planned_actions(&cib, &simulation.map_err(|error| refused(ctx, &error))?))
 }
 
-pub fn refuse_plan(ctx: &Ctx, to: EngineKind, actions: &[String], forced: bool) -> Done {
+pub fn refuse_actions(ctx: &Ctx, to: EngineKind, actions: &[String], forced: bool) -> Done {
     if actions.is_empty() {
         return Ok(());
     }

@@ -1,6 +1,6 @@
 //! `stonith test`: checks that each node can be fenced, and by what.
 //!
-//! The members query the devices (`probe`). `verdict` and `risks` evaluate the answers without I/O.
+//! The members query the devices (`probe`). `verdict` and `risks` evaluate the results without I/O.
 
 pub mod probe;
 mod reboot;
@@ -31,14 +31,14 @@ struct Facts {
     members: Vec<String>,
     /// Members that could not be asked to query devices.
     unreachable: Vec<String>,
-    /// With the parameters that they have on this node.
+    /// The fence devices, with the parameters that they have on this node.
     devices: Vec<Device>,
     probes: Vec<DeviceProbe>,
-    /// Of the nodes that have one armed.
+    /// The armed watchdogs, by node.
     watchdogs: BTreeMap<String, sbd::Watchdog>,
-    /// The engine is Corosync and Pacemaker with the sbd daemon.
+    /// True if the engine is Corosync and Pacemaker with the sbd daemon.
     external_daemons: bool,
-    /// Devices are queried even where that cannot be kept apart from their monitor.
+    /// True to query a device even if the query could collide with its monitor.
     is_forced: bool,
 }
 
@@ -83,8 +83,8 @@ impl Facts {
         device.timeout_ms(self.action(), self.options().duration_ms("fencing-timeout"))
     }
 
-    /// Pacemaker has no queue that a query could join. A disk has no session, and a higher `pcmk_action_limit` says that
-    /// the device has several.
+    /// Whether a query cannot disturb the device's monitor. Pacemaker has no queue that a query could join. But an sbd
+    /// disk has no login session, and a `pcmk_action_limit` above 1 means that the device allows several.
     fn may_query(&self, device: &Device) -> bool {
         !self.external_daemons
             || self.is_forced

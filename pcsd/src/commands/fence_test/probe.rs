@@ -19,18 +19,18 @@ use rhapsody_rest::STONITH_TEST_PART;
 use rhapsody_rest::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
 use std::time::{Duration, Instant};
 
-/// No more members are asked about a target once this many have got an answer.
+/// A target is queried from further members only until this many have received a response.
 const ANSWERS_WANTED: usize = 2;
 const CONCURRENT_DEVICES: usize = 8;
-/// For all queries of one member.
+/// The timeout for all queries of one member.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(300);
-/// Begins the reason of a query that says nothing about the device.
+/// The prefix of a failure reason if the query did not run, and so proves nothing about the device.
 pub(super) const NOT_ASKED: &str = "unknown, because ";
-pub(super) const BESIDE_PACEMAKER: &str = "a query could make Pacemaker's monitor of the device fail";
+pub(super) const MAY_DISTURB_MONITOR: &str = "a query could make Pacemaker's monitor of the device fail";
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const REASON_CHARS_MAX: usize = 300;
 
-/// One member after the other, because many devices take one connection at a time.
+/// Runs the queries from one member after the other, because many devices accept one connection at a time.
 pub(super) async fn from_members(ctx: &Ctx, facts: &mut Facts, targets: &[String]) {
     for member in facts.members.clone() {
         let request = request_for(facts, &member, targets);
@@ -74,13 +74,13 @@ pub(super) async fn ask(ctx: &Ctx, member: &str, request: ProbeDevices) -> Optio
     answer.inspect_err(|error| warn_unreachable(ctx, member, STONITH_TEST_PART.name, error)).ok()
 }
 
-/// This node's queries. Agents and parameters come from the CIB, never from the request.
+/// Runs this node's queries. Agents and parameters come from the CIB, never from the request.
 pub async fn part(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     cluster::check_acls(ctx).await?;
     query_devices(ctx, request, 1).await
 }
 
-/// Each query gets the device's timeout divided by `divisor`.
+/// Queries the requested devices. Each query gets the device's timeout divided by `divisor`.
 pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, divisor: u64) -> Done<Probed> {
     let cib = cib::whole(ctx).await?;
     let (here, now) = (cluster_files::own_name(&ctx.app), jiff::Timestamp::now().as_second());
@@ -96,7 +96,7 @@ pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, divisor: u64) -> Do
     Ok(Probed { probes: stream::iter(jobs).buffered(CONCURRENT_DEVICES).concat().await, boot: boot() })
 }
 
-/// A container has its host's boot id, so the start time of init is added.
+/// Identifies this boot. A container has its host's boot id, so the start time of init is added.
 pub fn boot() -> Option<String> {
     let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     Some(format!("{} {}", id.trim(), Process::of(1)?.started))
@@ -106,7 +106,8 @@ struct Prober<'a> {
     app: &'a App,
     device: Device,
     name: AgentName,
-    /// Also an error after a timeout or a refused permit, so that a dead or busy device is waited for only once.
+    /// The agent's metadata. It becomes an error after a timeout or a refused permit, so that a dead or busy device is
+    /// waited for only once.
     agent: Result<Agent, String>,
     default_timeout_ms: u64,
     divisor: u64,
@@ -160,18 +161,18 @@ impl Prober<'_> {
         Ok(if self.query("status", Some(target))?.is_off { ProbeResult::Off } else { ProbeResult::On })
     }
 
-    /// Tries twice, as a fencing does.
+    /// Runs a query with one retry, as real fencing does.
     fn query(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
-        self.query_in_turn(action, target).or_else(|reason| {
+        self.query_with_permit(action, target).or_else(|reason| {
             if self.agent.is_err() {
                 return Err(reason);
             }
             std::thread::sleep(RETRY_PAUSE);
-            self.query_in_turn(action, target)
+            self.query_with_permit(action, target)
         })
     }
 
-    fn query_in_turn(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
+    fn query_with_permit(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
         self.agent.as_ref().map_err(String::clone)?;
         let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms) / self.divisor;
         if self.app.engine().capabilities().external_daemons {
@@ -208,7 +209,7 @@ impl Prober<'_> {
             .map_err(|reason| if reason.ends_with(NOT_RUN) { format!("{NOT_ASKED}{reason}") } else { reason })
     }
 
-    /// One short line without secrets.
+    /// Reduces a failure reason to one short line without secrets.
     fn scrub(&self, reason: String) -> String {
         let local = local_secrets::values(&self.app.paths.local_secrets(), &self.device.id).collect();
         let reason = secrets::scrub(secrets::scrub_given(reason, &self.device.params), &local);

@@ -57,7 +57,7 @@ pub async fn run(
         level.iter().flat_map(|level| &level.devices).filter_map(|used| facts.device(&used.device)).collect();
     let boot = boot_of(ctx, node).await;
     let before = engine.members().await.map_err(|error| error.to_string())?;
-    // The checks may have taken minutes.
+    // Check quorum again, because the earlier checks may have taken minutes.
     let quorum = engine.quorum().await.map_err(|error| error.to_string())?;
     let cancelled = || ctx.reports.is_abandoned().then(|| "the command was cancelled".to_owned());
     if let Some(reason) = refusal(&facts.conf, &quorum, Some(node)).or_else(cancelled) {
@@ -83,7 +83,7 @@ pub async fn run(
         )
     })?;
     tested.rejoined_after_ms = Some((rejoined - began).as_millis() as u64);
-    // A node that learns that it was declared fenced also leaves and rejoins.
+    // Rejoining does not prove a reboot: a node that learns that it was declared fenced also leaves and rejoins.
     let cuts_power = devices.iter().any(|device| !device.unfences);
     if cuts_power && boot.is_some() && boot == boot_of(ctx, node).await {
         tested.can_be_fenced = false;

@@ -60,7 +60,7 @@ pub fn ignores_quorum(facts: &Facts) -> bool {
     facts.options().choice("no-quorum-policy") == "ignore"
 }
 
-/// A wait that the agent makes by itself.
+/// Returns a delay that the agent applies itself, from the parameter `name`.
 fn wait_ms(device: &Device, name: &str) -> u64 {
     device.param(name).and_then(duration::parse_ms).unwrap_or(0)
 }
@@ -82,7 +82,7 @@ pub fn too_short(facts: &Facts, device: &Device, needed_ms: u64) -> String {
     )
 }
 
-/// Whether both sides of a split can fence each other at the same time.
+/// Returns a warning if both sides of a split can fence each other at the same time.
 pub fn race(facts: &Facts) -> Option<String> {
     if !facts.options().fencing_enabled() {
         return None;

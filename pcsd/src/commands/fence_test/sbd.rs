@@ -1,4 +1,4 @@
-//! Fencing by a watchdog or a shared disk. Its agents always report success, so the target is what must be checked.
+//! Tests of fencing by a watchdog or a shared disk. These agents always report success, so the test checks the target.
 
 use super::{Facts, risks};
 use crate::commands::{self, Ctx, Done};
@@ -25,7 +25,8 @@ pub fn is_watchdog(device: &Device) -> bool {
     device.agent == sbd::WATCHDOG_AGENT
 }
 
-/// `None` for another kind of device. Empty if the agent takes them from sbd's configuration.
+/// Returns the disks of an sbd device, or `None` for another kind. The list is empty if the agent reads them from sbd's
+/// configuration.
 fn disks_of(device: &Device) -> Option<Vec<String>> {
     let params = device.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     Some(sbd::Device::new(&device.id, &device.agent, params)?.disks)
@@ -36,7 +37,7 @@ pub fn attribute<'a>(facts: &'a Facts, node: &str, name: &str) -> Option<&'a str
     node_state::attributes(&facts.cib, state).find(|(key, _)| *key == name).map(|(_, value)| value)
 }
 
-/// What the nodes have announced, or else the configuration of their running sbd daemons.
+/// Collects the watchdogs that the nodes have announced, or else the configuration of their running sbd daemons.
 pub async fn watchdogs(ctx: &Ctx, facts: &Facts) -> Done<BTreeMap<String, Watchdog>> {
     let announced = |node: &String| {
         let paths = |name| sysconfig::disks(attribute(facts, node, name).unwrap_or_default());
@@ -112,7 +113,7 @@ pub fn check_wait(facts: &Facts, node: &str) -> Result<String, String> {
     ))
 }
 
-/// Passes for a device that is not sbd's.
+/// Checks that the node reads the disks and the slot that an sbd device writes. Other devices pass.
 pub fn check_disk(facts: &Facts, device: &Device, node: &str) -> Result<(), String> {
     let Some(written) = disks_of(device) else { return Ok(()) };
     let Watchdog { armed, disks } = watchdog_of(facts, node)?;

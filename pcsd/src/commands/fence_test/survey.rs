@@ -11,7 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 /// Fencing is several requests, so a device that needs a third of its timeout for one would not finish.
 const TIMEOUT_DIVISOR: u64 = 3;
-/// For all members together. Those that are not asked by then give no evidence.
+/// The time for all members together. Members that are not asked by then give no evidence.
 const SURVEY_TIME: Duration = Duration::from_secs(70);
 /// The power is off after this many requests.
 const REQUESTS_UNTIL_OFF: u64 = 2;
@@ -20,7 +20,8 @@ pub async fn query(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     probe::query_devices(ctx, request, TIMEOUT_DIVISOR).await
 }
 
-/// Adds the devices to the evidence. One member asks after the other, and those whose pcsd is silent are left out.
+/// Adds the devices' results to the evidence. Members query one after the other, and those whose pcsd does not respond
+/// are skipped.
 pub async fn run(ctx: &Ctx, evidence: &mut Evidence) -> Done {
     let mut facts = read_cluster(ctx).await?;
     if !facts.options().fencing_enabled() {
@@ -46,7 +47,7 @@ pub async fn run(ctx: &Ctx, evidence: &mut Evidence) -> Done {
     }
     let skipped = facts.devices.iter().filter(|device| !sbd::is_watchdog(device) && !facts.may_query(device));
     let mut unknown: Vec<_> =
-        skipped.map(|device| (device.id.clone(), probe::BESIDE_PACEMAKER.to_owned())).collect();
+        skipped.map(|device| (device.id.clone(), probe::MAY_DISTURB_MONITOR.to_owned())).collect();
     facts.probes.retain(|probe| {
         let ProbeResult::Failed(reason) = &probe.result else { return true };
         let Some(why) = reason.strip_prefix(probe::NOT_ASKED) else { return true };

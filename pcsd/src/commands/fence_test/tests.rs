@@ -1,3 +1,5 @@
+//! Tests of the verdicts and warnings of `stonith test`, on a simulated two-node cluster.
+
 use super::*;
 use rhapsody_api::core::{Quorum, QuorumMember};
 use rhapsody_rest::fencing::ProbeResult::{self, Failed, NotListed, Off, On, Reachable};
@@ -9,7 +11,7 @@ fn pairs(text: &str) -> String {
 }
 
 /// Two nodes and the device `f`, which takes 300 ms to answer each query with `result`.
-fn pair(device: &str, properties: &str, sections: &str, result: ProbeResult) -> Facts {
+fn two_nodes(device: &str, properties: &str, sections: &str, result: ProbeResult) -> Facts {
     let cib = format!(
         "<cib><configuration><crm_config><cluster_property_set id='o'>{}</cluster_property_set></crm_config>\
          <resources><primitive id='f' class='stonith' type='{}'><instance_attributes id='i'>{}\
@@ -62,17 +64,17 @@ fn check(facts: &Facts, can_be_fenced: bool, detail: &str) {
 
 #[test]
 fn a_device_must_report_the_right_machine_from_another_node() {
-    check(&pair("x pcmk_host_map=n1:1;n2:2", "", "", On), true, "'2' is on, asked from n1 (");
-    check(&pair("x", "", "", Reachable), true, "no status");
-    check(&pair("x", "", "", Off), false, "although n2 is running");
-    check(&pair("x", "", "", NotListed), false, "does not list n2");
-    check(&pair("x", "", "", Failed("no route".into())), false, "from n1: no route");
-    check(&pair("x", "stonith-enabled=false", "", On), false, "is on");
-    check(&pair("x pcmk_host_list=n1", "", "", On), false, "[]");
-    check(&pair("x pcmk_host_map=n1:1;n2:1", "", "", On), false, "wrong machine");
-    check(&pair("x pcmk_host_list=n1,n2 plug=1", "", "", On), false, "wrong machine");
+    check(&two_nodes("x pcmk_host_map=n1:1;n2:2", "", "", On), true, "'2' is on, asked from n1 (");
+    check(&two_nodes("x", "", "", Reachable), true, "no status");
+    check(&two_nodes("x", "", "", Off), false, "although n2 is running");
+    check(&two_nodes("x", "", "", NotListed), false, "does not list n2");
+    check(&two_nodes("x", "", "", Failed("no route".into())), false, "from n1: no route");
+    check(&two_nodes("x", "stonith-enabled=false", "", On), false, "is on");
+    check(&two_nodes("x pcmk_host_list=n1", "", "", On), false, "[]");
+    check(&two_nodes("x pcmk_host_map=n1:1;n2:1", "", "", On), false, "wrong machine");
+    check(&two_nodes("x pcmk_host_list=n1,n2 plug=1", "", "", On), false, "wrong machine");
     let ban = "<constraints><rsc_location rsc='f' node='n1' score='-INFINITY'/></constraints>";
-    check(&pair("x", "", ban, On), false, "no other online node");
+    check(&two_nodes("x", "", ban, On), false, "no other online node");
 }
 
 #[test]
@@ -82,7 +84,7 @@ fn one_level_with_all_of_its_devices_is_needed() {
             "<fencing-topology><fencing-level target='n2' index='1' devices='f,gone'/>\
              <fencing-level target='n2' index='2' devices='{second}'/></fencing-topology>"
         );
-        check(&pair("x", "", &levels, On), works, "does not exist");
+        check(&two_nodes("x", "", &levels, On), works, "does not exist");
     }
 }
 
@@ -93,14 +95,14 @@ fn a_watchdog_or_disk_counts_only_if_the_target_uses_it() {
         let disks = disks.iter().map(|disk| (*disk).into()).collect();
         facts.watchdogs.insert("n2".into(), sbd::Watchdog { armed, disks });
     };
-    let mut facts = pair("x pcmk_host_list=n1", "stonith-watchdog-timeout=20", "", On);
+    let mut facts = two_nodes("x pcmk_host_list=n1", "stonith-watchdog-timeout=20", "", On);
     check(&facts, false, "no armed watchdog");
     arm(&mut facts, &[], "n2");
     check(&facts, false, "two_node");
     facts.conf = conf("auto_tie_breaker");
     check(&facts, true, "wait 20.0 s");
 
-    let mut facts = pair("fence_sbd devices=/dev/a", "", "", On);
+    let mut facts = two_nodes("fence_sbd devices=/dev/a", "", "", On);
     for (disk, slot, works, detail) in [
         ("/dev/b", "n2", false, "does not read"),
         ("/dev/a", "b", false, "slot 'b'"),
@@ -122,7 +124,7 @@ fn races_and_short_timeouts_are_warned_of() {
         ("x pcmk_reboot_timeout=1s", false, Some("pcmk_reboot_timeout=4s")),
         ("x power_wait=60", false, Some("its timeout is 60 s")),
     ] {
-        let facts = Facts { external_daemons, ..pair(device, "", "", On) };
+        let facts = Facts { external_daemons, ..two_nodes(device, "", "", On) };
         let found = risks::all(&facts, &quorum(1), &[verdict::of_node(&facts, "n2")]);
         assert_eq!(found.len(), want.iter().len(), "{device}: {found:?}");
         assert!(want.is_none_or(|text| found[0].message.contains(text)), "{device}: {found:?}");

@@ -1,4 +1,4 @@
-//! Decides from the configuration and the devices' answers whether a node can be fenced.
+//! Decides from the configuration and the devices' responses whether a node can be fenced.
 
 use super::{Facts, sbd};
 use rhapsody_fencing::agents::Agent;
@@ -46,7 +46,10 @@ fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
         ));
     }
     if !facts.may_query(device) {
-        return Err(format!("unknown: {}; --force queries it all the same", super::probe::BESIDE_PACEMAKER));
+        return Err(format!(
+            "unknown: {}; --force queries it all the same",
+            super::probe::MAY_DISTURB_MONITOR
+        ));
     }
     let (good, bad): (Vec<_>, Vec<_>) =
         facts.probes_of(id, node).partition(|probe| problem(facts, probe).is_none());
@@ -66,7 +69,7 @@ fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
     Ok(format!("'{port}' {state}, asked from {from} ({}, {} ms)", device.agent, slowest.elapsed_ms))
 }
 
-/// The name under which the agent is given the node.
+/// The name by which the agent identifies the node.
 pub fn port(device: &Device, node: &str) -> String {
     let params = device.call("status", Some(node), &Agent::default());
     params.get("plug").or(params.get("port")).cloned().unwrap_or_else(|| device.port(node))

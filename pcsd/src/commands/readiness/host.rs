@@ -31,7 +31,7 @@ pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvide
         let is_external = app.engine().capabilities().external_daemons;
         let armed = Announcement { timeout_s, disks: disks.len(), slot: slot.unwrap_or(here) };
         evidence.watchdog = is_daemon.then(|| armed.to_string());
-        // The daemon learns of quorum only from Pacemaker.
+        // The sbd daemon learns of quorum only from Pacemaker.
         evidence.needs_sbd_disks = !trusts_quorum || (is_daemon && !is_external);
         evidence.sbd_disks = disks;
     }
@@ -44,7 +44,7 @@ pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvide
     }
 }
 
-/// What `systemctl show` prints for each resource that is a unit.
+/// Returns the output of `systemctl show` for each resource that is a systemd unit.
 async fn units<'a>(app: &App, candidates: &'a [Candidate]) -> Vec<(&'a Candidate, String)> {
     let units: Vec<&Candidate> =
         candidates.iter().filter(|candidate| candidate.agent.class == "systemd").collect();
@@ -107,7 +107,7 @@ async fn unresolvable(here: &str, conf: Option<&Conf>) -> Vec<Finding> {
     join_all(lookups).await.into_iter().flatten().collect()
 }
 
-/// A lookup that takes too long proves nothing.
+/// Returns a finding if the name does not resolve. A lookup that times out proves nothing, and gives none.
 async fn look_up(here: &str, name: String) -> Option<Finding> {
     let found = tokio::time::timeout(ANSWER_TIME, tokio::net::lookup_host((name.clone(), 0))).await;
     found.is_ok_and(|found| found.is_err()).then(|| {
@@ -116,7 +116,7 @@ async fn look_up(here: &str, name: String) -> Option<Finding> {
     })
 }
 
-/// The free bytes of a file system that has next to none.
+/// Returns the free bytes of a file system if it is nearly full.
 pub(super) fn free_if_full(disk: &rustix::fs::StatVfs) -> Option<u64> {
     let free = disk.f_bavail.saturating_mul(disk.f_frsize);
     (free < FREE_BYTES_MIN && disk.f_bavail < disk.f_blocks / 10).then_some(free)

@@ -1,4 +1,4 @@
-//! `cluster check`, and the same answer for the status, the API, the console and previews.
+//! `cluster check`, and its cached result for the status, the API, the console and previews.
 
 pub mod host;
 pub mod monitor;
@@ -25,21 +25,21 @@ use std::time::{Duration, Instant};
 
 /// Up to this size of the CIB, a prediction takes so little time that a status or a page can wait for it.
 const SMALL_CIB_BYTES: usize = 256 << 10;
-/// Rules and failure timeouts change the answer without a change of the CIB.
+/// How long a result is cached. Rules and failure timeouts can change it without a change of the CIB.
 const ANSWER_AGE_MAX: Duration = Duration::from_secs(60);
 /// Older results of probes are dropped. They are renewed much sooner while the cluster runs.
 const EVIDENCE_AGE_MAX_S: i64 = 3600;
 
 #[derive(Default)]
 pub struct Cache {
-    kept: Mutex<Kept>,
-    /// One predicts; the others wait for its result.
+    cached: Mutex<Cached>,
+    /// Lets one request compute the prediction while the others wait for its result.
     predicting: tokio::sync::Mutex<()>,
     probing: tokio::sync::Mutex<()>,
 }
 
 #[derive(Default)]
-struct Kept {
+struct Cached {
     answer: Option<Answer>,
     evidence: Option<Evidence>,
     alike: spares::Alike,
@@ -59,22 +59,24 @@ struct Answer {
 }
 
 impl Cache {
-    fn kept(&self) -> MutexGuard<'_, Kept> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    fn cached(&self) -> MutexGuard<'_, Cached> {
+        self.cached.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn find(&self, key: Option<VersionKey>, scope: Scope, age_max: Duration) -> Option<Arc<Readiness>> {
-        let kept = self.kept();
-        let answer =
-            kept.answer.as_ref().filter(|answer| answer.scope >= scope && answer.made.elapsed() < age_max)?;
-        (key.is_some() && answer.key == key && answer.generation == kept.generation)
+        let cached = self.cached();
+        let answer = cached
+            .answer
+            .as_ref()
+            .filter(|answer| answer.scope >= scope && answer.made.elapsed() < age_max)?;
+        (key.is_some() && answer.key == key && answer.generation == cached.generation)
             .then(|| answer.readiness.clone())
     }
 
     fn set_evidence(&self, evidence: Evidence, alike: spares::Alike) {
-        let mut kept = self.kept();
-        (kept.evidence, kept.alike) = (Some(evidence), alike);
-        kept.generation += 1;
+        let mut cached = self.cached();
+        (cached.evidence, cached.alike) = (Some(evidence), alike);
+        cached.generation += 1;
     }
 }
 
@@ -84,9 +86,9 @@ async fn site(app: &App) -> Site {
         Site::new(rhapsody_host::unix_seconds() as i64, conf.as_ref().and_then(|it| it.as_ref().ok()));
     site.conf_errors.extend(conf.and_then(Result::err).map(|error| format!("this corosync.conf: {error}")));
     site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
-    let kept = app.readiness.kept();
-    let evidence = kept.evidence.clone();
-    site.alike = kept.alike.clone();
+    let cached = app.readiness.cached();
+    let evidence = cached.evidence.clone();
+    site.alike = cached.alike.clone();
     site.evidence =
         evidence.filter(|evidence| site.now.saturating_sub(evidence.taken_at) < EVIDENCE_AGE_MAX_S);
     site
@@ -97,7 +99,7 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
     tokio::task::spawn_blocking(work).await.map_err(failed)
 }
 
-/// The answer for the cluster as it is now. `None` if the CIB is larger than `bytes_max`.
+/// Returns the readiness of the cluster's current state, or `None` if the CIB is larger than `bytes_max`.
 async fn predict(app: &App, scope: Scope, bytes_max: usize) -> Result<Option<Arc<Readiness>>, EngineError> {
     let cache = &app.readiness;
     if let Some(found) = cache.find(app.engine().version().await?, scope, ANSWER_AGE_MAX) {
@@ -111,27 +113,29 @@ async fn predict(app: &App, scope: Scope, bytes_max: usize) -> Result<Option<Arc
     if let Some(found) = cache.find(snapshot.key, scope, ANSWER_AGE_MAX) {
         return Ok(Some(found));
     }
-    let (generation, is_small) = (cache.kept().generation, snapshot.cib.len() <= SMALL_CIB_BYTES);
+    let (generation, is_small) = (cache.cached().generation, snapshot.cib.len() <= SMALL_CIB_BYTES);
     let site = site(app).await;
     let work = move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::check(&cib, &site, scope));
     let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
     let readiness = Arc::new(blocking(work).await?.map_err(unreadable)?);
     let (key, made) = (snapshot.key, Instant::now());
-    cache.kept().answer =
+    cache.cached().answer =
         Some(Answer { key, generation, scope, made, is_small, readiness: readiness.clone() });
     Ok(Some(readiness))
 }
 
-/// Without a long wait: of a large cluster, the last answer, which the monitor renews when the cluster is quiet.
+/// Returns the readiness without a long wait. For a large cluster it is the last result, which the monitor renews when
+/// the cluster is quiet.
 pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Readiness>> {
-    let last = app.readiness.kept().answer.clone().filter(|answer| !answer.is_small);
+    let last = app.readiness.cached().answer.clone().filter(|answer| !answer.is_small);
     match last {
         Some(answer) => Some(answer.readiness),
         None => predict(app, scope, SMALL_CIB_BYTES).await.ok().flatten(),
     }
 }
 
-/// The loss of a cluster's only node is no news, and a partition without quorum has its own warning.
+/// Returns the status's warning about readiness. A single node gets none, since it obviously cannot fail over, and a
+/// partition without quorum has its own warning.
 pub async fn status_warning(app: &App) -> Option<Warning> {
     if crate::cluster_files::node_names(app).len() < 2 {
         return None;
@@ -145,14 +149,14 @@ pub async fn status_warning(app: &App) -> Option<Warning> {
     Some(Warning { code, text: format!("{text}: see 'rhapsody cluster check'") })
 }
 
-/// `None` if the status shows it by itself.
+/// Returns the first unacknowledged error, or `None` if the status already shows that error.
 fn first_problem(readiness: &Readiness) -> Option<String> {
     let first = readiness.findings.iter().find(|finding| finding.error && finding.acknowledged.is_none())?;
     (!["no-quorum", "no-fence-device", "fencing-blocked"].contains(&first.id.as_str()))
         .then(|| first.text.clone())
 }
 
-/// The answer names resources and constraints, so it needs a user who sees all of them.
+/// Requires that the user may see the whole CIB, because the result names resources and constraints.
 async fn require_whole_view(ctx: &Ctx) -> Done {
     if ctx.user.is_superuser() {
         return Ok(());

@@ -1,4 +1,5 @@
-//! Keeps the answer current. It works only while the CIB is quiet, so that it never competes with a failover.
+//! Keeps the result of `cluster check` current. It works only while the CIB is quiet, so that it never competes with a
+//! failover.
 
 use super::resources::Depth;
 use super::{predict, probes};
@@ -11,10 +12,10 @@ use std::time::{Duration, Instant};
 
 /// The CIB must have been unchanged for this long.
 const QUIET: Duration = Duration::from_secs(5);
-/// After a prediction it rests this many times as long.
+/// After a prediction, the monitor pauses for this many times its duration.
 const REST_FACTOR: u32 = 50;
 const PROBE_INTERVAL: Duration = Duration::from_secs(15 * 60);
-/// Until the first probes, and while the last ones have found something, so that a repair shows soon.
+/// The interval until the first probes and while the last ones found a problem, so that a repair shows soon.
 const PROBE_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(2 * 60);
 
 pub async fn run(app: Arc<App>) {
@@ -23,15 +24,15 @@ pub async fn run(app: Arc<App>) {
     loop {
         tokio::time::sleep(QUIET).await;
         let Ok(now) = app.engine().version().await else {
-            app.readiness.kept().answer = None;
+            app.readiness.cached().answer = None;
             continue;
         };
         if std::mem::replace(&mut key, now) != now {
             continue;
         }
         let (has_problems, latest) = {
-            let kept = app.readiness.kept();
-            (kept.evidence.as_ref().is_none_or(has_problems), kept.generation)
+            let cached = app.readiness.cached();
+            (cached.evidence.as_ref().is_none_or(has_problems), cached.generation)
         };
         if std::mem::replace(&mut generation, latest) != latest {
             probed = Instant::now();
@@ -58,7 +59,8 @@ pub async fn run(app: Arc<App>) {
     }
 }
 
-/// A device's problem does not count, because more failed logins could lock its account.
+/// Whether to use the shorter interval. A fence device's problem does not count, because more failed logins could lock
+/// its account.
 fn has_problems(evidence: &Evidence) -> bool {
     let is_missing = |problem: &ResourceProblem| matches!(problem, ResourceProblem::Missing { .. });
     evidence.nodes.values().any(|node| {
@@ -68,7 +70,8 @@ fn has_problems(evidence: &Evidence) -> bool {
     })
 }
 
-/// The DC probes for all. In maintenance mode the nodes and devices are the administrator's.
+/// Whether this node should probe. Only the DC does, and not in maintenance mode, when the administrator may be working
+/// on nodes and devices.
 async fn may_probe(app: &App) -> bool {
     let Ok(snapshot) = app.engine().snapshot().await else { return false };
     let (here, now) = (crate::cluster_files::own_name(app), rhapsody_host::unix_seconds() as i64);

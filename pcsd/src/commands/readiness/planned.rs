@@ -5,7 +5,7 @@ use crate::app::App;
 use crate::commands::{Ctx, Done, cluster};
 use rhapsody_readiness::{Candidate, Finding, Site, warning};
 
-/// These commands act on the whole cluster, and their messages name any resource.
+/// Requires an unrestricted user, because these commands act on the whole cluster and may name any resource.
 pub async fn authorize(ctx: &Ctx) -> Done {
     cluster::check_acls(ctx).await?;
     super::require_whole_view(ctx).await
@@ -15,7 +15,7 @@ pub async fn site(ctx: &Ctx) -> Site {
     super::site(&ctx.app).await
 }
 
-/// Only with the probes that read. If they fail, the last results count.
+/// Renews the evidence with the read-only probes. If they fail, the last results stay in use.
 pub async fn probe(ctx: &Ctx) {
     if let Err(error) = super::probes::renew(&ctx.app, Depth::Read).await {
         tracing::warn!("cannot probe the nodes: {error}");
@@ -26,7 +26,8 @@ pub fn unit_name(candidate: &Candidate) -> String {
     super::host::unit_name(candidate)
 }
 
-/// PAF keeps its promotion scores in the configuration, and only a monitor of the new primary lowers the old one's.
+/// Warns about PAF resources if the cluster starts at boot. PAF stores its promotion scores in the configuration, and
+/// only a monitor of the new primary lowers the old primary's score.
 pub(super) fn old_promotion_scores(app: &App, candidates: &[Candidate]) -> Vec<Finding> {
     let finding = |Candidate { id, .. }: &Candidate| {
         warning(

@@ -1,4 +1,4 @@
-//! What dry runs say about the failures that the cluster survives.
+//! The warnings and actions that dry runs derive from the failure predictions.
 
 use super::{blocking, regressions, require_whole_view, site};
 use crate::commands::preview::Scenario;
@@ -8,15 +8,15 @@ use rhapsody_cib::Cib;
 use rhapsody_readiness::{PredictedFailure, text};
 use rhapsody_rest::cluster::Where;
 
-/// A user whom ACLs restrict gets the preview without these parts.
-async fn may_know(ctx: &Ctx) -> bool {
+/// Whether the user may see the whole CIB. Other users get the preview without these parts.
+async fn may_see_all(ctx: &Ctx) -> bool {
     let silent = Ctx::new(ctx.app.clone(), ctx.user.clone(), ctx.options.clone(), Sink::default());
     require_whole_view(&silent).await.is_ok()
 }
 
 /// Warns of each failure that loses a service only after the change.
 pub async fn warn_of_change(ctx: &Ctx, before: &Cib, after: &Cib) {
-    if may_know(ctx).await {
+    if may_see_all(ctx).await {
         for sentence in regressions(&ctx.app, before.clone(), after.clone()).await {
             ctx.warning(messages::service_at_risk(format!("After this change: {sentence}")));
         }
@@ -43,7 +43,7 @@ fn warn_of_losses(ctx: &Ctx, failure: &PredictedFailure) {
     }
 }
 
-/// In the words of the transition summary.
+/// Lists the predicted actions, worded like the transition summary.
 fn actions(failure: &PredictedFailure, verb: &str, nodes: &[String]) -> Vec<String> {
     let named = nodes.iter().map(|node| format!("{verb} {node}"));
     let reset = failure.down.iter().filter(|node| !nodes.contains(node)).map(|node| format!("Reset {node}"));
@@ -59,8 +59,8 @@ fn actions(failure: &PredictedFailure, verb: &str, nodes: &[String]) -> Vec<Stri
     named.chain(reset).chain(lost).chain(recovered).collect()
 }
 
-/// Warns of what the fencing would cost. Returns the actions where the scheduler alone would be wrong, because
-/// quorum ends or is missing.
+/// Warns of the services that the fencing would lose. Returns the actions where the scheduler alone would be wrong,
+/// because quorum ends or is missing.
 pub async fn of_fencing(ctx: &Ctx, node: &str) -> Option<Vec<String>> {
     let nodes = [node.to_owned()];
     let (mut failure, was_quorate) = predict(ctx, "node", &nodes).await?;
@@ -71,7 +71,7 @@ pub async fn of_fencing(ctx: &Ctx, node: &str) -> Option<Vec<String>> {
         ctx.warning(messages::service_at_risk(text));
         return Some(vec![format!("Fence {node}")]);
     }
-    if !may_know(ctx).await {
+    if !may_see_all(ctx).await {
         failure.causes.retain(|cause| cause.code == "quorum");
     }
     warn_of_losses(ctx, &failure);
@@ -91,7 +91,8 @@ pub async fn of_stop(ctx: &Ctx, old: &Cib, params: Where) -> Done<Scenario> {
     Ok(Scenario { actions: Some(actions(&failure, "Shutdown", &nodes)), ..Scenario::of(old.clone()) })
 }
 
-/// The count of votes on this node does not show that another node lacks the witness.
+/// Warns if a stop would lose quorum in a cluster with a quorum device. This node's vote count does not show whether
+/// another node lacks the device's vote.
 pub async fn warn_of_stop(ctx: &Ctx, nodes: &[String]) {
     let site = site(&ctx.app).await;
     if site.corosync.is_some_and(|conf| conf.quorum.device.is_some())

@@ -1,4 +1,4 @@
-//! Collects the probes of all members, and gives each of them the result.
+//! Collects the probe results of all members, and sends the combined evidence to each of them.
 
 use super::resources::Depth;
 use super::{blocking, host, replication, resources, spares};
@@ -19,7 +19,7 @@ use rhapsody_rest::{
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Longer than a node's own limit for its probes.
+/// The timeout for a node's response. It is longer than the node's own limit for its probes.
 const NODE_TIME: Duration = Duration::from_secs(40);
 const SHARE_TIME: Duration = Duration::from_secs(5);
 
@@ -54,7 +54,7 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let results = Document::new(serde_json::json!([evidence, alike]));
     let answers =
         peers::call_all(app, &reached, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIME).await;
-    // The pcsd of 0.2.0 takes only the evidence.
+    // The pcsd of 0.2.0 accepts only the evidence.
     let older: Vec<String> =
         answers.into_iter().filter(|(_, it)| it.is_err()).map(|(node, _)| node).collect();
     let share = Share { evidence };
@@ -71,7 +71,7 @@ pub async fn read_node(ctx: &Ctx, _: Nothing) -> Done<NodeEvidence> {
     probe_node(ctx, Depth::Read).await
 }
 
-/// Agents and parameters come from the CIB, never from the request.
+/// Runs this node's probes. Agents and parameters come from the CIB, never from the request.
 async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeEvidence> {
     let (cib, app) = (cib::whole(ctx).await?, ctx.app.clone());
     let (here, now) = (cluster_files::own_name(&app), rhapsody_host::unix_seconds() as i64);
@@ -93,7 +93,7 @@ pub async fn of_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     survey::query(ctx, request).await
 }
 
-/// From the pcsd of 0.2.0, which compares no spares.
+/// Receives evidence from a pcsd of 0.2.0, which does not compare spares.
 pub async fn receive(ctx: &Ctx, Share { mut evidence }: Share) -> Done {
     if let Ok(cib) = cib::whole(ctx).await {
         let layout = blocking(move || Layout::new(&cib, rhapsody_host::unix_seconds() as i64)).await;
@@ -111,7 +111,7 @@ pub async fn receive_results(ctx: &Ctx, results: Document) -> Done {
 }
 
 fn keep(ctx: &Ctx, evidence: Evidence, alike: spares::Alike) {
-    // By this node's clock, which decides when it is too old.
+    // Use this node's clock, because the evidence expires by it.
     let taken_at = rhapsody_host::unix_seconds() as i64;
     ctx.app.readiness.set_evidence(Evidence { taken_at, ..evidence }, alike);
 }

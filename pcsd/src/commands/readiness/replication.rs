@@ -1,7 +1,7 @@
 //! Asks each MySQL or MariaDB replica on this node whether it still follows its primary.
 //!
-//! Their agents look only in a monitor with `OCF_CHECK_LEVEL`, which few clusters have. That monitor also restarts the
-//! replication and changes scores, so the check cannot run it.
+//! Their agents check this only in a monitor with `OCF_CHECK_LEVEL`, which few clusters have. That monitor also
+//! restarts the replication and changes scores, so the check cannot run it.
 
 use crate::app::App;
 use futures_util::future::join_all;
@@ -25,7 +25,7 @@ pub async fn probe(app: &App, here: &str, layout: &Layout, candidates: &[Candida
     join_all(replicas.map(ask)).await.into_iter().flatten().collect()
 }
 
-/// With the agent's client, socket and account, and with its defaults for them.
+/// Queries the replica's status with the agent's client, socket and account, and the agent's defaults for them.
 async fn status(app: &App, replica: &Candidate) -> Option<String> {
     let mut parameters: BTreeMap<String, String> = replica.parameters.iter().cloned().collect();
     local_secrets::resolve(&super::resources::surroundings(app).secrets, &replica.id, &mut parameters)
@@ -39,7 +39,8 @@ async fn status(app: &App, replica: &Candidate) -> Option<String> {
             .arg(format!("--user={}", parameter("replication_user", "root")))
             .env("MYSQL_PWD", parameter("replication_passwd", ""));
         let output = tool::run(&mut command, "", QUERY_TIME).await.ok()?;
-        // Any error but that of the syntax would repeat, and failed logins can lock the account.
+        // Try the other query only after a syntax error. Other errors would repeat, and failed logins can lock the
+        // account.
         if !output.stderr.contains("ERROR 1064") {
             return output.success().ok();
         }
@@ -47,7 +48,7 @@ async fn status(app: &App, replica: &Candidate) -> Option<String> {
     None
 }
 
-/// Only the numbers of errors leave the node, because their texts quote the data.
+/// Evaluates the status. Only error numbers leave the node, because error texts quote the data.
 fn judge(id: &str, node: &str, status: &str) -> Option<Finding> {
     let fields = || status.lines().filter_map(|line| line.trim().split_once(": "));
     let field = |ending: &str| fields().find(|(name, _)| name.ends_with(ending)).map(|(_, value)| value);

@@ -1,6 +1,6 @@
-//! Finds out whether each resource could start on this node. The only action that an agent gets is `validate-all`.
+//! Finds out whether each resource could start on this node. The only agent action that it runs is `validate-all`.
 //!
-//! That action may write, so it runs only when an administrator asks, and only with a permit of the core.
+//! That action may write, so it runs only at an administrator's request, and only with a permit from the core.
 
 use crate::app::App;
 use rhapsody_agents_catalog::{AgentName, Agents};
@@ -26,12 +26,12 @@ const PROBES_TIME: Duration = Duration::from_secs(15);
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const REASON_CHARS_MAX: usize = 200;
 const LINES_SEARCHED_MAX: usize = 50;
-/// How often a validation is begun, if the resource's own operations keep ending it.
+/// The most attempts at a validation, which the resource's own operations can interrupt.
 const TRIES: usize = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Depth {
-    /// No agent is called. The last validation of each resource stands while its definition does.
+    /// Calls no agent. The last validation of each resource is reused while its definition is unchanged.
     Read,
     Validate,
 }
@@ -55,7 +55,7 @@ pub fn probe(
     moving_paths: &[String],
     depth: Depth,
 ) -> NodeEvidence {
-    app.readiness.kept().validations.retain(|id, _| candidates.iter().any(|candidate| candidate.id == *id));
+    app.readiness.cached().validations.retain(|id, _| candidates.iter().any(|candidate| candidate.id == *id));
     let prober =
         Prober { app, here, moving_paths, depth, surroundings: surroundings(app), began: Instant::now() };
     let next = AtomicUsize::new(0);
@@ -80,7 +80,7 @@ pub fn probe(
     NodeEvidence { resources, files, ..NodeEvidence::default() }
 }
 
-/// Empty for a missing file, and `None` for anything but a small regular one.
+/// Returns a file's SHA-256, an empty string for a missing file, and `None` for anything but a small regular file.
 fn digest(path: &str) -> Option<String> {
     match std::fs::symlink_metadata(path) {
         Err(error) => (error.kind() == ErrorKind::NotFound).then(String::new),
@@ -91,8 +91,8 @@ fn digest(path: &str) -> Option<String> {
     }
 }
 
-/// The line about an address or a path that moves along with the service. An agent's last word often hides that cause.
-fn about_what_moves(stderr: &str, moving_paths: &[String]) -> Option<String> {
+/// Finds the line about an address or a path that moves with the service. An agent's last line often hides that cause.
+fn line_about_moving_part(stderr: &str, moving_paths: &[String]) -> Option<String> {
     let moves = |path: &Path| moving_paths.iter().any(|moving| path.starts_with(moving));
     let link_into = |path: &str| {
         Path::new(path).ancestors().filter_map(|it| std::fs::read_link(it).ok()).find(|target| moves(target))
@@ -104,7 +104,7 @@ fn about_what_moves(stderr: &str, moving_paths: &[String]) -> Option<String> {
         }
         let path = paths_in(line)
             .find_map(|it| moves(Path::new(it)).then(|| it.into()).or_else(|| link_into(it)))?;
-        // The reason is cut, and the path must stay in it.
+        // The reason is truncated later, so put the path first unless it is sure to survive.
         let (path, is_short) = (path.to_str()?, line.len() <= REASON_CHARS_MAX);
         Some(if is_short && line.contains(path) { line.to_owned() } else { format!("{path}: {line}") })
     })
@@ -150,7 +150,7 @@ impl Prober<'_> {
         }
         let definition = rhapsody_cib::digest::md5_hex(format!("{agent} {parameters:?}").as_bytes());
         if self.depth == Depth::Read {
-            let last = self.app.readiness.kept().validations.get(id).cloned();
+            let last = self.app.readiness.cached().validations.get(id).cloned();
             let last = last.filter(|(validated, _)| *validated == definition);
             return last.map_or_else(
                 || unknown("it is not validated yet; run 'rhapsody cluster check'"),
@@ -171,7 +171,7 @@ impl Prober<'_> {
             let problem = self.validate(candidate, agent, &parameters, &permit);
             match permit.release() {
                 Ok(()) => {
-                    self.app.readiness.kept().validations.insert(id.clone(), (definition, problem.clone()));
+                    self.app.readiness.cached().validations.insert(id.clone(), (definition, problem.clone()));
                     return problem;
                 }
                 Err(reason) => refusal = reason,
@@ -203,25 +203,25 @@ impl Prober<'_> {
             surroundings: &self.surroundings,
         };
         let finished = self.app.agents.call_announced(&call, |pid| permit.started(pid))?;
-        let said = about_what_moves(&finished.stderr, self.moving_paths).or_else(|| {
+        let reason = line_about_moving_part(&finished.stderr, self.moving_paths).or_else(|| {
             let last = finished.stderr.lines().rfind(|line| !line.trim().is_empty());
             finished.exit_reason().or(last).map(str::to_owned)
         });
         let local = local_secrets::values(&self.surroundings.secrets, id).collect();
-        let said = said.map(|said| secrets::scrub(secrets::scrub_given(said, parameters), &local));
+        let reason = reason.map(|reason| secrets::scrub(secrets::scrub_given(reason, parameters), &local));
         match finished.end {
             End::Exited(rc::OK | rc::UNIMPLEMENTED) => None,
-            // An agent without the action may answer with its usage and any code.
+            // An agent without the action may print its usage and exit with any code.
             End::Exited(_)
                 if !self.app.agents.metadata(agent).is_ok_and(|it| it.has_action("validate-all")) =>
             {
                 None
             }
             End::Exited(code @ 1..=rc::NOT_CONFIGURED) => {
-                let said = said.map(|said| said.trim().chars().take(REASON_CHARS_MAX).collect());
+                let reason = reason.map(|reason| reason.trim().chars().take(REASON_CHARS_MAX).collect());
                 Some(ResourceProblem::Invalid {
                     rc: code,
-                    text: said.unwrap_or_else(|| format!("exit code {code}")),
+                    text: reason.unwrap_or_else(|| format!("exit code {code}")),
                 })
             }
             End::TimedOut => unknown("its validation timed out"),
@@ -236,7 +236,7 @@ mod tests {
 
     #[test]
     fn the_line_about_a_moving_path_is_preferred_to_the_last_one() {
-        let found = |stderr: &str| about_what_moves(stderr, &["/srv/data".to_owned()]);
+        let found = |stderr: &str| line_about_moving_part(stderr, &["/srv/data".to_owned()]);
         let hidden = "open() \"/srv/data/log\" failed\nocf-exit-reason:/etc/x.conf has an error";
         assert_eq!(found(hidden).unwrap(), "open() \"/srv/data/log\" failed");
         assert_eq!(found("ocf-exit-reason:/srv/database is missing"), None);

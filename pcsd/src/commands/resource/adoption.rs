@@ -14,11 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Parameters = BTreeMap<String, String>;
 
-/// Call it before the refresh, which erases the digests.
+/// Warns of the parameters that the refresh adopts. Call it before the refresh, which erases the digests.
 pub async fn warn(ctx: &Ctx, refresh: &Refresh) {
     let Some(snapshot) = ctx.app.engine().snapshot().await.ok() else { return };
     let Ok(whole) = Cib::parse(&snapshot.cib) else { return };
-    let mut pending = started_otherwise(&whole, refresh);
+    let mut pending = started_with_other_parameters(&whole, refresh);
     if pending.is_empty() {
         return;
     }
@@ -41,7 +41,7 @@ pub async fn warn(ctx: &Ctx, refresh: &Refresh) {
 }
 
 /// The running, unmanaged primitives of this refresh whose recorded digest is not that of their parameters.
-fn started_otherwise(cib: &Cib, refresh: &Refresh) -> BTreeSet<(String, String)> {
+fn started_with_other_parameters(cib: &Cib, refresh: &Refresh) -> BTreeSet<(String, String)> {
     let named = refresh.resource.as_deref().and_then(|id| tree::find(cib, id));
     let covered = named.map(|resource| if refresh.strict { resource } else { tree::top(cib, resource) });
     let covered =

@@ -1,4 +1,4 @@
-//! Decides whether a change has taken effect, and if not, why. Every wait, move and restart ends here.
+//! Decides whether a change has taken effect, and if not, why. Every wait, move and restart uses it.
 
 mod placement;
 #[cfg(test)]
@@ -20,7 +20,7 @@ use tokio::time::Instant;
 
 /// How often the roles are read while a promotion may still come.
 const POLL: Duration = Duration::from_millis(500);
-/// Each explanation takes a run of the scheduler.
+/// The most shortfalls that are explained, because each explanation takes a run of the scheduler.
 const EXPLAINED_MAX: usize = 5;
 
 /// The state that a change requests for some resources.
@@ -28,7 +28,7 @@ pub struct Expectation {
     /// The CIB before the change.
     old: Cib,
     resources: Vec<Awaited>,
-    /// The command names them, so their place is reported also on success.
+    /// True if the command names the resources. Their location is then reported on success too.
     are_named: bool,
 }
 
@@ -39,25 +39,25 @@ enum Shortfall {
     Stopped(String),
     /// This primitive is still active where it should not be.
     Active(String),
-    /// No instance of this primitive is promoted, or not the right one.
+    /// No instance of this primitive is promoted, or the wrong one is.
     Unpromoted(String),
 }
 
 /// The outcome for one resource.
 struct Finding {
-    /// Reports where it runs.
+    /// The message that says where the resource runs.
     place: Message,
-    /// Why that is not what was requested.
+    /// The reason why the resource is not in the requested state, if it is not.
     reason: Option<String>,
 }
 
 impl Expectation {
-    /// Needs only an idle cluster.
+    /// Expects only an idle cluster.
     pub fn nothing() -> Expectation {
         Expectation { old: Cib::empty(), resources: Vec::new(), are_named: false }
     }
 
-    /// For a command that turns `old` into `new`.
+    /// The expectation of a command that turns `old` into `new`.
     pub fn of_command(step: &Step, old: &Cib, new: &Cib) -> Expectation {
         if rhapsody_rest::declaration(&step.command).is_some_and(|command| command.replaces_cib) {
             return Expectation::of_difference(old, new);
@@ -74,7 +74,7 @@ impl Expectation {
         }
     }
 
-    /// Only the members of `id` that ran in `old` are restarted.
+    /// The expectation of a restart. It covers only the members of `id` that ran in `old`.
     pub fn of_restart(id: &str, wish: Wish, old: &Cib) -> Expectation {
         let before = Placement::new(old);
         let running = before.primitives(id).into_iter().filter(|id| !before.active(id, false).is_empty());
@@ -82,7 +82,7 @@ impl Expectation {
         Expectation { old: old.clone(), resources, are_named: true }
     }
 
-    /// For the resources that `new` adds or changes.
+    /// The expectation for the resources that `new` adds or changes.
     pub fn of_difference(old: &Cib, new: &Cib) -> Expectation {
         let definitions = |cib: &Cib| -> Vec<(String, String)> {
             let all = cib.resources().into_iter().flat_map(|section| cib.children(section));
@@ -94,7 +94,7 @@ impl Expectation {
         Expectation { old: old.clone(), resources, are_named: false }
     }
 
-    /// For a file that stands for the whole configuration: a failure counts in an unchanged resource too.
+    /// The expectation of a file that describes the whole configuration. A failure of an unchanged resource counts too.
     pub fn of_configuration(old: &Cib, new: &Cib) -> Expectation {
         let all = new.resources().into_iter().flat_map(|section| new.children(section));
         let resources = all.map(|resource| Awaited { resource: tree::id(new, resource), wish: Wish::Any });
@@ -111,7 +111,7 @@ impl Expectation {
         self.report(ctx, deadline).await
     }
 
-    /// The same after the wait for an idle cluster.
+    /// Like [`Expectation::wait`], for a caller that has already waited for an idle cluster.
     pub async fn report(self, ctx: &Ctx, deadline: Instant) -> Done {
         let (are_named, mut done) = (self.are_named, Ok(()));
         for Finding { place, reason } in self.findings(ctx, deadline).await? {
@@ -124,13 +124,14 @@ impl Expectation {
         done
     }
 
-    /// For a command that has waited already and has its own message: the first reason for a failure.
+    /// Returns the first reason for a failure, for a command that has already waited and has its own message.
     pub async fn unmet(self, ctx: &Ctx, wait: Wait) -> Done<Option<String>> {
         let findings = self.findings(ctx, Instant::now() + wait::at_most(wait)).await?;
         Ok(findings.into_iter().find_map(|finding| finding.reason))
     }
 
-    /// An agent may set its promotion score only in a later monitor, so a missing promotion gets that time.
+    /// Evaluates the resources. It waits for a missing promotion, because an agent may set its promotion score only in
+    /// a later monitor.
     async fn findings(mut self, ctx: &Ctx, deadline: Instant) -> Result<Vec<Finding>, Stop> {
         if self.resources.is_empty() {
             return Ok(Vec::new());
@@ -204,7 +205,8 @@ fn not_running(id: String, now: &Placement, needs_promotion: bool) -> Option<Sho
     lacks_promotion.then_some(Shortfall::Unpromoted(id))
 }
 
-/// A resource that stays stopped for a reason other than a failure, such as a ticket, is not the change's fault.
+/// The shortfall after an update. A resource that stays stopped for a reason other than a failure, such as a ticket,
+/// does not count.
 fn after_update(id: String, before: &Placement, now: &Placement) -> Option<Shortfall> {
     let is_new = !before.exists(&id);
     if now.is_disabled(&id) {
@@ -219,7 +221,7 @@ fn after_update(id: String, before: &Placement, now: &Placement) -> Option<Short
     (must_run || before.runs(&id)).then(|| not_running(id, now, must_be_promoted))?
 }
 
-/// A resource that did not run before the move has nothing to move.
+/// The shortfall after a move. A resource that did not run before has none.
 fn after_move(
     id: String,
     now: &Placement,

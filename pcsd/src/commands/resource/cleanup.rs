@@ -38,7 +38,7 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
     Ok(text)
 }
 
-/// The failures of a check count against its service, so they are forgotten with the service's own.
+/// Returns the health checks of a resource. Their failures count against the service, so they are cleaned up with it.
 fn checks_within(cib: &Cib, id: &str) -> Vec<String> {
     let services =
         tree::find(cib, id).into_iter().flat_map(|found| tree::primitives_in(cib, tree::top(cib, found)));
@@ -48,7 +48,7 @@ fn checks_within(cib: &Cib, id: &str) -> Vec<String> {
         .collect()
 }
 
-/// The nodes that a cleanup reaches; empty if it reaches all.
+/// The nodes that a cleanup reaches. The list is empty if it reaches all.
 async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
     if let Some(node) = node {
         return vec![node.to_owned()];

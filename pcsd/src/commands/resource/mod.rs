@@ -1,7 +1,7 @@
-//! Commands on resources that look ahead with the scheduler, or take several changes to be done.
+//! Resource commands that simulate their effect first, or that consist of several changes.
 //!
-//! Each asks the scheduler on a copy of the live CIB before anything is changed, and rolls back its own
-//! temporary changes when a later step fails.
+//! Each runs the scheduler on a copy of the live CIB before anything is changed, and rolls back its own temporary
+//! changes when a later step fails.
 
 mod adoption;
 pub mod awaited;
@@ -29,7 +29,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An operation with its request, to be tried, repeated, or kept in the undo log.
+/// An operation with its request, which can be tried, repeated, or stored in the undo log.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Step {
     pub command: String,
@@ -46,14 +46,14 @@ impl Step {
     }
 }
 
-/// The live CIB, and what an operation makes of a copy.
+/// The live CIB, and a copy after an operation has run on it.
 pub struct Trial {
     pub old: Cib,
     pub new: Cib,
     reports: Vec<Report>,
 }
 
-/// Runs an operation on a copy of the live CIB; what refuses it is reported, and that may be the ACLs.
+/// Runs an operation on a copy of the live CIB. Reports a refusal, by the operation or by the ACLs.
 pub async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
     let old = current(ctx).await?;
     let (new, outcome) = operate(ctx, &step.command, step.params.clone(), old.clone()).await?;
@@ -65,7 +65,7 @@ pub async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
     Ok(Trial { old, new, reports: outcome.reports })
 }
 
-/// Refuses what applying the change would refuse, so that a command can fail before it stops anything.
+/// Runs the checks that applying the change would run, so that a command can fail before it stops anything.
 pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), Stop> {
     super::sbd::safety::check_timeout(ctx, old, new).await?;
     if ctx.user.is_superuser() {
@@ -77,7 +77,7 @@ pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), 
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 
-/// Runs an operation on the live CIB; it reports only a refusal.
+/// Runs an operation on the live CIB. Its reports are passed on only if it is refused.
 async fn change(ctx: &Ctx, step: &Step) -> Result<(), Stop> {
     for n in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, step).await?;
@@ -88,13 +88,13 @@ async fn change(ctx: &Ctx, step: &Step) -> Result<(), Stop> {
     Err(Stop)
 }
 
-/// What the scheduler would do for a CIB.
+/// Returns the actions that the scheduler would take for a CIB.
 async fn effects(ctx: &Ctx, cib: &Cib) -> Result<Effects, Stop> {
     let cib = cib.clone();
     simulate(ctx, move || effects::of(cib.document(), unix_seconds() as i64)).await
 }
 
-/// Asks the scheduler, where it may take its time.
+/// Runs a computation of the scheduler on a blocking thread.
 pub(super) async fn simulate<T: Send + 'static>(
     ctx: &Ctx,
     ask: impl FnOnce() -> Result<T, String> + Send + 'static,
@@ -104,7 +104,8 @@ pub(super) async fn simulate<T: Send + 'static>(
     planned.map_err(|reason| ctx.stop(messages::cib_simulate_error(reason)))
 }
 
-/// What a change would touch, without what is going on anyway.
+/// Returns the resources that a change would affect, without the actions that are pending anyway, and all effects of
+/// the new CIB.
 async fn touched_by(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(BTreeMap<String, Touch>, Effects), Stop> {
     let before = effects(ctx, old).await?.touched;
     let planned = effects(ctx, new).await?;
@@ -113,7 +114,7 @@ async fn touched_by(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(BTreeMap<String,
     Ok((touched, planned))
 }
 
-/// Ids of the primitives inside of resources or tags, themselves included.
+/// Returns the ids of the primitives in these resources or tags. A primitive yields itself.
 fn inside(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
     for id in ids {
@@ -130,14 +131,14 @@ fn inside(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
     all
 }
 
-/// Where a resource is active; `promoted`: only where it is in that role.
+/// Returns the nodes where a resource is active, or with `promoted` only those where it has that role.
 pub(super) fn nodes_of(cib: &Cib, id: &str, promoted: bool) -> BTreeSet<String> {
     let status = Status::new(cib, unix_seconds() as i64);
     let mut found = status.find(id);
     if found.is_empty()
         && let Some(group) = tree::find(cib, id)
     {
-        // A group inside of a clone has no place of its own in the status.
+        // A group inside a clone has no entry of its own in the status.
         let members: Vec<String> =
             tree::primitives_in(cib, group).into_iter().map(|member| tree::id(cib, member)).collect();
         found = members.iter().flat_map(|member| status.find(member)).collect();

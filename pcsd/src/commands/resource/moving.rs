@@ -1,4 +1,5 @@
-//! `resource.move_autoclean`: away from a node and stay away, without a constraint left behind.
+//! `resource.move_autoclean`: moves a resource with a temporary constraint, if it would stay there once that is
+//! removed.
 
 use super::awaited::Expectation;
 use super::undo_log::UndoEntry;
@@ -27,8 +28,8 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     let mut undo = None;
     for n in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, &step).await?;
-        let made = check(ctx, &params, &trial).await?;
-        undo = UndoEntry::constraint(ctx, trial, &made, n < ATTEMPTS_MAX).await?;
+        let constraint_id = check(ctx, &params, &trial).await?;
+        undo = UndoEntry::constraint(ctx, trial, &constraint_id, n < ATTEMPTS_MAX).await?;
         if undo.is_some() {
             break;
         }
@@ -75,33 +76,33 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Result<String, Stop> 
     if params.node.as_ref().is_some_and(|node| now.contains(node)) {
         return Err(ctx.stop(messages::resource_already_running_on_node(id, &now)));
     }
-    let Some(made) = new_constraint(&trial.old, &trial.new) else {
+    let Some(constraint_id) = new_constraint(&trial.old, &trial.new) else {
         return Err(ctx.stop(messages::resource_move_not_affecting_resource_again(id)));
     };
     let (touched, planned) = touched_by(ctx, &trial.old, &trial.new).await?;
     let moved = parse(ctx, &planned.after.to_xml())?;
     let then = nodes_of(&moved, id, params.master);
-    let goes = match &params.node {
+    let moves = match &params.node {
         Some(node) => then.contains(node),
         None => then != now && !then.is_empty(),
     };
-    if !goes {
+    if !moves {
         return Err(ctx.stop(messages::resource_move_not_affecting_resource(id)));
     }
-    let meant = inside(&trial.old, std::slice::from_ref(id));
-    let others: BTreeSet<String> = touched.into_keys().filter(|other| !meant.contains(other)).collect();
+    let requested = inside(&trial.old, std::slice::from_ref(id));
+    let others: BTreeSet<String> = touched.into_keys().filter(|other| !requested.contains(other)).collect();
     if params.strict && !others.is_empty() {
         return Err(ctx.stop(messages::resource_move_affects_other_resources(id, &others)));
     }
     let mut clean = moved;
-    if let Some(constraint) = rhapsody_ops::ids::find(&clean, &made) {
+    if let Some(constraint) = rhapsody_ops::ids::find(&clean, &constraint_id) {
         clean.remove(constraint);
     }
     let back = effects(ctx, &clean).await?.touched;
-    if back.keys().any(|other| meant.contains(other) || params.strict) {
+    if back.keys().any(|other| requested.contains(other) || params.strict) {
         return Err(ctx.stop(messages::resource_move_autoclean_simulation_failure(id)));
     }
-    Ok(made)
+    Ok(constraint_id)
 }
 
 fn parse(ctx: &Ctx, text: &str) -> Result<Cib, Stop> {

@@ -1,4 +1,4 @@
-//! `resource relocate run`: resources to where they would be if nothing kept them where they are.
+//! `resource relocate run`: moves resources to the nodes where they would run without stickiness.
 
 use super::undo_log::UndoEntry;
 use super::{Step, change, simulate};
@@ -15,7 +15,7 @@ use rhapsody_rest::resource::Relocate;
 use rhapsody_rest::wait::Wait;
 use rhapsody_status::relocation::{self, Relocation};
 
-/// What the ids of our constraints begin with; pcs's own word, so that either removes the other's.
+/// The prefix of the constraints' ids. pcs uses the same, so that each program can remove the other's.
 const PREFIX: &str = "pcs-relocate-";
 
 pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
@@ -59,7 +59,7 @@ pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
     Ok(())
 }
 
-/// Removes the constraints of a `run`, also of one by pcs that was cut short.
+/// Removes the constraints left by a `run`, including an interrupted one of pcs.
 pub async fn clear(ctx: &Ctx, _: Nothing) -> Done {
     let cib = current(ctx).await?;
     let section =

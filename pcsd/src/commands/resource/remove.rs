@@ -1,7 +1,7 @@
-//! Before `cib.remove_elements` on a live cluster: what runs is stopped while the configuration still
-//! says how, a group from its end, a promoted instance demoted and with its notifications.
+//! Stops resources before `cib.remove_elements` removes them from a live cluster. They stop while their configuration
+//! still exists, so a group stops in reverse order, and a promoted instance is demoted with its notifications.
 
-use super::stopping::Kept;
+use super::stopping::StopLease;
 use super::{Step, attempt, nodes_of};
 use crate::commands::cib::current;
 use crate::commands::{Ctx, Done, Stop, addresses, conf, live};
@@ -15,7 +15,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// As long as pcs waits for an idle cluster.
+/// The timeout of the stop. pcs waits as long for an idle cluster.
 const TIME: Duration = Duration::from_secs(60 * 60);
 
 /// Whether a removal stops its resources first. `FORCE` implies `NO_STOP`, unless `STOP` is given too.
@@ -24,7 +24,7 @@ pub fn stops_first(params: &Value) -> bool {
     !has("NO_STOP") && (has("STOP") || !has("FORCE"))
 }
 
-/// `cib.remove_elements`.
+/// Handles `cib.remove_elements`.
 pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     let request = live::Request::parse(ctx, name, params)?;
     if !request.dry_run && stops_first(&request.step.params) {
@@ -33,9 +33,9 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     request.run(ctx).await
 }
 
-/// For a removal by a change of the whole configuration, as crm, `batch` and `apply` make it.
+/// Stops the resources that a change of the whole configuration will remove, as crm, `batch` and `apply` make it.
 pub async fn stop_these(ctx: &Ctx, removed: Removed) -> Done {
-    // Whether all else that hangs on them may go is not the question.
+    // Force the trial removal: it only finds what to stop, so elements that depend on the resources must not refuse it.
     let request = cib_elements::Request { ids: removed.ids, force_flags: vec!["FORCE"].into() };
     stop(ctx, &Step::new(table::CIB_REMOVE_ELEMENTS, &request)).await.map(drop)
 }
@@ -54,7 +54,8 @@ pub async fn stop_and_apply(ctx: &Ctx, removed: Removed, old: &Cib, new: &Cib) -
     super::change(ctx, &Step { command: push.name.to_owned(), params: push.params(&request) }).await
 }
 
-/// Stops what a command will remove. `If-Match` is decided first: a 412 later would deny that anything has happened.
+/// Stops the resources that a command will remove. `If-Match` is checked only before the stop, because a later 412
+/// would wrongly imply that nothing has happened.
 pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Done {
     if stop(ctx, removal).await? {
         ctx.reports.versions().required = None;
@@ -62,7 +63,7 @@ pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Done {
     Ok(())
 }
 
-/// Returns whether anything ran. Refuses if something does not stop. The configuration stays as it is.
+/// Stops the resources without changing the configuration. Returns whether any ran, and fails if one does not stop.
 async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
     let trial = attempt(ctx, removal).await?;
     ctx.reports.versions().check(&trial.old).map_err(|mismatch| ctx.stop(mismatch))?;
@@ -76,7 +77,7 @@ async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
     if running.is_empty() {
         return Ok(false);
     }
-    // Found out later, the refusal would have restarted all the others.
+    // Refuse unmanaged resources before stopping any. A later refusal would restart all the others.
     let status = rhapsody_status::Status::new(&trial.old, rhapsody_host::unix_seconds() as i64);
     let stays = |id: &&String| status.find(id).iter().any(|resource| resource.active && !resource.managed);
     let unmanaged: BTreeSet<String> = running.iter().filter(stays).cloned().collect();
@@ -85,13 +86,13 @@ async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
     }
     addresses::check(ctx, &trial.old, &trial.new, false).await?;
     ctx.info(messages::stopping_resources_before_deleting(&running));
-    let kept = Kept::new(all(&trial.old, &trial.new));
-    let left = kept.stop(ctx, &running, TIME).await?;
+    let lease = StopLease::new(all(&trial.old, &trial.new));
+    let left = lease.stop(ctx, &running, TIME).await?;
     if left.is_empty() {
         return Ok(true);
     }
-    // It is not removed, so nothing keeps it stopped any longer.
-    kept.release(ctx).await?;
+    // The removal is refused, so let the resources start again.
+    lease.release(ctx).await?;
     Err(refuse(ctx, &current(ctx).await?, &left))
 }
 
@@ -100,7 +101,7 @@ fn refuse(ctx: &Ctx, cib: &Cib, active: &BTreeSet<String>) -> Stop {
     ctx.fail(Report::error(messages::cannot_remove_resources_not_stopped(active, &nodes)).forceable("FORCE"))
 }
 
-/// These and all that is in them: a member may have its own target role.
+/// Returns the removed resources and all primitives in them, because a member may have its own target role.
 fn all(old: &Cib, new: &Cib) -> Vec<String> {
     let whole = tree::gone(old, new);
     let parts = whole.iter().flat_map(|whole| tree::primitives_in(old, *whole));
@@ -125,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_whole_is_stopped_with_its_parts() {
+    fn a_removed_resource_is_stopped_with_its_members() {
         let group = "<group id='g'><primitive id='a'/><primitive id='b'/></group>";
         let old = cib(&format!("{group}<primitive id='c'/>"));
         let check = |new: &str, expected: &[&str]| assert_eq!(all(&old, &cib(new)), expected, "{new}");

@@ -1,7 +1,7 @@
-//! `resource.restart`: stop and start, everywhere or on one node, and leave the configuration as it was.
+//! `resource.restart`: stops and starts a resource, everywhere or on one node, and leaves the configuration as it was.
 
 use super::awaited::Expectation;
-use super::stopping::Kept;
+use super::stopping::StopLease;
 use super::undo_log::UndoEntry;
 use super::{Step, attempt, nodes_of};
 use crate::commands::cib::{self, current};
@@ -48,7 +48,7 @@ pub async fn preview(ctx: &Ctx, old: &Cib, params: Restart) -> Done<Scenario> {
     })
 }
 
-/// The resource to restart, and the timeout.
+/// Validates the request. Returns the resource to restart and the timeout.
 async fn check(ctx: &Ctx, cib: &Cib, params: &Restart) -> Done<(String, Wait)> {
     let timeout = params.timeout.clone().unwrap_or(Value::Bool(true));
     let wait =
@@ -71,7 +71,7 @@ fn ban(id: &str, node: &str) -> Step {
     Step::new(table::RESOURCE_BAN, &request)
 }
 
-/// The resource that can be restarted as a whole: a member of a clone or bundle stands for that.
+/// Returns the resource to restart. For a member of a clone or bundle, that is the clone or bundle.
 fn whole(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
     let id = &params.resource_id;
     let Some(resource) = tree::find(cib, id) else {
@@ -93,7 +93,7 @@ fn whole(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
     Ok(id.clone())
 }
 
-/// Returns the nodes where it is still active.
+/// Stops the resource on all nodes, then lets it start again. Returns the nodes where it did not stop.
 async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
     let inner: Vec<String> = tree::find(cib, id)
         .into_iter()
@@ -102,9 +102,9 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
         .collect();
     let running: Vec<String> =
         inner.iter().filter(|id| !nodes_of(cib, id, false).is_empty()).cloned().collect();
-    let kept = Kept::once(inner.into_iter().chain([id.to_owned()]).collect(), cib);
-    let left = kept.stop(ctx, &running, wait::at_most(wait)).await;
-    kept.release(ctx).await?;
+    let lease = StopLease::for_restart(inner.into_iter().chain([id.to_owned()]).collect(), cib);
+    let left = lease.stop(ctx, &running, wait::at_most(wait)).await;
+    lease.release(ctx).await?;
     if left?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }
 }
 

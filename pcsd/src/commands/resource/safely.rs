@@ -1,4 +1,4 @@
-//! `resource.disable_safe`, `resource.disable_simulate`: disable only what nothing else needs.
+//! `resource.disable_safe`, which disables resources only if no others are affected, and `resource.disable_simulate`.
 
 use super::awaited::Expectation;
 use super::{Step, Trial, attempt, inside, touched_by};
@@ -9,8 +9,8 @@ use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;
 use rhapsody_rest::resource::{Disable, Simulated};
 
-/// What disabling would do.
-struct Look {
+/// The predicted effect of disabling the resources.
+struct Prediction {
     trial: Trial,
     text: String,
     others: Vec<String>,
@@ -21,21 +21,21 @@ fn step(params: &Disable) -> Step {
     Step::new(table::RESOURCE_DISABLE, &request)
 }
 
-async fn look(ctx: &Ctx, params: &Disable) -> Result<Look, Stop> {
+async fn predict(ctx: &Ctx, params: &Disable) -> Result<Prediction, Stop> {
     let trial = attempt(ctx, &step(params)).await?;
     let (touched, planned) = touched_by(ctx, &trial.old, &trial.new).await?;
-    let meant = inside(&trial.old, &params.resource_or_tag_ids);
+    let requested = inside(&trial.old, &params.resource_or_tag_ids);
     let others = touched
         .into_iter()
-        .filter(|(id, touch)| !meant.contains(id) && (params.strict || touch.loses()))
+        .filter(|(id, touch)| !requested.contains(id) && (params.strict || touch.loses()))
         .map(|(id, _)| id)
         .collect();
-    Ok(Look { trial, text: planned.text, others })
+    Ok(Prediction { trial, text: planned.text, others })
 }
 
 pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
     for n in 1..=ATTEMPTS_MAX {
-        let Look { trial, text, others } = look(ctx, &params).await?;
+        let Prediction { trial, text, others } = predict(ctx, &params).await?;
         if !others.is_empty() {
             let disabled = &params.resource_or_tag_ids;
             return Err(
@@ -52,7 +52,7 @@ pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
 }
 
 pub async fn simulate(ctx: &Ctx, params: Disable) -> Done<Simulated> {
-    let Look { trial, text, others } = look(ctx, &params).await?;
+    let Prediction { trial, text, others } = predict(ctx, &params).await?;
     trial.reports.into_iter().for_each(|report| ctx.report(report));
     Ok(Simulated { plaintext_simulated_status: text, other_affected_resource_list: others })
 }

@@ -1,5 +1,5 @@
-//! Resources that a command has stopped for as long as it says so. The configuration stays as it is: whatever
-//! becomes of the command, the cluster and the others who change something, nothing is left of it.
+//! Keeps resources stopped with a lease that a command renews. The configuration is not changed, so nothing is left
+//! behind if the command or the cluster fails, or if others make changes meanwhile.
 
 use super::nodes_of;
 use crate::commands::cib::current;
@@ -11,13 +11,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A cluster may be busy with other things: so often it is looked whether these have stopped.
-const LOOK: Duration = Duration::from_millis(500);
-/// So long they stay stopped if nobody says so again.
-const KEEP: Duration = Duration::from_secs(5);
+/// How often to check whether the resources have stopped. The cluster may stay busy with other actions.
+const POLL: Duration = Duration::from_millis(500);
+/// The resources stay stopped for this long after the last renewal.
+const LEASE_TIME: Duration = Duration::from_secs(5);
 
-/// What one command keeps stopped.
-pub struct Kept {
+/// One command's lease on the resources that it keeps stopped.
+pub struct StopLease {
     all: Vec<String>,
     holder: u64,
     /// In a restart, the starts that preceded it.
@@ -27,16 +27,16 @@ pub struct Kept {
 /// The resource, its node, and the transition that started it there.
 type Start = (String, String, String);
 
-impl Kept {
-    pub fn new(all: Vec<String>) -> Kept {
-        // Half of the bits: every reader of JSON keeps so many.
-        Kept { all, holder: uuid::Uuid::new_v4().as_fields().0.into(), earlier_starts: None }
+impl StopLease {
+    pub fn new(all: Vec<String>) -> StopLease {
+        // Use only 32 bits, which every JSON parser represents exactly.
+        StopLease { all, holder: uuid::Uuid::new_v4().as_fields().0.into(), earlier_starts: None }
     }
 
-    /// For a restart. If pcsd stalls beyond the lease, the cluster starts the resources again by itself, and they must
-    /// not be stopped a second time.
-    pub fn once(all: Vec<String>, cib: &Cib) -> Kept {
-        Kept { earlier_starts: Some(starts(cib)), ..Kept::new(all) }
+    /// A lease for a restart. If pcsd stalls beyond the lease, the cluster starts the resources again by itself, and
+    /// they must not be stopped a second time.
+    pub fn for_restart(all: Vec<String>, cib: &Cib) -> StopLease {
+        StopLease { earlier_starts: Some(starts(cib)), ..StopLease::new(all) }
     }
 
     fn not_stopped(&self, cib: &Cib, running: &[String], lease_expired: bool) -> BTreeSet<String> {
@@ -50,51 +50,52 @@ impl Kept {
         running.iter().filter(|id| !has_stopped(cib, id) && !has_restarted(id)).cloned().collect()
     }
 
-    /// Has the cluster stop all, until `running` have stopped or nothing more will be done; gives those
-    /// that have not. They stay stopped for a moment more. It ends when nobody waits for the command.
+    /// Renews the lease until `running` have stopped, the cluster is idle or the time is up. Returns those that have
+    /// not stopped. The lease then still lasts a moment. It fails if the client disconnects.
     pub async fn stop(
         &self,
         ctx: &Ctx,
         running: &[String],
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<BTreeSet<String>, Stop> {
-        let give_up = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         let mut was_idle = false;
         loop {
             let renewed = Instant::now();
-            self.keep(ctx, KEEP).await?;
-            let idle = match ctx.app.engine().wait_idle(LOOK).await {
+            self.renew(ctx, LEASE_TIME).await?;
+            let idle = match ctx.app.engine().wait_idle(POLL).await {
                 Ok(_) => true,
                 Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => false,
                 Err(error) => return Err(cluster::refused(ctx, &error)),
             };
             if ctx.reports.is_abandoned() {
-                // Who has interrupted a deletion takes it for over, and may make something else of that name.
+                // A user who interrupts a deletion assumes that it has ended, and may create another resource with that
+                // name.
                 self.release(ctx).await?;
                 return Err(Stop);
             }
             let mut left = self.not_stopped(&current(ctx).await?, running, false);
-            if renewed.elapsed() >= KEEP {
+            if renewed.elapsed() >= LEASE_TIME {
                 // Read again, because the stall may have followed the first read.
                 left = self.not_stopped(&current(ctx).await?, running, true);
                 was_idle = false;
             }
-            // The first time it may be a new coordinator, who has not been told.
-            if (idle && was_idle) || left.is_empty() || Instant::now() >= give_up {
+            // Require an idle cluster twice. The first time, a new DC may not have received the lease yet.
+            if (idle && was_idle) || left.is_empty() || Instant::now() >= deadline {
                 return Ok(left);
             }
             was_idle = idle;
         }
     }
 
-    /// This command keeps them stopped no longer.
+    /// Ends the lease, so that the resources may start again.
     pub async fn release(&self, ctx: &Ctx) -> Result<(), Stop> {
-        self.keep(ctx, Duration::ZERO).await
+        self.renew(ctx, Duration::ZERO).await
     }
 
-    async fn keep(&self, ctx: &Ctx, time: Duration) -> Result<(), Stop> {
-        let kept = ctx.app.engine().keep_stopped(self.all.clone(), time, self.holder).await;
-        kept.map_err(|error| cluster::refused(ctx, &error))
+    async fn renew(&self, ctx: &Ctx, time: Duration) -> Result<(), Stop> {
+        let renewed = ctx.app.engine().keep_stopped(self.all.clone(), time, self.holder).await;
+        renewed.map_err(|error| cluster::refused(ctx, &error))
     }
 }
 
@@ -140,15 +141,15 @@ mod tests {
             .unwrap()
         };
         let running = vec!["a".to_owned()];
-        let restart = Kept::once(running.clone(), &started(1));
+        let restart = StopLease::for_restart(running.clone(), &started(1));
         assert_eq!(restart.not_stopped(&started(1), &running, true).len(), 1);
         assert_eq!(restart.not_stopped(&started(2), &running, true).len(), 0);
-        let removal = Kept::new(running.clone());
+        let removal = StopLease::new(running.clone());
         assert_eq!(removal.not_stopped(&started(2), &running, true).len(), 1);
     }
 
     #[test]
-    fn a_stop_under_way_is_no_end() {
+    fn a_pending_stop_does_not_count_as_stopped() {
         let history = |op: &str| {
             let text = format!(
                 "<cib><configuration/><status><node_state id='1'><lrm><lrm_resources><lrm_resource id='a:1'>\

@@ -29,7 +29,7 @@ pub struct UndoEntry {
 }
 
 impl UndoEntry {
-    /// Runs an operation that makes the constraint `id`.
+    /// Runs an operation that creates the constraint `id`, and returns the entry that rolls it back.
     pub(super) async fn by(ctx: &Ctx, step: &Step, id: &str) -> Result<UndoEntry, Stop> {
         for n in 1..=ATTEMPTS_MAX {
             if let Some(undo) =
@@ -41,14 +41,14 @@ impl UndoEntry {
         Err(Stop)
     }
 
-    /// Applies a change that makes the constraint `id`; `None` if another change was first and `again` is allowed.
-    /// The constraint gets a name of its own: under the usual one an operator may ban the same for good before this
-    /// is taken back, or have done so.
+    /// Applies a change that creates the constraint `id`. Returns `None` if another change came first and `may_retry`
+    /// is set. The constraint gets a unique id, because an administrator may have created a permanent one with the
+    /// usual id, or may do so before the rollback.
     pub(super) async fn constraint(
         ctx: &Ctx,
         trial: Trial,
         id: &str,
-        again: bool,
+        may_retry: bool,
     ) -> Result<Option<UndoEntry>, Stop> {
         let Trial { old, mut new, .. } = trial;
         let own = rhapsody_cib::ids::for_now(id, old.version().epoch, &own_name(&ctx.app));
@@ -59,23 +59,24 @@ impl UndoEntry {
             new.copy_from(section, usize::MAX, &old, before);
         }
         let undo = UndoEntry::record(ctx, Step::remove_constraints(vec![own]));
-        if apply(ctx, &old, new, false, again).await? {
+        if apply(ctx, &old, new, false, may_retry).await? {
             return Ok(Some(undo));
         }
         undo.forget();
         Ok(None)
     }
 
-    /// Records the rollback; call it before the change.
+    /// Records the rollback. Call this before the change.
     fn record(ctx: &Ctx, rollback: Step) -> UndoEntry {
         static LAST: AtomicU64 = AtomicU64::new(0);
         let directory = ctx.app.paths.pcsd("owed");
         let number = LAST.fetch_add(1, Ordering::Relaxed);
         let path = directory.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
         let text = serde_json::to_vec(&rollback).unwrap_or_default();
-        let kept = files::private_folder(&directory).and_then(|()| files::write_whole(&path, &text, 0o600));
-        if let Err(error) = kept {
-            // The command works all the same, as long as this daemon does.
+        let written =
+            files::private_folder(&directory).and_then(|()| files::write_whole(&path, &text, 0o600));
+        if let Err(error) = written {
+            // The command still works, unless this daemon ends before the rollback.
             tracing::warn!("{} cannot be written: {error}", path.display());
         }
         UndoEntry { app: ctx.app.clone(), path, rollback, is_open: true }
@@ -87,7 +88,7 @@ impl UndoEntry {
         Ok(())
     }
 
-    /// Nothing was changed, or it is rolled back.
+    /// Discards the entry, because nothing was changed or the change is rolled back.
     fn forget(mut self) {
         self.is_open = false;
         let _ = files::remove(&self.path);
@@ -125,8 +126,8 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
 
 /// Completes the rollbacks that an earlier pcsd left.
 pub fn recover(app: &Arc<App>) {
-    let notes = std::fs::read_dir(app.paths.pcsd("owed")).into_iter().flatten().flatten();
-    for path in notes.map(|entry| entry.path()) {
+    let entries = std::fs::read_dir(app.paths.pcsd("owed")).into_iter().flatten().flatten();
+    for path in entries.map(|entry| entry.path()) {
         match read(&path) {
             Some(rollback) => drop(tokio::spawn(retry_rollback(app.clone(), path, rollback))),
             None => drop(files::remove(&path)),

@@ -1,7 +1,7 @@
 //! `node drain`: standby for one node at a time, and only if the services survive it.
 
 use super::follow::{Outcome, Pace, Progress, follow};
-use super::notes::{self, DRAIN, Drain, Instances, REASONS, Reason};
+use super::records::{self, DRAIN, Drain, Instances, REASONS, Reason};
 use super::view::{Instance, View};
 use super::{background, list, own_name, returning, standby, timeout};
 use crate::commands::preview::Scenario;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long an undone drain waits for the services to be back.
+/// How long a drain that is rolled back waits for the services to return.
 const UNDO_TIME: Duration = Duration::from_secs(120);
 
 pub(super) struct Request {
@@ -72,12 +72,12 @@ pub async fn preview(ctx: &Ctx, _: &Cib, params: NodeDrain) -> Done<Scenario> {
         ctx.warning(messages::node_drain_waits(node, reason));
         return Ok(Scenario::of(view.cib.clone()));
     }
-    let (note, mut cib) = (checked(ctx, &view, &request).await?, view.cib.clone());
-    begin(&mut cib, node, &note);
+    let (record, mut cib) = (checked(ctx, &view, &request).await?, view.cib.clone());
+    begin(&mut cib, node, &record);
     Ok(Scenario::of(cib))
 }
 
-/// `obstacle` gives a reason to stop waiting for the node's turn.
+/// Drains the node once no other is out. `obstacle` returns a reason to stop waiting for that.
 pub(super) async fn run(
     ctx: &Ctx,
     request: &Request,
@@ -92,7 +92,8 @@ pub(super) async fn run(
         if let Some(reason) = obstacle(&view) {
             return Err(fail(reason));
         }
-        if notes::read::<Drain>(&view.cib, node, DRAIN).is_some() && notes::is_on(&view.cib, node, "standby")
+        if records::read::<Drain>(&view.cib, node, DRAIN).is_some()
+            && records::is_on(&view.cib, node, "standby")
         {
             return complete(ctx, node, pace).await;
         }
@@ -102,9 +103,9 @@ pub(super) async fn run(
                 planned::probe(ctx).await;
                 continue;
             }
-            // Of two drains that begin together, only one changes this version of the configuration.
-            let note = checked(ctx, &view, request).await?;
-            if view.change(ctx, |cib| begin(cib, node, &note)).await? {
+            // If two drains begin together, only one can change this version of the configuration.
+            let record = checked(ctx, &view, request).await?;
+            if view.change(ctx, |cib| begin(cib, node, &record)).await? {
                 return complete(ctx, node, pace).await;
             }
         }
@@ -120,12 +121,13 @@ pub(super) async fn run(
 async fn checked(ctx: &Ctx, view: &Arc<View>, request: &Request) -> Done<Drain> {
     let (site, view, node, force) =
         (planned::site(ctx).await, view.clone(), request.node.clone(), request.force);
-    let note = simulate(ctx, move || Ok(check(&view, &site, &node, force))).await?;
+    let record = simulate(ctx, move || Ok(check(&view, &site, &node, force))).await?;
     let reason = Reason { since: super::now(), ..request.reason.clone() };
-    note.map(|note| Drain { reason, ..note }).map_err(|refusal| refusal.report(ctx, &request.node))
+    record.map(|record| Drain { reason, ..record }).map_err(|refusal| refusal.report(ctx, &request.node))
 }
 
-/// The node is drained in order to be stopped, so that is what is predicted.
+/// Checks that the cluster survives without the node, and returns the drain's record. It predicts a stop of the node,
+/// because that usually follows a drain.
 pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result<Drain, Refusal> {
     let refuse = |reason: String| Refusal { reason, is_forceable: false };
     if let Some(reason) = immovable(view, node) {
@@ -150,19 +152,20 @@ pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result
         return Err(Refusal { reason, is_forceable: true });
     }
     let mut clones = clones(view, node);
-    // A node that is drained again before it has returned still owes its instances.
-    clones
-        .extend(notes::read::<Drain>(&view.cib, node, DRAIN).into_iter().flat_map(|earlier| earlier.clones));
+    // If the node is drained again before it has returned, its return must still wait for the earlier instances.
+    clones.extend(
+        records::read::<Drain>(&view.cib, node, DRAIN).into_iter().flat_map(|earlier| earlier.clones),
+    );
     Ok(Drain {
         reason: Reason::default(),
-        // A standby that this drain has not made is not undone.
-        complete: notes::is_on(&view.cib, node, "standby"),
+        // A standby that this drain has not set is not rolled back.
+        complete: records::is_on(&view.cib, node, "standby"),
         down: view.down().into_iter().chain(failure.acknowledged.into_keys()).collect(),
         clones,
     })
 }
 
-/// Why a standby would not stop what runs on the node.
+/// Returns the reason, if a standby would not stop the resources on the node.
 pub(super) fn immovable(view: &View, node: &str) -> Option<String> {
     let (Cluster { config, observed, .. }, state) = (&view.cluster, view.node(node)?);
     let unmanaged = state.active.iter().filter(|&&unit| !observed[unit].managed);
@@ -189,26 +192,26 @@ fn clones(view: &View, node: &str) -> BTreeMap<String, Instances> {
     all.iter().filter(|it| it.node == node).map(before).collect()
 }
 
-pub(super) fn begin(cib: &mut Cib, node: &str, note: &Drain) {
-    notes::set(cib, node, "standby", "on");
+pub(super) fn begin(cib: &mut Cib, node: &str, record: &Drain) {
+    records::set(cib, node, "standby", "on");
     // The end of an earlier standby must not end the drain.
-    notes::set(cib, node, REASONS[0].1, "");
-    notes::write(cib, node, DRAIN, note);
+    records::set(cib, node, REASONS[0].1, "");
+    records::write(cib, node, DRAIN, record);
 }
 
 pub(super) fn judge(view: &View, node: &str) -> Progress {
-    let note =
-        notes::read::<Drain>(&view.cib, node, DRAIN).filter(|_| notes::is_on(&view.cib, node, "standby"));
-    let (Some(note), Some(state)) = (note, view.node(node)) else {
+    let record =
+        records::read::<Drain>(&view.cib, node, DRAIN).filter(|_| records::is_on(&view.cib, node, "standby"));
+    let (Some(record), Some(state)) = (record, view.node(node)) else {
         return Progress::Failed("its standby was ended meanwhile".to_owned());
     };
-    let down = &view.down() - &note.down;
+    let down = &view.down() - &record.down;
     if !view.cluster.observed.quorate {
         Progress::Waiting("this partition has no quorum".to_owned())
     } else if !state.active.is_empty() {
         let active = state.active.iter().map(|&unit| view.cluster.config[unit].name.as_str());
         Progress::Stuck(format!("{} did not stop on it", list(active)))
-    } else if down.is_empty() || note.complete {
+    } else if down.is_empty() || record.complete {
         Progress::Reached(Duration::ZERO)
     } else {
         let failures = view.failures().into_iter().filter(|(id, ..)| down.contains(id));
@@ -221,11 +224,12 @@ pub(super) fn judge(view: &View, node: &str) -> Progress {
 /// Waits for the services to arrive, and ends the standby if they do not.
 pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     let reason = match follow(ctx, pace, |view| judge(view, node)).await? {
-        Outcome::Reached => return finish(ctx, node, |note, _| note.complete = true).await.map(drop),
+        Outcome::Reached => return finish(ctx, node, |record, _| record.complete = true).await.map(drop),
         Outcome::TimedOut(reason) => format!("{reason}; it stays in standby"),
         Outcome::Failed(reason) => {
-            if finish(ctx, node, |_, cib| notes::set(cib, node, "standby", "")).await? {
-                // Only the failure of the drain is reported. The status shows a node that is still returning.
+            if finish(ctx, node, |_, cib| records::set(cib, node, "standby", "")).await? {
+                // Only the failure of the drain is reported. If the return fails too, the status shows the node as
+                // returning.
                 let _ = returning::complete(&background(&ctx.app), node, Pace::within(UNDO_TIME)).await;
                 format!("{reason}; the drain was undone")
             } else {
@@ -239,12 +243,14 @@ pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
 /// Edits a drain that is still under way. Once it is complete, the administrator may be working on the node.
 async fn finish(ctx: &Ctx, node: &str, edit: impl Fn(&mut Drain, &mut Cib)) -> Done<bool> {
     let edit = |cib: &mut Cib| {
-        let note = notes::read::<Drain>(cib, node, DRAIN);
-        let Some(mut note) = note.filter(|note| !note.complete && notes::is_on(cib, node, "standby")) else {
+        let record = records::read::<Drain>(cib, node, DRAIN);
+        let Some(mut record) =
+            record.filter(|record| !record.complete && records::is_on(cib, node, "standby"))
+        else {
             return Ok(false);
         };
-        edit(&mut note, cib);
-        notes::write(cib, node, DRAIN, &note);
+        edit(&mut record, cib);
+        records::write(cib, node, DRAIN, &record);
         Ok(true)
     };
     View::update(ctx, edit).await

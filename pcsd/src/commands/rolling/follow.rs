@@ -1,4 +1,4 @@
-//! Waits for the cluster to reach a state.
+//! Polls the cluster until it reaches a state, fails or times out.
 
 use super::view::View;
 use crate::commands::{Ctx, Done};
@@ -6,18 +6,18 @@ use std::mem::discriminant;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// An idle cluster may still be waiting for an attribute that an agent has just set.
+/// How long a stuck state must last. An idle cluster may still be waiting for an attribute that an agent has just set.
 pub const GRACE: Duration = Duration::from_secs(3);
 
 #[derive(Debug, PartialEq)]
 pub enum Progress {
-    /// With what is missing.
+    /// The state is not reached yet. The text says what is missing.
     Waiting(String),
-    /// It counts if the cluster is idle, and again after this time.
+    /// The state is reached. This is final if the cluster is idle and it still holds after this time.
     Reached(Duration),
-    /// It counts if the cluster is idle, and again after [`GRACE`].
+    /// The state cannot be reached. This is final if the cluster is idle and it still holds after [`GRACE`].
     Stuck(String),
-    /// It counts at once.
+    /// The work has failed. This is final at once.
     Failed(String),
 }
 

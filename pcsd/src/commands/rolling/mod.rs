@@ -1,13 +1,13 @@
 //! Planned work on a running cluster: drain and return, a rolling reboot, and a rehearsal of failovers.
 //!
-//! All of it is made of standby, location constraints and the predictions of `cluster check`, so it works on both
-//! engines. Its state is in node attributes ([`notes`]), and each pcsd completes what a dead command has left
+//! All of it is built from standby, location constraints and the predictions of `cluster check`, so it works on both
+//! engines. Its state is in node attributes ([`records`]), and each pcsd completes the work of an interrupted command
 //! ([`watch`]).
 
 pub mod drain;
 mod follow;
-pub mod notes;
 pub mod reboot;
+pub mod records;
 pub mod rehearsal;
 pub mod returning;
 pub mod standby;
@@ -29,7 +29,7 @@ fn now() -> i64 {
     rhapsody_host::unix_seconds() as i64
 }
 
-/// Of a request, where 0 is the default.
+/// Converts the timeout of a request, in which 0 selects the default.
 fn timeout(seconds: u64) -> Duration {
     Duration::from_secs(if seconds == 0 { TIMEOUT_S } else { seconds.min(86_400) })
 }
@@ -38,7 +38,7 @@ async fn own_name(app: &App) -> String {
     app.engine().local_node().await.unwrap_or_else(|_| crate::cluster_files::own_name(app))
 }
 
-/// For work that no client waits for.
+/// A superuser context for work that no client waits for.
 fn background(app: &Arc<App>) -> Ctx {
     Ctx::new(app.clone(), User::superuser(), Default::default(), Sink::default())
 }

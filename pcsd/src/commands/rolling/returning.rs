@@ -1,7 +1,7 @@
-//! `node return`: ends a standby, and lets the next node go once this one's instances are back.
+//! `node return`: ends a standby. The next node may be drained once this node's instances are back.
 
 use super::follow::{Outcome, Pace, Progress, follow};
-use super::notes::{self, DRAIN, Drain, REASONS};
+use super::records::{self, DRAIN, Drain, REASONS};
 use super::view::{Instance, View};
 use super::{background, own_name, start_state, timeout};
 use crate::commands::readiness::planned;
@@ -22,7 +22,7 @@ pub async fn command(ctx: &Ctx, params: NodeReturn) -> Done {
     if view.is_ok() {
         planned::authorize(ctx).await?;
     }
-    // After a reboot the cluster may not be enabled.
+    // Start the cluster on the node if needed, since it may not be enabled at boot.
     if !force
         && view.map_or(node == here, |view| view.members().any(|it| it == node) && !view.is_online(&node))
     {
@@ -34,7 +34,7 @@ pub async fn command(ctx: &Ctx, params: NodeReturn) -> Done {
     if force {
         let edit = |cib: &mut Cib| {
             end_standby(cib, &node);
-            notes::set(cib, &node, DRAIN, "");
+            records::set(cib, &node, DRAIN, "");
             Ok(())
         };
         return View::update(ctx, edit).await;
@@ -45,14 +45,14 @@ pub async fn command(ctx: &Ctx, params: NodeReturn) -> Done {
 }
 
 pub(super) fn end_standby(cib: &mut Cib, node: &str) {
-    notes::set(cib, node, "standby", "");
-    notes::set(cib, node, REASONS[0].1, "");
+    records::set(cib, node, "standby", "");
+    records::set(cib, node, REASONS[0].1, "");
 }
 
 pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     loop {
         let view = View::read(ctx).await?;
-        // Its start state would put it in standby again.
+        // Wait until the start state is applied, because it would put the node in standby again.
         let has_joined = view.node(node).is_some_and(|state| state.attr(start_state::ATTRIBUTE).is_none());
         let is_there = has_joined && view.is_online(node) && view.cluster.observed.quorate;
         if is_there && view.change(ctx, |cib| end_standby(cib, node)).await? {
@@ -67,7 +67,7 @@ pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     }
 }
 
-/// Waits for a node whose standby has ended, and then removes its note.
+/// Waits for a node whose standby has ended, and then removes the record of its drain.
 pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     loop {
         let reason = match follow(ctx, pace, |view| judge(view, node)).await? {
@@ -84,15 +84,16 @@ pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
         return Err(ctx.stop(messages::node_return_failed(node, reason)));
     }
     let edit = |cib: &mut Cib| {
-        if !notes::is_on(cib, node, "standby") {
-            notes::set(cib, node, DRAIN, "");
+        if !records::is_on(cib, node, "standby") {
+            records::set(cib, node, DRAIN, "");
         }
         Ok(())
     };
     View::update(ctx, edit).await
 }
 
-/// Some agents give a replica a promotion score although it lags, and say so elsewhere.
+/// Returns the finding about a lagging replica on the node. Some agents give a replica a promotion score although it
+/// lags, and report the lag elsewhere.
 async fn lagging(ctx: &Ctx, node: &str) -> Done<Option<String>> {
     let (view, site, suffix) = (View::read(ctx).await?, planned::site(ctx).await, format!("@{node}"));
     let findings = simulate(ctx, move || Ok(rhapsody_readiness::findings(&view.cib, &site))).await?;
@@ -101,24 +102,24 @@ async fn lagging(ctx: &Ctx, node: &str) -> Done<Option<String>> {
 }
 
 pub(super) fn judge(view: &View, node: &str) -> Progress {
-    let (config, note) = (&view.cluster.config, notes::read::<Drain>(&view.cib, node, DRAIN));
-    if notes::is_on(&view.cib, node, "standby") {
+    let (config, record) = (&view.cluster.config, records::read::<Drain>(&view.cib, node, DRAIN));
+    if records::is_on(&view.cib, node, "standby") {
         return Progress::Failed("it was put in standby again".to_owned());
     }
     if !view.is_online(node) {
         return Progress::Waiting("it is offline".to_owned());
     }
-    let Some(note) = note else { return Progress::Reached(Duration::ZERO) };
+    let Some(record) = record else { return Progress::Reached(Duration::ZERO) };
     let instances: Vec<Instance> = view.instances().collect();
     let runs_here = |id: &str| instances.iter().any(|it| it.id == id && it.node == node);
     let mut failures = view.failures().into_iter();
     if let Some((id, ..)) =
-        failures.find(|(id, at, time)| at == node && *time >= note.reason.since && !runs_here(id))
+        failures.find(|(id, at, time)| at == node && *time >= record.reason.since && !runs_here(id))
     {
         return Progress::Stuck(view.describe_failure(&id, node));
     }
     let mut hold = Duration::ZERO;
-    for (id, before) in &note.clones {
+    for (id, before) in &record.clones {
         let unit = view.services().find(|&unit| config[unit].name == *id);
         let Some(unit) = unit.filter(|&unit| config[unit].target_role != Some(Role::Stopped)) else {
             continue;

@@ -1,6 +1,6 @@
-//! Standby and maintenance with a reason and an end.
+//! Standby and maintenance of nodes, with a recorded reason and an optional end time.
 
-use super::notes::{self, REASONS, Reason};
+use super::records::{self, REASONS, Reason};
 use super::{now, own_name};
 use crate::commands::live::{ATTEMPTS_MAX, apply, operate};
 use crate::commands::{Ctx, Done, Stop, cib};
@@ -47,9 +47,9 @@ async fn take_out(
             outcome.reports.into_iter().for_each(|report| ctx.report(report));
             return Err(Stop);
         }
-        let listed: Vec<String> = notes::nodes(&new).map(|(node, _)| node.to_owned()).collect();
+        let listed: Vec<String> = records::nodes(&new).map(|(node, _)| node.to_owned()).collect();
         for node in listed.iter().filter(|node| request.all || nodes.contains(node)) {
-            notes::write(&mut new, node, name, &reason);
+            records::write(&mut new, node, name, &reason);
         }
         if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
             return Ok(());
@@ -86,29 +86,29 @@ pub(super) fn end(text: &str, now: i64) -> Result<i64, String> {
     }
 }
 
-/// When [`expire`] next has something to do.
+/// The next time at which [`expire`] has something to do.
 pub(super) fn due(cib: &Cib) -> Option<i64> {
     let of_kind = |(attribute, name)| {
-        let due = move |(node, reason): (String, Reason)| match notes::is_on(cib, &node, attribute) {
+        let due = move |(node, reason): (String, Reason)| match records::is_on(cib, &node, attribute) {
             true => reason.until,
             false => Some(0),
         };
-        notes::all(cib, name).into_iter().filter_map(due)
+        records::all(cib, name).into_iter().filter_map(due)
     };
     REASONS.into_iter().flat_map(of_kind).min()
 }
 
-/// Ends what is due, and drops the reasons of what another tool has ended.
+/// Ends each standby or maintenance whose time is up, and removes the reasons of those that another tool has ended.
 pub(super) fn expire(cib: &mut Cib, now: i64) {
     for (attribute, name) in REASONS {
-        for (node, reason) in notes::all::<Reason>(cib, name) {
-            let is_on = notes::is_on(cib, &node, attribute);
+        for (node, reason) in records::all::<Reason>(cib, name) {
+            let is_on = records::is_on(cib, &node, attribute);
             if is_on && reason.until.is_none_or(|until| until > now) {
                 continue;
             }
-            notes::set(cib, &node, name, "");
+            records::set(cib, &node, name, "");
             if is_on {
-                notes::set(cib, &node, attribute, "");
+                records::set(cib, &node, attribute, "");
             }
         }
     }

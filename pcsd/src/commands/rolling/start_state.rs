@@ -3,7 +3,7 @@
 //! The core joins with a transient `standby`, so that no resource starts before the configuration can be changed.
 //! This turns it into the permanent attribute that Pacemaker sets.
 
-use super::notes::{self, REASONS, Reason};
+use super::records::{self, REASONS, Reason};
 use super::view::View;
 use super::{background, errors, now};
 use crate::app::App;
@@ -11,11 +11,11 @@ use crate::commands::{Ctx, Done, cib, cluster};
 use rhapsody_engine::AttributeUpdate;
 use std::sync::Arc;
 
-/// The core sets it beside `standby`, to the same value.
+/// The transient attribute that the core sets together with `standby`, to the same value.
 pub const ATTRIBUTE: &str = "#start-state";
 
 pub async fn apply(app: &Arc<App>) {
-    // A second caller could set it again after the administrator has changed it.
+    // A concurrent caller could set `standby` again after the administrator has changed it.
     static ONE_AT_A_TIME: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     if app.engine().capabilities().external_daemons {
         return;
@@ -32,15 +32,15 @@ pub async fn apply(app: &Arc<App>) {
 
 async fn make_permanent(ctx: &Ctx, node: &str, value: &str) -> Done {
     let present = cib::whole(ctx).await?;
-    if !present.have_quorum() || notes::nodes(&present).all(|(name, _)| name != node) {
+    if !present.have_quorum() || records::nodes(&present).all(|(name, _)| name != node) {
         return Ok(());
     }
     let edit = |cib: &mut rhapsody_cib::Cib| {
-        if value == "on" && !notes::is_on(cib, node, "standby") {
+        if value == "on" && !records::is_on(cib, node, "standby") {
             let reason = Reason { by: "PCMK_node_start_state".to_owned(), since: now(), ..Reason::default() };
-            notes::write(cib, node, REASONS[0].1, &reason);
+            records::write(cib, node, REASONS[0].1, &reason);
         }
-        notes::set(cib, node, "standby", value);
+        records::set(cib, node, "standby", value);
         Ok(())
     };
     View::update(ctx, edit).await?;

@@ -1,8 +1,8 @@
-//! The decisions of planned work, on simulated clusters of three nodes.
+//! Tests of the decisions in planned work, on simulated clusters of three nodes.
 
 use super::follow::Progress;
-use super::notes::{self, DRAIN, Drain, REASONS, Reason};
 use super::reboot::{History, order};
+use super::records::{self, DRAIN, Drain, REASONS, Reason};
 use super::rehearsal::plan;
 use super::view::View;
 use super::{drain, now, returning, standby};
@@ -27,7 +27,7 @@ fn location(resource: &str, node: &str, score: &str) -> String {
     format!("<rsc_location id='{resource}-{node}' rsc='{resource}' node='{node}' score='{score}'/>")
 }
 
-/// The agent of `db` prefers n1, and so does `web` if nothing else decides.
+/// Builds a settled cluster. The agent of `db` prefers n1, and so does `web` if nothing else decides.
 fn cluster(resources: &str, constraints: &str) -> View {
     let mut cib = Cib::parse(&format!(
         "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'><configuration><crm_config>\
@@ -39,7 +39,7 @@ fn cluster(resources: &str, constraints: &str) -> View {
     ))
     .unwrap();
     for (node, score) in [("n1", "1001"), ("n2", "1000"), ("n3", "990")] {
-        notes::set(&mut cib, node, "master-db", score);
+        records::set(&mut cib, node, "master-db", score);
     }
     View::new(outlook(&cib, &site()).cib)
 }
@@ -55,12 +55,12 @@ fn settled(view: &View, edit: impl FnOnce(&mut Cib)) -> View {
 }
 
 fn with(view: &View, node: &str, name: &str, value: &str) -> View {
-    settled(view, |cib| notes::set(cib, node, name, value))
+    settled(view, |cib| records::set(cib, node, name, value))
 }
 
 fn drained(view: &View, node: &str, force: bool) -> View {
-    let note = drain::check(view, &site(), node, force).unwrap();
-    settled(view, |cib| drain::begin(cib, node, &note))
+    let record = drain::check(view, &site(), node, force).unwrap();
+    settled(view, |cib| drain::begin(cib, node, &record))
 }
 
 fn offline(view: &View, node: &str) -> View {
@@ -111,8 +111,8 @@ fn a_node_is_out_from_its_drain_until_its_return() {
 
 #[test]
 fn a_return_waits_for_the_instance_and_then_for_a_fresh_score() {
-    let away = with(&drained(&cluster(DB, ""), "n1", false), "n1", "master-db", "-1000");
-    let lifted = edited(&away, |cib| returning::end_standby(cib, "n1"));
+    let in_standby = with(&drained(&cluster(DB, ""), "n1", false), "n1", "master-db", "-1000");
+    let lifted = edited(&in_standby, |cib| returning::end_standby(cib, "n1"));
     assert_eq!(returning::judge(&lifted, "n1"), Progress::Waiting("db does not run on it".to_owned()));
     for score in ["-1000", "1"] {
         let progress = returning::judge(&with(&lifted, "n1", "master-db", score), "n1");
@@ -169,7 +169,7 @@ fn rehearsal(view: &View, site: &Site) -> Vec<String> {
 }
 
 #[test]
-fn a_rehearsal_moves_what_belongs_together_once_and_promotes_no_replica_without_a_score() {
+fn a_rehearsal_moves_colocated_resources_once_and_promotes_no_replica_without_a_score() {
     let view = cluster(&format!("{DB}{WEB}"), WEB_WITH_DB);
     assert_eq!(rehearsal(&view, &site()), ["db-clone n2 [\"web\"] ", "db-clone n3 [\"web\"] "]);
     for lagging in rehearsal(&with(&view, "n3", "master-db", "-1"), &site()).iter().skip(1) {
@@ -219,25 +219,25 @@ fn a_reason_ends_with_its_time_or_with_its_standby() {
         Reason { by: "ann".to_owned(), since: 10, reason: Some("new disks".to_owned()), until: Some(100) };
     let mut cib = cluster(WEB, "").cib;
     for (node, standby) in [("n1", "on"), ("n2", "off")] {
-        notes::set(&mut cib, node, "standby", standby);
-        notes::write(&mut cib, node, REASONS[0].1, &reason);
+        records::set(&mut cib, node, "standby", standby);
+        records::write(&mut cib, node, REASONS[0].1, &reason);
     }
-    let [shown] = &notes::warnings(&cib)[..] else { panic!("one node is in standby") };
+    let [shown] = &records::warnings(&cib)[..] else { panic!("one node is in standby") };
     assert!(
         shown.text.starts_with("n1 is in standby (by ann since 19") && shown.text.ends_with(": new disks)")
     );
     assert_eq!(standby::due(&cib), Some(0));
     standby::expire(&mut cib, 99);
-    assert_eq!((standby::due(&cib), notes::is_on(&cib, "n1", "standby")), (Some(100), true));
+    assert_eq!((standby::due(&cib), records::is_on(&cib, "n1", "standby")), (Some(100), true));
 
     let mut drained = cib.clone();
     drain::begin(&mut drained, "n1", &Drain::default());
     [&mut cib, &mut drained].into_iter().for_each(|cib| standby::expire(cib, 100));
-    assert_eq!([&cib, &drained].map(|cib| notes::is_on(cib, "n1", "standby")), [false, true]);
+    assert_eq!([&cib, &drained].map(|cib| records::is_on(cib, "n1", "standby")), [false, true]);
 }
 
 #[test]
-fn no_text_in_an_end_or_a_note_causes_a_panic() {
+fn no_text_in_an_end_or_a_record_causes_a_panic() {
     assert_eq!(standby::end("2h", 1000), Ok(8200));
     let view = cluster(WEB, "");
     let pieces = ["", "2", "h", "-", "1.5", " ", ":", "P", "2030-01-31", "99999999999999999999", "é", "\n"];
@@ -247,9 +247,9 @@ fn no_text_in_an_end_or_a_note_causes_a_panic() {
     let extreme =
         format!(r#"{{"since":{0},"until":{0},"done":{1},"nodes":["n1"],"new":1}}"#, i64::MIN, u64::MAX);
     for value in ["", "{", "[]", "null", "{}", &extreme] {
-        for name in [DRAIN, notes::REBOOT, notes::REHEARSAL, REASONS[0].1] {
-            let noted = edited(&view, |cib| notes::set(cib, "n1", name, value));
-            assert!(notes::warnings(&noted.cib).len() <= 1);
+        for name in [DRAIN, records::REBOOT, records::REHEARSAL, REASONS[0].1] {
+            let recorded = edited(&view, |cib| records::set(cib, "n1", name, value));
+            assert!(records::warnings(&recorded.cib).len() <= 1);
         }
     }
 }

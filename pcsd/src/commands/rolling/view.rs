@@ -1,6 +1,6 @@
-//! One state of the cluster, and the questions that planned work has about it.
+//! A snapshot of the cluster, with the queries that planned work needs.
 
-use super::{notes, now};
+use super::{now, records};
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, Stop, cib};
@@ -18,11 +18,11 @@ use std::time::Duration;
 pub struct View {
     pub cib: Cib,
     pub cluster: Cluster,
-    /// Empty for a prediction.
+    /// The CIB as text. It is empty for a predicted state.
     text: Arc<str>,
 }
 
-/// Where clients reach a primitive or group, or the promoted role of a clone.
+/// The node on which a primitive or group runs, or on which a clone is promoted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Place {
     pub resource: String,
@@ -46,7 +46,7 @@ impl View {
         View { cib, cluster, text: Arc::default() }
     }
 
-    /// The whole CIB, whatever the ACLs say.
+    /// Reads the whole live CIB, regardless of the ACLs.
     pub async fn read(ctx: &Ctx) -> Done<Arc<View>> {
         let text = cib::snapshot(ctx).await?.cib;
         simulate(ctx, move || {
@@ -56,23 +56,23 @@ impl View {
         .await
     }
 
-    /// Whether the cluster has nothing left to do in this very state. It takes `timeout` to say no.
+    /// Whether the cluster is idle and still in exactly this state. It waits up to `timeout` for a busy cluster.
     pub async fn is_idle(&self, ctx: &Ctx, timeout: Duration) -> bool {
         let engine = ctx.app.engine();
         engine.wait_idle(timeout).await.is_ok() && engine.snapshot().await.is_ok_and(|it| it.cib == self.text)
     }
 
-    /// False if the configuration has changed since this view.
+    /// Applies an edit of this view's CIB. Returns false if the configuration has changed since.
     pub async fn change(&self, ctx: &Ctx, edit: impl FnOnce(&mut Cib)) -> Done<bool> {
         let mut new = self.cib.clone();
         edit(&mut new);
         let applied = apply(ctx, &self.cib, new, false, true).await;
-        // The caller may wait long before its next attempt, and must not hold up other commands.
-        *ctx.turn.lock().await = None;
+        // Release the retry lock. The caller may wait long before its next attempt, and must not block other commands.
+        *ctx.retry_lock.lock().await = None;
         applied
     }
 
-    /// Edits the latest CIB, and again if another change came first.
+    /// Edits the latest CIB, and retries if another change came first.
     pub async fn update<T>(ctx: &Ctx, edit: impl Fn(&mut Cib) -> Done<T>) -> Done<T> {
         for attempt in 1..=ATTEMPTS_MAX {
             let old = cib::whole(ctx).await?;
@@ -89,7 +89,7 @@ impl View {
         Some(&self.cluster.observed[self.cluster.config.node(name)?])
     }
 
-    /// Those that are not remote or guest nodes.
+    /// The names of the cluster nodes, without remote and guest nodes.
     pub fn members(&self) -> impl Iterator<Item = &str> {
         let nodes = self.cluster.config.nodes.iter();
         nodes.filter(|node| !node.is_remote() && !node.is_removed).map(|node| node.name.as_str())
@@ -107,22 +107,22 @@ impl View {
         self.node(name).is_some_and(|it| it.online && !it.pending && !it.shutdown && !it.is_unclean())
     }
 
-    /// Such as `n2 is offline`, for a node other than `except`.
+    /// Returns a text such as `n2 is offline` if a node other than `except` is offline.
     pub fn offline(&self, except: &str) -> Option<String> {
         self.members()
             .find(|name| *name != except && !self.is_online(name))
             .map(|it| format!("{it} is offline"))
     }
 
-    /// A drain or a rehearsal, which nothing overrides.
+    /// Describes a rehearsal, or the drain of a node other than `except`. `--force` overrides neither.
     pub fn work_in_progress(&self, except: &str) -> Option<String> {
-        let mut drains = notes::all::<notes::Drain>(&self.cib, notes::DRAIN).into_iter();
+        let mut drains = records::all::<records::Drain>(&self.cib, records::DRAIN).into_iter();
         let drain = drains.find(|(node, _)| node != except);
         let drain = drain.map(|(node, drain)| format!("{node} is {}", drain.state(&self.cib, &node)));
-        drain.or_else(|| notes::rehearsal(&self.cib).map(|_| "a rehearsal is under way".to_owned()))
+        drain.or_else(|| records::rehearsal(&self.cib).map(|_| "a rehearsal is under way".to_owned()))
     }
 
-    /// Why no node but `except` may be drained now.
+    /// Returns the reason, if other work or another node's absence forbids a drain of `except` at present.
     pub fn other_node_out(&self, except: &str, force: bool) -> Option<String> {
         let set_aside = |name: &str| match self.node(name)? {
             state if state.maintenance => Some(format!("{name} is in maintenance")),
@@ -202,13 +202,13 @@ impl View {
         operations.filter(|op| op.enabled && op.name == "monitor" && op.interval_ms > 0)
     }
 
-    /// Within this time an agent has replaced a promotion score from before the instance's start.
+    /// The time within which an agent replaces a promotion score from before the instance's start.
     pub fn score_time(&self, unit: ResourceIdx) -> Duration {
         let longest = self.monitors(unit).map(|op| op.interval_ms).max();
         longest.map_or(Duration::ZERO, |ms| Duration::from_millis(ms.min(u32::MAX.into()) + 1000))
     }
 
-    /// Whether the recurring monitor of its role has succeeded, if it has one.
+    /// Whether the recurring monitor for the instance's role has succeeded. True if it has no such monitor.
     pub fn is_monitored(&self, instance: &Instance) -> bool {
         let Cluster { config, observed, .. } = &self.cluster;
         let histories = observed[instance.unit].histories.iter();
@@ -238,7 +238,7 @@ impl View {
         self.services().flat_map(of_unit).collect()
     }
 
-    /// With the operation and the agent's reason, if the history has them.
+    /// Describes a failure, with the operation and the agent's reason if the history has them.
     pub fn describe_failure(&self, id: &str, node: &str) -> String {
         let status = Status::new(&self.cib, now());
         let failure = status.failures.iter().find(|failure| {

@@ -1,10 +1,10 @@
-//! Carries on the planned work that the CIB describes, whatever has become of its command.
+//! Continues the planned work that the CIB describes, even if the command that began it has ended.
 //!
-//! Every pcsd does this. Each step is one change of the configuration from a known version, so only one of them
-//! takes it. Without such work the cost is one query of that version each second.
+//! Every pcsd does this. Each step is one change of the configuration from a known version, so only one pcsd succeeds
+//! with it. Without such work the cost is one query of that version each second.
 
 use super::follow::Pace;
-use super::notes::{self, DRAIN, Drain, REASONS};
+use super::records::{self, DRAIN, Drain, REASONS};
 use super::view::View;
 use super::{background, drain, errors, now, own_name, reboot, rehearsal, returning, standby, start_state};
 use crate::app::App;
@@ -15,15 +15,15 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 
 const TICK: Duration = Duration::from_secs(1);
-/// A command that is alive gets this long to take a step itself, and to report it.
+/// A command that is still running gets this long to take a step itself, and to report it.
 const DELAY: Duration = Duration::from_secs(10);
 const RETRY: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 struct Watch {
-    /// The configuration's (admin_epoch, epoch) at the last look.
+    /// The configuration's (admin_epoch, epoch) at the last check.
     version: Option<(u64, u64)>,
-    /// When to look again without a change of it.
+    /// When to check again even if the configuration is unchanged.
     due: Option<i64>,
     history: reboot::History,
     jobs: HashMap<String, JoinHandle<()>>,
@@ -41,7 +41,7 @@ pub async fn run(app: Arc<App>) {
             continue;
         }
         let ctx = background(&app);
-        match watch.look(&ctx).await {
+        match watch.check(&ctx).await {
             Ok(()) => watch.version = version,
             Err(_) => tracing::debug!("cannot carry on planned work: {}", errors(&ctx)),
         }
@@ -49,9 +49,9 @@ pub async fn run(app: Arc<App>) {
 }
 
 impl Watch {
-    async fn look(&mut self, ctx: &Ctx) -> Done {
+    async fn check(&mut self, ctx: &Ctx) -> Done {
         let snapshot = cib::snapshot(ctx).await?;
-        let names = [DRAIN, notes::REBOOT, notes::REHEARSAL, REASONS[0].1, REASONS[1].1];
+        let names = [DRAIN, records::REBOOT, records::REHEARSAL, REASONS[0].1, REASONS[1].1];
         if !names.iter().any(|name| snapshot.cib.contains(name)) {
             self.history = reboot::History::without_reboot(snapshot.key.map_or(0, |key| key.1));
             self.due = None;
@@ -59,7 +59,7 @@ impl Watch {
         }
         let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
         self.due = Some(0);
-        // Until then this node may have an old configuration.
+        // Until it is online with quorum, this node may have an old configuration.
         if !view.cluster.observed.quorate || !view.is_online(&here) {
             return Ok(());
         }
@@ -67,14 +67,14 @@ impl Watch {
         if due.is_some_and(|due| due <= now()) {
             return view.change(ctx, |cib| standby::expire(cib, now())).await.map(drop);
         }
-        for (node, note) in notes::all::<Drain>(&view.cib, DRAIN) {
-            let is_standby = notes::is_on(&view.cib, &node, "standby");
-            if !(is_standby && note.complete) {
+        for (node, record) in records::all::<Drain>(&view.cib, DRAIN) {
+            let is_standby = records::is_on(&view.cib, &node, "standby");
+            if !(is_standby && record.complete) {
                 due = Some(0);
                 self.spawn(ctx, format!("drain of {node}"), move |ctx| complete_drain(ctx, node, is_standby));
             }
         }
-        if notes::rehearsal(&view.cib).is_some() {
+        if records::rehearsal(&view.cib).is_some() {
             due = Some(0);
             self.spawn(ctx, "rehearsal".to_owned(), |ctx| async move { rehearsal::recover(&ctx).await });
         }
@@ -88,7 +88,7 @@ impl Watch {
         Ok(())
     }
 
-    /// Unless the job of this name still runs.
+    /// Spawns a job, unless one with this name still runs.
     fn spawn<F>(&mut self, ctx: &Ctx, name: String, job: impl FnOnce(Ctx) -> F)
     where
         F: Future<Output = Done> + Send + 'static,

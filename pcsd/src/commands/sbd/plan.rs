@@ -1,4 +1,4 @@
-//! From a request to each node's sbd configuration, without I/O.
+//! Validates a request to enable sbd, and derives each node's configuration from it. This module does no I/O.
 
 use indexmap::IndexMap;
 use rhapsody_api::messages;
@@ -13,18 +13,18 @@ const OPTIONS: &Table = &[
     ("SBD_TIMEOUT_ACTION", Kind::Fits(is_action, "[flush|noflush][,][reboot|off|crashdump]")),
     ("SBD_WATCHDOG_TIMEOUT", Kind::Positive),
 ];
-/// These follow from the other fields of the request.
+/// The variables that are derived from other fields of the request, and so cannot be set as options.
 const DERIVED: [&str; 4] = ["SBD_DEVICE", "SBD_OPTS", "SBD_PACEMAKER", "SBD_WATCHDOG_DEV"];
-/// Shells read the file, too; `;` separates disks.
+/// The characters that a value must not contain. Shells read the file too, and `;` separates disks.
 const FORBIDDEN: &str = "\"'`$\\;";
 
-/// By node.
+/// The setup of each node, by its name.
 pub type Plan = IndexMap<String, NodeSetup>;
 
 pub struct NodeSetup {
     pub watchdog: String,
     pub devices: Vec<String>,
-    /// The node's own file, if that is kept.
+    /// The node's existing file, if it is to be reused.
     pub existing: Option<String>,
 }
 
@@ -101,7 +101,7 @@ impl NodeSetup {
         }
     }
 
-    /// The node's file: `template` with its comments and other variables, and these set.
+    /// Returns the node's file. It keeps the comments and other variables of `template`, and sets these options.
     pub fn config(&self, node: &str, options: &Options, template: &str) -> String {
         if let Some(existing) = &self.existing {
             return with_variables(existing, options);
@@ -113,7 +113,7 @@ impl NodeSetup {
     }
 }
 
-/// An empty value removes the variable.
+/// Sets variables in `template`. An empty value removes the variable.
 fn with_variables(template: &str, wanted: &Options) -> String {
     let assignment = |name: &str, value: &str| match value {
         "" => String::new(),

@@ -30,7 +30,7 @@ pub async fn settings_in_use(ctx: &Ctx) -> Done<Option<BTreeMap<String, String>>
     in_use.then(|| settings(ctx)).transpose()
 }
 
-/// The token, and the longest wait for the quorum device's vote.
+/// Returns the token timeout and the longest wait for the quorum device's vote.
 fn recovery_ms(conf: &Conf) -> (u64, u64) {
     let token_ms = conf.settings().token_ms;
     (token_ms, conf.witness().map_or(0, |witness| witness.vote_wait_ms(token_ms)))
@@ -52,7 +52,8 @@ pub fn check_settings(ctx: &Ctx, settings: Result<Settings, String>, conf: &Conf
     checked.map_err(|reason| ctx.stop(messages::sbd_settings_unsafe(&reason)))
 }
 
-/// A running node keeps the timeout that it was started with, whatever its file says by now.
+/// Checks the timeouts of the armed watchdogs. A running node keeps the one that it was started with, even if its file
+/// has changed.
 async fn check_armed(ctx: &Ctx, conf: &Conf) -> Done {
     let Some(cib) = live_cib(ctx).await else { return Ok(()) };
     let (token_ms, vote_ms) = recovery_ms(conf);
@@ -64,7 +65,7 @@ async fn check_armed(ctx: &Ctx, conf: &Conf) -> Done {
     Ok(())
 }
 
-/// `None` if the cluster does not answer on this node.
+/// Returns the live CIB, or `None` if the cluster does not respond on this node.
 async fn live_cib(ctx: &Ctx) -> Option<Cib> {
     Cib::parse(&ctx.app.engine().snapshot().await.ok()?.cib).ok()
 }
@@ -75,7 +76,8 @@ fn can_tie(conf: &Conf) -> bool {
     quorum.expected_votes.is_multiple_of(2) && quorum.device.is_none() && quorum.auto_tie_breaker.is_none()
 }
 
-/// The file that sbd needs without a disk. If it may not be changed, only the unsafe case is refused.
+/// Enables `auto_tie_breaker` if diskless sbd needs it. Without `may_change` it only warns, or refuses the unsafe case
+/// of a two-node cluster.
 pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<Conf> {
     if !can_tie(&conf) {
         return Ok(conf);
@@ -93,8 +95,8 @@ pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<C
     Ok(conf)
 }
 
-/// The same for any change of corosync.conf that makes a tie possible, or makes it worse. It also refuses one that
-/// makes a recovery outlast the watchdog.
+/// Applies [`with_tie_breaker`] to any change of corosync.conf that makes a tie possible or worse. It also refuses a
+/// change that makes a recovery outlast the watchdog.
 pub async fn keep_tie_breaker(ctx: &Ctx, before: &Conf, after: Conf, running: &[String]) -> Done<Conf> {
     let paths = &ctx.app.paths;
     if sbd::is_built_in(&ctx.app) && timeout_min_s(&after) > timeout_min_s(before) {
@@ -108,11 +110,11 @@ pub async fn keep_tie_breaker(ctx: &Ctx, before: &Conf, after: Conf, running: &[
     if !is_worse || !settings_in_use(ctx).await?.is_some_and(|settings| sbd_devices(&settings).is_empty()) {
         return Ok(after);
     }
-    // What the user has just turned off is not silently turned on again.
+    // If the user has just turned the tie breaker off, do not turn it on again.
     with_tie_breaker(ctx, after, running.is_empty() && old.auto_tie_breaker.is_none()).await
 }
 
-/// Refuses a wait for the watchdog that would not fence. Pacemaker answers one by exiting on every node.
+/// Refuses a watchdog wait that would not fence. With such a value, Pacemaker exits on every node.
 pub async fn check_timeout(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
     for name in TIMEOUT_PROPERTIES {
         let Some(value) = new.property(name).filter(|value| old.property(name) != Some(value)) else {
@@ -156,7 +158,8 @@ pub async fn clear_timeout(ctx: &Ctx, value: &str) -> Done {
     live::run(ctx, SET_PROPERTIES.name, SET_PROPERTIES.params(&request)).await.map(drop)
 }
 
-/// Refuses to stop nodes (none: this one) if a watchdog would then reset one, or its peer. It needs this node to be running.
+/// Refuses to stop nodes if a watchdog would then reset one of them or its peer. An empty list means this node. The
+/// check needs the cluster to run on this node.
 pub async fn check_stop(ctx: &Ctx, nodes: &[String]) -> Done {
     if !sbd::is_built_in(&ctx.app) {
         return Ok(());

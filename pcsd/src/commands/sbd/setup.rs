@@ -50,7 +50,7 @@ pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
     Ok(())
 }
 
-/// A request without paths takes a site's files as they are.
+/// Reuses the nodes' existing files if the request names no watchdog and no disk.
 async fn keep_existing_files(ctx: &Ctx, request: &EnableSbd, plan: &mut Plan) -> Done {
     if request.default_watchdog.is_some() || !request.watchdog_dict.is_empty() || plan::has_disks(plan) {
         return Ok(());
@@ -70,7 +70,7 @@ async fn keep_existing_files(ctx: &Ctx, request: &EnableSbd, plan: &mut Plan) ->
     pass_on(ctx, reports)
 }
 
-/// Raises a watchdog timeout that is too short, unless the request names it; then it is refused.
+/// Raises a watchdog timeout that is too short. If the request sets it explicitly, it is refused instead.
 async fn fit_timeout(ctx: &Ctx, plan: &Plan, conf: &Conf, options: &mut Options) -> Done {
     let template = local_config(ctx, Nothing {}).await?.unwrap_or_default();
     let needed_s = safety::timeout_min_s(conf);
@@ -94,13 +94,14 @@ pub async fn disable(ctx: &Ctx, request: DisableSbd) -> Done {
     Ok(())
 }
 
-/// A running cluster has one CIB; in a stopped one each node has its own copy.
+/// Changes the timeout property through one running node, or on every node of a stopped cluster, where each has its own
+/// CIB.
 async fn change_timeout(ctx: &Ctx, nodes: &push::Nodes, path: &str) -> Done {
     let asked = nodes.running.get(..1).unwrap_or(&nodes.reached);
     services::ask_all(ctx, asked, &Ask::get(path, &ctx.user)).await.map(drop)
 }
 
-/// What new nodes need to use sbd as this node does. Empty if it does not.
+/// Plans the sbd setup of new nodes to match this node's. The plan is empty if this node does not use sbd.
 pub async fn plan_new_nodes(ctx: &Ctx, nodes: &[NewNode], check_watchdogs: bool) -> Done<Plan> {
     let in_use = safety::settings_in_use(ctx).await?;
     let (mut plan, mut reports) = (Plan::new(), Reports::default());
@@ -119,7 +120,7 @@ pub async fn plan_new_nodes(ctx: &Ctx, nodes: &[NewNode], check_watchdogs: bool)
     Ok(plan)
 }
 
-/// Writes the nodes' files and enables sbd there. All are made from this node's, so that the timeouts agree.
+/// Writes the nodes' files and enables sbd there. All files are derived from this node's, so that the timeouts agree.
 pub async fn install(ctx: &Ctx, plan: &Plan, options: &Options) -> Done {
     const PATH: &str = "remote/set_sbd_config";
     if plan.is_empty() {

@@ -9,9 +9,9 @@ const ENTRIES_MAX: usize = 40;
 const LINES_MAX: usize = 8;
 const LINE_CHARS_MAX: usize = 300;
 
-/// The times are those of the failed operation, in seconds since 1970.
+/// A request for the journal of a unit. The times are those of the failed operation, in seconds since 1970.
 #[derive(Serialize, Deserialize)]
-pub struct Question {
+pub struct Request {
     pub unit: String,
     pub began_s: i64,
     pub ended_s: i64,
@@ -24,19 +24,19 @@ pub struct Excerpt {
 }
 
 pub async fn part(ctx: &Ctx, request: Document) -> Done<Document> {
-    on_nodes::serve(ctx, request, |question: Question| {
+    on_nodes::serve(ctx, request, |query: Request| {
         let words = [
-            format!("--unit={}", question.unit),
-            format!("--until=@{}", question.ended_s.saturating_add(2)),
+            format!("--unit={}", query.unit),
+            format!("--until=@{}", query.ended_s.saturating_add(2)),
             format!("--lines={ENTRIES_MAX}"),
         ];
         let words = words.into_iter().chain(["--reverse", "--output=json", "--quiet"].map(str::to_owned));
-        excerpt(&super::output("journalctl", words.collect()).unwrap_or_default(), question.began_s)
+        excerpt(&super::output("journalctl", words.collect()).unwrap_or_default(), query.began_s)
     })
     .await
 }
 
-/// `code` is systemd's word for how the process ended.
+/// Describes the end of a process. `code` is systemd's exit code, such as `exited` or `killed`.
 pub fn exit_text(code: &str, status: &str) -> String {
     match code {
         "exited" => format!("exited with status {status}"),
@@ -44,7 +44,7 @@ pub fn exit_text(code: &str, status: &str) -> String {
     }
 }
 
-/// `entries` has the newest first. Only the last run before the failure counts.
+/// Extracts the unit's last run before the failure. `entries` has the newest first.
 fn excerpt(entries: &str, began_s: i64) -> Excerpt {
     let mut found = Excerpt::default();
     for entry in entries.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
@@ -56,7 +56,7 @@ fn excerpt(entries: &str, began_s: i64) -> Excerpt {
             field("JOB_TYPE") == Some("start") && field("JOB_RESULT").is_none_or(|it| it == "done");
         found.lines.extend(field("MESSAGE").map(|text| text.chars().take(LINE_CHARS_MAX).collect()));
         let time_us = field("__REALTIME_TIMESTAMP").and_then(|text| text.parse::<i64>().ok());
-        // A later start may be the recovery already.
+        // Stop at the start of the failed run. A later start may belong to the recovery.
         if is_start && (found.exit.is_some() || time_us.is_some_and(|us| us / 1_000_000 < began_s)) {
             break;
         }

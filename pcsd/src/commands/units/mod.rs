@@ -1,12 +1,12 @@
-//! Asks the nodes' systemd about units: whether they stay up, and how they failed. It is the same on both engines,
-//! and log lines never enter the CIB, which every reader sees.
+//! Queries the nodes' systemd about units: whether they stay up, and how they failed. This works on both engines, and
+//! keeps log lines out of the CIB, which every reader sees.
 
 pub mod journal;
 pub mod stay_up;
 
 use super::{Ctx, Done, cib, on_nodes};
 use crate::acl_filter;
-use journal::{Excerpt, Question};
+use journal::{Excerpt, Request};
 use rhapsody_agents_run::exec::{self, Command, End};
 use rhapsody_cib::{Cib, Element, secrets};
 use rhapsody_ops::cib_diff::masked;
@@ -16,7 +16,7 @@ use rhapsody_status::{Failure, Status};
 use serde_json::json;
 use std::time::Duration;
 
-/// Each costs a run of journalctl.
+/// The most failures that are described, because each costs a run of journalctl.
 const FAILURES_MAX: usize = 10;
 const TOOL_TIME_MS: u64 = 3000;
 const NODE_TIME: Duration = Duration::from_secs(4);
@@ -78,12 +78,12 @@ pub async fn failures(ctx: &Ctx, request: UnitFailuresOf) -> Done<Vec<UnitFailur
     Ok(found.into_iter().zip(excerpts).map(describe).collect())
 }
 
-/// Empty if the node does not answer.
+/// Fetches the journal excerpt of a failure. It is empty if the node does not respond.
 async fn excerpt(ctx: &Ctx, failure: &Failure, unit: &str, is_online: bool) -> Excerpt {
     let Some(began_s) = failure.last_rc_change.filter(|_| is_online) else { return Excerpt::default() };
     let ended_s = began_s.saturating_add(failure.exec.parse::<i64>().unwrap_or(0) / 1000);
-    let question = json!(Question { unit: unit.to_owned(), began_s, ended_s });
+    let query = json!(Request { unit: unit.to_owned(), began_s, ended_s });
     let nodes = std::slice::from_ref(&failure.node);
-    let mut answers = on_nodes::run(ctx, nodes, rhapsody_rest::UNIT_JOURNAL_PART, question, NODE_TIME).await;
+    let mut answers = on_nodes::run(ctx, nodes, rhapsody_rest::UNIT_JOURNAL_PART, query, NODE_TIME).await;
     answers.pop().and_then(|(_, answer)| answer.ok()).unwrap_or_default()
 }

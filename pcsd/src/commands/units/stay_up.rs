@@ -8,15 +8,16 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// As long as Pacemaker waits in every start of a unit, so nothing is added there.
+/// How long a unit must stay up. Pacemaker waits as long in every start of a unit, so this adds no delay on that
+/// engine.
 const STAY_UP: Duration = Duration::from_secs(2);
 const NODE_TIME: Duration = Duration::from_secs(10);
 const PROPERTIES: &str = "ActiveState,InvocationID,ActiveEnterTimestampMonotonic,ExecMainCode,ExecMainStatus";
 
 type Properties = BTreeMap<String, String>;
 
-/// Takes nodes and units, and returns how those of them ended that did not stay up. A node that does not answer, as
-/// one with an older pcsd, proves no failure.
+/// Watches each (node, unit), and returns how those ended that did not stay up. A node that does not respond, such as
+/// one with an older pcsd, counts as no failure.
 pub async fn ended(ctx: &Ctx, places: BTreeSet<(String, String)>) -> BTreeMap<(String, String), String> {
     let nodes: BTreeSet<&String> = places.iter().map(|(node, _)| node).collect();
     let mut asked = Vec::new();
@@ -60,7 +61,7 @@ fn properties(text: &str) -> Properties {
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// `None` if the same run of the unit is active both times.
+/// Describes how the unit ended, or returns `None` if the same run of it is active both times.
 fn end(before: &Properties, after: &Properties) -> Option<String> {
     let is_active = matches!(after.get("ActiveState")?.as_str(), "active" | "reloading" | "refreshing");
     if is_active && before.get("InvocationID") == after.get("InvocationID") {

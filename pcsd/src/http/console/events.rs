@@ -1,4 +1,4 @@
-//! Tells an open page when to refresh. The stream carries no data about the cluster.
+//! Notifies an open page when it should refresh. The stream carries no data about the cluster.
 
 use super::Refusal;
 use super::session::Session;

@@ -24,7 +24,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
 static PAGE_THREADS: Semaphore = Semaphore::const_new(16);
 static DIALOG_THREADS: Semaphore = Semaphore::const_new(16);
 
-/// Sent as plain text.
+/// An error status with a message that is sent as plain text.
 type Refusal = (StatusCode, String);
 
 pub fn router() -> Router<Arc<App>> {
@@ -44,7 +44,7 @@ pub fn router() -> Router<Arc<App>> {
 async fn add_policies(mut response: Response) -> Response {
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
-    // With `no-referrer`, browsers would not tell the origin of a form.
+    // With `no-referrer`, browsers would not send the origin of a form.
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     response
 }

@@ -55,14 +55,16 @@ impl Session {
     }
 }
 
-/// Browsers share cookies among ports, and tunnels to several nodes differ only by port.
+/// The cookie's name includes the port. Browsers share cookies among ports, and tunnels to several nodes differ only by
+/// port.
 fn cookie_name(headers: &HeaderMap) -> String {
     let port =
         header_text(headers, header::HOST).and_then(|host| host.rsplit_once(':')?.1.parse::<u16>().ok());
     format!("__Host-rhapsody-{}", port.unwrap_or(443))
 }
 
-/// Fetch metadata comes first, because a proxy may have rewritten `Host`.
+/// Whether the request comes from the console itself. Fetch metadata is preferred, because a proxy may have rewritten
+/// `Host`.
 fn is_same_origin(headers: &HeaderMap) -> bool {
     match header_text(headers, HeaderName::from_static("sec-fetch-site")) {
         Some(site) => matches!(site, "same-origin" | "none"),
@@ -81,7 +83,7 @@ async fn read_same_origin(app: &App, headers: &HeaderMap, body: Body) -> Result<
     Ok(Input::parse(&body))
 }
 
-/// A login leads only to the console's own pages.
+/// Restricts the redirect after a login to the console's own pages.
 fn destination(next: &str) -> &str {
     if next.starts_with("/ui/") && next.bytes().all(|byte| byte.is_ascii_graphic()) { next } else { "/" }
 }
@@ -102,7 +104,7 @@ pub async fn login(
             return Ok(([(header::SET_COOKIE, cookie)], Redirect::to(next)).into_response());
         }
         Login::Refused => {
-            app.refusals.tell(user, &peer.name);
+            app.refusals.log(user, &peer.name);
             (StatusCode::FORBIDDEN, "The user name or password is wrong.")
         }
         Login::TooMany => (StatusCode::TOO_MANY_REQUESTS, "Too many attempts. Try again later."),

@@ -42,7 +42,7 @@ struct Envelope {
     data: Value,
 }
 
-/// Every outcome is a 200. The body is JSON whatever its content type says.
+/// Runs a command. Every outcome has status 200, and the body is parsed as JSON whatever its content type.
 pub async fn run(call: Call) -> Reply {
     let refusal =
         |status, text| Reply::json(&Envelope { status, status_msg: Some(text), ..Envelope::default() });
@@ -60,7 +60,7 @@ pub async fn run(call: Call) -> Reply {
     Reply::json(&envelope)
 }
 
-/// `/remote/cluster_add_nodes` has the same envelope with flat reports.
+/// Handles `/remote/cluster_add_nodes`, which has the same envelope with flat reports.
 pub async fn add_nodes(call: Call) -> Result<Reply, Reply> {
     let params = Value::Object(required_json(&call, "data_json")?);
     let envelope = execute(&call, rest::CLUSTER_ADD_NODES.name, params).await;
@@ -75,7 +75,7 @@ pub async fn add_nodes(call: Call) -> Result<Reply, Reply> {
     Ok(Reply::v0(&answer))
 }
 
-/// `/remote/get_resource_agent_metadata` and its twin for fence agents have the data without the envelope.
+/// Handles `/remote/get_resource_agent_metadata` and its equivalent for fence agents, which return no envelope.
 pub async fn agent_metadata(call: Call, parameter: &str) -> Result<Reply, Reply> {
     let name = required(&call, parameter)?;
     let (command, name) = match name.strip_prefix("stonith:") {

@@ -1,5 +1,5 @@
-//! The table of routes: path, method, permission, handler. A path that is not here does not exist,
-//! and no line can be written without saying who may use it.
+//! The table of pcs's routes, each with its path, method, permission and handler. Only the paths listed here exist, and
+//! every row must state the access that it requires.
 
 mod api_v1;
 mod run_pcs;
@@ -54,8 +54,8 @@ pub struct Route {
 }
 
 impl Route {
-    /// Runs the handler, and writes an audit record if the route does more than read. Nodes ask each other as the
-    /// superuser in the course of a command, which has its own record.
+    /// Runs the handler, and writes an audit record if the route does more than read. The superuser's requests get
+    /// none: nodes send them to each other during a command, which has its own record.
     pub fn call(&'static self, call: Call) -> Answer {
         if call.user.is_superuser() || !matches!(self.access, Needs(Write | Grant | Full)) {
             return (self.run)(call);
@@ -87,7 +87,7 @@ pub static ROUTES: &[Route] = &[
     route!(Post "/api/v2/task/create", Token, v2::create),
     route!(Get "/api/v2/task/result", Token, v2::result),
     route!(Post "/api/v2/task/kill", Token, v2::kill),
-    // Stands for every path below it. As in v2, each command has its own permission.
+    // This row matches every path below it. As in v2, each command has its own permission.
     route!(Any "/api/v1/", Token, api_v1::run),
 
     route!(Post "/remote/auth", Public, v0::auth),
@@ -159,7 +159,7 @@ pub static ROUTES: &[Route] = &[
     route!(Any "/run_pcs", Needs(Read), run_pcs::run),
 ];
 
-/// The route of a path.
+/// Finds the route of a path.
 pub fn find(path: &str) -> Option<&'static Route> {
     static BY_PATH: LazyLock<HashMap<&str, &Route>> =
         LazyLock::new(|| ROUTES.iter().map(|route| (route.path, route)).collect());
@@ -185,7 +185,7 @@ mod tests {
         assert!(find("/remote/auth/").is_none() && find("/").is_none());
     }
 
-    /// What holds secrets or replaces keys is not for those who may merely write.
+    /// Routes that expose secrets or replace keys need more than `write`.
     #[test]
     fn secrets_need_full_permission() {
         for path in ["put_file", "set_configs", "get_configs", "known_hosts_change", "set_certs"] {

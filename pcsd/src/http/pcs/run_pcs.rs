@@ -1,7 +1,7 @@
 //! `/run_pcs`: pcs sends here the commands that its user cannot run without root.
 //!
-//! Our command line runs under the caller's account and comes back through the local socket, so permissions and
-//! ACLs apply to it as to any other request.
+//! Rhapsody's CLI runs under the caller's account and connects back through the local socket, so permissions and ACLs
+//! apply to it as to any other request.
 
 use super::v0_command::required_json;
 use crate::auth::{self, User, accounts};
@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::process::Command;
 use tokio::sync::Semaphore;
 
-/// By their first words.
+/// The commands that run as the caller, by their first words.
 const AS_CALLER: &[&str] = &[
     "cluster corosync",
     "cluster destroy",
@@ -30,9 +30,10 @@ const AS_CALLER: &[&str] = &[
     "quorum status",
     "status",
 ];
-/// For other users than root these would mean their own files, not the node's. They need `full`.
+/// The commands that run as root, because for another user they would act on that user's files instead of the node's.
+/// They need `full`.
 const AS_ROOT: &[&str] = &["cluster auth", "config restore", "host auth", "host deauth"];
-/// None of the options names a file or another cluster.
+/// The allowed options. None of them names a file or another cluster.
 const FLAGS: &[&str] = &[
     "--all",
     "--enable",
@@ -71,7 +72,7 @@ fn are_allowed(options: &[String]) -> bool {
     true
 }
 
-/// The ids with which the local socket takes a process for this user, and for no more than this user.
+/// Returns the uid and gid with which the local socket authenticates a process as this user, with no more rights.
 fn account(user: &User) -> Option<(u32, u32)> {
     let (uid, _) = accounts::user_ids(&user.name)?;
     let is_same = uid != 0 && *user == User::in_groups(&accounts::name_of(uid)?, user.groups.clone());

@@ -1,11 +1,11 @@
-//! v0: log in, and what a host tells about itself.
+//! v0: logins, tokens, and information about this host.
 
 use crate::auth::{self, Login, refusals};
 use crate::host_info;
 use crate::http::{Call, Reply};
 use serde_json::json;
 
-/// 200 with the token; wrong credentials are 200 and empty, whatever was wrong.
+/// Logs in and returns the token. Wrong credentials get status 200 and an empty body, whatever the cause.
 pub async fn auth(call: Call) -> Reply {
     let form = call.form();
     let (Some(user), Some(password)) = (form.get("username"), form.get("password")) else {
@@ -23,7 +23,7 @@ pub async fn auth(call: Call) -> Reply {
             }
         },
         Login::Refused => {
-            call.app.refusals.tell(user, &call.peer);
+            call.app.refusals.log(user, &call.peer);
             Reply::text("")
         }
         Login::TooMany => Reply::new(
@@ -34,7 +34,8 @@ pub async fn auth(call: Call) -> Reply {
     }
 }
 
-/// Hosts say that they are one, and then speak for the superuser whatever becomes of his password.
+/// Creates a token. A client that logs in as the superuser and declares itself a host gets one that outlasts a change
+/// of the password.
 fn new_token(call: &Call, user: &str, is_host: bool) -> anyhow::Result<String> {
     match is_host && user == auth::SUPERUSER {
         true => call.app.tokens.create_for_host(),
@@ -42,7 +43,7 @@ fn new_token(call: &Call, user: &str, is_host: bool) -> anyhow::Result<String> {
     }
 }
 
-/// A new token for a host whose own is getting old; else nothing.
+/// Returns a new token if the calling host's token is due for renewal, and otherwise an empty body.
 pub async fn renew_token(call: Call) -> Reply {
     match call.app.tokens.renew(call.token.as_deref().unwrap_or_default()) {
         Ok(token) => Reply::text(token.unwrap_or_default()),

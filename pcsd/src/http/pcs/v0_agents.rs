@@ -23,7 +23,7 @@ pub async fn list(call: Call) -> Result<Reply, Reply> {
     Ok(Reply::v0(&listed.collect::<Value>()))
 }
 
-/// The command line has this format.
+/// Returns the definitions of the cluster properties. It runs the CLI, which implements this format.
 pub async fn properties(call: Call) -> Result<Reply, Reply> {
     let _permit = call.app.request_limits.acquire(&call.user, &rhapsody_rest::declared::STATUS).await;
     let program =

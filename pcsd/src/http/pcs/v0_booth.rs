@@ -40,7 +40,7 @@ struct NewFile {
     is_authfile: bool,
 }
 
-/// For a new node. Without `rewrite_existing` nothing is written if one file is there with other content.
+/// Saves the files on a new node. Without `rewrite_existing`, nothing is written if any exists with other content.
 pub async fn save_files(call: Call) -> Result<Reply, Reply> {
     let paths = &call.app.paths;
     let (mut files, mut existing) = (Vec::new(), Vec::new());

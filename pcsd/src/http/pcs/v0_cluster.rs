@@ -9,7 +9,7 @@ use rhapsody_engine::EngineError;
 use serde_json::json;
 use std::time::{Duration, Instant};
 
-/// The members agree on the new file in this time.
+/// The timeout for the members to agree on the new file.
 const RELOAD_TIME: Duration = Duration::from_secs(40);
 
 pub async fn destroy(call: Call) -> Reply {
@@ -23,7 +23,8 @@ pub async fn destroy(call: Call) -> Reply {
     let note =
         |()| if call.form().get("added").is_some() { local_node::note_added(&call.app) } else { Ok(()) };
     match local_node::destroy(&call.app).await.and_then(select).and_then(note) {
-        // Again for the engine just selected: Debian enables sbd on installation, and Corosync then needs a watchdog.
+        // Repeat this for the engine just selected: Debian enables sbd on installation, and Corosync then needs a
+        // watchdog.
         Ok(()) => match crate::daemons::leave_cluster(&call.app).await {
             Ok(()) => Reply::text("Successfully destroyed cluster"),
             Err(error) => Reply::refused(format!("{error:#}")),
@@ -58,18 +59,19 @@ pub async fn start(call: Call) -> Reply {
     }
 }
 
-/// Clients stop the component `pacemaker` on all nodes, then `corosync`. An engine that is younger than the request
-/// which this one repeats was started since, and keeps running.
+/// Stops the cluster on this node. Clients stop the component `pacemaker` on all nodes, then `corosync`. If this
+/// request is a repetition and the engine was started after the first one, the engine keeps running.
 pub async fn stop(call: Call) -> Reply {
     let form = call.form();
     let first_asked =
         form.get("first_asked").and_then(|seconds| seconds.parse().ok()).map(Duration::from_secs);
-    let (mut is_younger, came) = (false, Instant::now());
+    let (mut was_started_since, received) = (false, Instant::now());
     if let Some(asked) = first_asked.filter(|asked| !asked.is_zero()) {
         let _ = call.app.engine().starts_ended().await;
-        is_younger = call.app.engine().uptime().is_some_and(|age| age < asked.saturating_add(came.elapsed()));
+        was_started_since =
+            call.app.engine().uptime().is_some_and(|age| age < asked.saturating_add(received.elapsed()));
     }
-    if is_younger {
+    if was_started_since {
         return Reply::text("");
     }
     let component = form.get("component");
@@ -104,7 +106,7 @@ pub async fn quorum_info(call: Call) -> Reply {
 
 pub async fn reload_corosync_conf(call: Call) -> Reply {
     let reloading = call.app.engine().reload(RELOAD_TIME).await;
-    // Of a file that was refused it is certain that it is not in force; after a time-out it may yet be.
+    // A refused file is certainly not in force, but after a timeout it may still take effect.
     let refused = matches!(
         &reloading,
         Err(EngineError::Core(
@@ -119,7 +121,7 @@ pub async fn reload_corosync_conf(call: Call) -> Reply {
     Reply::v0(&json!({"code": code, "message": message, "refused": refused}))
 }
 
-/// `data_json={"node_list": [..]}`: the live CIB forgets these nodes.
+/// Removes the nodes in `data_json={"node_list": [..]}` from the live CIB.
 pub async fn remove_nodes_from_cib(call: Call) -> Reply {
     let data = match call.form().json("data_json") {
         Ok(data) => data,
@@ -132,9 +134,9 @@ pub async fn remove_nodes_from_cib(call: Call) -> Reply {
     };
     let reports = Sink::default();
     let (finish, _) = commands::run(call.app, call.user, command, reports.clone()).await;
-    let told = reports.list().into_iter().map(|report| report.message.message).collect::<Vec<_>>();
+    let texts = reports.list().into_iter().map(|report| report.message.message).collect::<Vec<_>>();
     let code = if finish == TaskFinish::Success { "success" } else { "failed" };
-    Reply::v0(&json!({"code": code, "message": told.join("; ")}))
+    Reply::v0(&json!({"code": code, "message": texts.join("; ")}))
 }
 
 pub async fn status_plaintext(call: Call) -> Reply {

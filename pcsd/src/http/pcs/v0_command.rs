@@ -1,4 +1,4 @@
-//! For `/remote` routes that are another spelling of a command. They call its function, under the route's permission.
+//! Support for `/remote` routes that are aliases of a command. They call its function, under the route's permission.
 
 use crate::commands::{Ctx, Done, Sink};
 use crate::http::{Call, Reply};
@@ -9,7 +9,7 @@ pub fn context(call: &Call) -> Ctx {
     Ctx::new(call.app.clone(), call.user.clone(), CommandOptions::default(), Sink::default())
 }
 
-/// The text, or 400 with the command's errors.
+/// Responds with the text, or with status 400 and the command's errors.
 pub fn reply(ctx: &Ctx, done: Done<impl ToString>) -> Reply {
     match done {
         Ok(text) => Reply::text(text.to_string()),
@@ -20,13 +20,13 @@ pub fn reply(ctx: &Ctx, done: Done<impl ToString>) -> Reply {
     }
 }
 
-/// A parameter that must be given.
+/// Returns a mandatory parameter.
 pub fn required(call: &Call, name: &str) -> Result<String, Reply> {
     let value = call.form().get(name).map(str::to_owned);
     value.ok_or_else(|| Reply::refused(format!("Missing mandatory parameter '{name}'")))
 }
 
-/// The same for one in JSON.
+/// Returns a mandatory parameter that is parsed as JSON.
 pub fn required_json<T: serde::de::DeserializeOwned>(call: &Call, name: &str) -> Result<T, Reply> {
     let parsed = serde_json::from_value(call.form().json(name)?);
     parsed.map_err(|error| Reply::refused(format!("Invalid input data format: {error}")))

@@ -1,4 +1,4 @@
-//! v0: files that other hosts put here, remove and fetch.
+//! v0: the files that other hosts write, remove and fetch on this one.
 
 use crate::backup::Backup;
 use crate::cluster_files::{self, Over};
@@ -10,7 +10,7 @@ use rhapsody_host::files;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// `data_json={"known_hosts_add": {..}, "known_hosts_remove": {} or []}`
+/// Edits the known hosts as `data_json={"known_hosts_add": {..}, "known_hosts_remove": {} or []}` specifies.
 pub async fn known_hosts_change(call: Call) -> Reply {
     let data = match call.form().json("data_json") {
         Ok(data) => data,
@@ -148,7 +148,7 @@ pub async fn set_corosync_conf(call: Call) -> Reply {
     let Some(text) = form.get("corosync_conf").filter(|text| !text.trim().is_empty()) else {
         return Reply::refused("Failed");
     };
-    // Ours says so; pcs's clients do not, and want to read this one word.
+    // Only Rhapsody sends `if_newer`. pcs's clients expect exactly "Failed" as the error.
     let if_newer = form.get("if_newer").is_some();
     let replaced = cluster_files::replace_corosync_conf(&call.app, text, if_newer);
     let by_hand = form.get("by_hand").is_some();
@@ -172,7 +172,7 @@ pub async fn set_certs(call: Call) -> Reply {
     }
 }
 
-/// As pcs does it: what went wrong is a text with 200, too.
+/// Restores a backup. As in pcs, an error is returned as text with status 200.
 pub async fn config_restore(call: Call) -> Reply {
     let Some(tarball) = call.form_bytes("tarball") else {
         return Reply::text("No backup file provided");
@@ -250,7 +250,7 @@ pub async fn set_configs(call: Call) -> Reply {
     Reply::v0(&json!({"status": "ok", "result": result}))
 }
 
-/// Only of this cluster's nodes: other hosts are none of the asker's business.
+/// Returns the known hosts that are nodes of this cluster. The tokens of other hosts are not disclosed.
 pub async fn get_cluster_known_hosts(call: Call) -> Reply {
     let nodes = cluster_files::node_names(&call.app);
     match call.app.known_hosts.load() {

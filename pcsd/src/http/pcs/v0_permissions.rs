@@ -55,7 +55,7 @@ pub async fn set(call: Call) -> Result<Reply, Reply> {
         allow: allow.into_iter().filter(|(_, granted)| granted == "1").map(|(level, _)| level).collect(),
     };
     let request = ReplacePermissions { permissions: form.permissions.into_values().map(entry).collect() };
-    // Through the table, for the cluster-wide lock and the audit log.
+    // Run it as a command, so that it gets the cluster-wide lock and an audit record.
     let command = Command {
         command_name: CLUSTER_SET_PERMISSIONS.name.to_owned(),
         params: CLUSTER_SET_PERMISSIONS.params(&request),

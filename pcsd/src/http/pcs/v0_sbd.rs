@@ -1,4 +1,4 @@
-//! v0: sbd as other hosts ask for it.
+//! v0: the routes with which other hosts check and configure sbd.
 
 use super::v0_command::{context, reply, required, required_json};
 use crate::commands::{sbd, services};

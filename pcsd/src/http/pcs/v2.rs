@@ -1,4 +1,4 @@
-//! `/api/v2/task/*`, shaped as pcs shapes it.
+//! `/api/v2/task/*`, in the same format as in pcs.
 
 use crate::commands::{self, Sink};
 use crate::http::{Call, JSON, Reply};
@@ -18,7 +18,7 @@ pub async fn run(call: Call) -> Reply {
             let running = commands::run(call.app, call.user, command, reports.clone());
             let (finish, result) = tokio::select! {
                 done = running => done,
-                // A change goes on; a question without anybody who wants the answer does not.
+                // A read is cancelled when the client disconnects. A change continues.
                 _ = waits.changed(), if is_read => return Reply::v2_error(408, Some("The client has disconnected.")),
             };
             let ready = reports.ready();
@@ -32,7 +32,7 @@ pub async fn run(call: Call) -> Reply {
     }
 }
 
-/// The answer with a result that is text already; `result` is its last field.
+/// Builds the response with a result that is already serialized. It relies on `result` being the last field.
 fn with_ready(answer: &TaskResult, json: &str) -> Reply {
     let text = serde_json::to_string(answer).unwrap_or_default();
     match text.strip_suffix("null}") {

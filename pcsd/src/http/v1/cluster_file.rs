@@ -7,7 +7,8 @@ use axum::http::{HeaderMap, header};
 use rhapsody_text::input::{self, Kind};
 use serde_json::{Value, json};
 
-/// If the body is a cluster file: the command that takes it as text, so that errors can name lines, and its fields.
+/// If the body is a cluster file, returns the command that takes it as text, and that command's fields. As text, its
+/// errors can name lines.
 pub fn read(run: Run, headers: &HeaderMap, body: &[u8]) -> Result<Option<(Run, Value)>, Problem> {
     let media_type = header_text(headers, header::CONTENT_TYPE).and_then(|value| value.split(';').next());
     let is_toml = media_type.is_some_and(|found| found.trim().eq_ignore_ascii_case("application/toml"));

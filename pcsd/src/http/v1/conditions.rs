@@ -34,7 +34,7 @@ pub struct Conditions {
     if_none_match: Option<Tags>,
 }
 
-/// `status` is the body, if it depends on more than the configuration.
+/// Builds an entity tag. `status` is the body, if that depends on more than the configuration.
 pub fn etag(version: &str, status: Option<&[u8]>) -> Option<HeaderValue> {
     let suffix = status.map(|body| {
         let mut hasher = DefaultHasher::new();
@@ -51,7 +51,7 @@ impl Tag {
 }
 
 impl Tags {
-    /// A tag without quotes is accepted, because the version is also a field of responses.
+    /// Parses a header. A tag without quotes is accepted, because the version is also a field of responses.
     fn parse(headers: &HeaderMap, name: HeaderName) -> Option<Tags> {
         headers.get(&name)?;
         let mut tags = Vec::new();

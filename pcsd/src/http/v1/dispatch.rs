@@ -1,4 +1,4 @@
-//! The one handler of all routes: authenticate, authorise, validate, and then do what the row says.
+//! The handler of all `/v1` routes. It authenticates, authorises and validates a request, and runs the route's action.
 
 use super::conditions::{self, Conditions};
 use super::execute::{self, Options};
@@ -30,7 +30,7 @@ use std::time::Instant;
 
 pub type Answer = Result<Response, Problem>;
 
-/// A request that its sender may make.
+/// An authenticated and authorized request.
 pub struct Call {
     pub app: Arc<App>,
     /// On a public route, a user without any permission.
@@ -193,7 +193,8 @@ fn parse(call: &Call, route: &Route, bytes: Bytes) -> Result<Value, Problem> {
     if errors.is_empty() { Ok(body) } else { Err(Problem::of_fields(errors)) }
 }
 
-/// The CIB holds only text. A fraction stays an error, because JSON does not keep `1.10` apart from `1.1`.
+/// Converts booleans and integers to text, which is all that the CIB holds. A fraction stays an error, because JSON
+/// does not distinguish `1.10` from `1.1`.
 fn to_text(value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(to_text),

@@ -37,7 +37,8 @@ pub async fn resource(call: Call) -> Answer {
     .await
 }
 
-/// A node without quorum is never healthy: the others may promote or start elsewhere before it has stopped anything.
+/// Responds with the verdict. A node without quorum is never healthy: the others may promote or start elsewhere before
+/// it has stopped anything.
 async fn check(call: &Call, is_healthy: impl FnOnce(&View) -> bool) -> Answer {
     let healthy = view::get(&call.app, &User::superuser())
         .await

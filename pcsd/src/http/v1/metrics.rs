@@ -19,7 +19,7 @@ use rhapsody_status::{Entry, Instance, Resource};
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
-/// Browsers and generated clients know only this type.
+/// The default content type, which is the only one that browsers and generated clients know.
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -109,7 +109,7 @@ pub async fn scrape(call: Call) -> Answer {
     })
 }
 
-/// Format 0.0.4 names a counter with `_total` also in its `HELP` and `TYPE`, and OpenMetrics does not.
+/// Converts OpenMetrics to format 0.0.4, which names a counter with `_total` in its `HELP` and `TYPE` too.
 fn to_text_format(text: String) -> String {
     let counter = |line: &str| Some(line.strip_prefix("# TYPE ")?.strip_suffix(" counter")?.to_owned());
     let counters: Vec<String> = text.lines().filter_map(counter).collect();
@@ -293,7 +293,7 @@ impl Scrape {
             .for_each(|link| up.add(&[("link", &link.link.to_string()), ("node", &link.node)], link.up));
         let members = &view.members;
         let Some(local) = members.members.iter().find(|member| member.name == members.local) else { return };
-        // A node that is off says nothing about the network.
+        // A link to an offline node does not count as faulty.
         let is_online =
             |name: &str| members.members.iter().any(|member| member.name == name && member.online);
         let (rings, mut faulty) =

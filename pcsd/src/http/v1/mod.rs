@@ -26,7 +26,7 @@ mod why;
 
 pub use dispatch::router;
 
-/// What the API keeps between requests.
+/// The API's state between requests.
 #[derive(Default)]
 pub struct State {
     views: view::Cache,

@@ -83,7 +83,7 @@ impl From<Message> for Problem {
 }
 
 impl From<EngineError> for Problem {
-    /// For reads, which fail only if the engine is unavailable.
+    /// Converts the error of a read, which fails only if the engine is unavailable.
     fn from(error: EngineError) -> Problem {
         Problem::new(503, error.message())
     }

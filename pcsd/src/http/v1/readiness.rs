@@ -1,4 +1,4 @@
-//! `/v1/readiness`, and the same answer as an event and as metrics.
+//! `/v1/readiness`, and the same result as an event and as metrics.
 
 use super::dispatch::{Answer, Call};
 use super::events::{ClusterEvent, EventKind, Hub};
@@ -20,7 +20,7 @@ pub async fn get(call: Call) -> Answer {
     Ok(call.reply(200, JSON, json!(answer).to_string().into()))
 }
 
-/// Tells the listeners that the verdict has changed.
+/// Publishes an event for a changed verdict.
 pub async fn announce(app: &Arc<App>, readiness: &Readiness) {
     let time_ms = jiff::Timestamp::now().as_millisecond() as u64;
     let event = ClusterEvent {
@@ -36,7 +36,7 @@ pub async fn announce(app: &Arc<App>, readiness: &Readiness) {
     Hub::of(app).await.push(event);
 }
 
-/// The totals are always there, so that a rule never waits for a series.
+/// Adds the readiness metrics. The totals are always present, so that an alerting rule never lacks its series.
 pub async fn add_metrics(app: &App, scrape: &mut Scrape) {
     let Some(readiness) = latest(app, Scope::All).await else { return };
     scrape.gauge("rhapsody_ready", "Whether no single failure would lose a service", readiness.ready);

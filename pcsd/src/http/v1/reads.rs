@@ -134,7 +134,7 @@ pub fn list(view: &View, kind: Kind) -> Value {
     kind.elements(&view.cib).into_iter().map(|(id, element)| instances.object(kind, id, element)).collect()
 }
 
-/// Names the right path if the id is that of another kind of resource.
+/// Builds the 404 problem. It names the right path if the id is that of another kind of resource.
 pub fn not_found(view: &View, kind: Kind, id: &str) -> Problem {
     const PATHS: [(Kind, &str); 4] = [
         (Kind::Resource, "resources"),

@@ -52,7 +52,7 @@ pub struct Run {
     pub body: Body,
 }
 
-/// What the path's `{id}` must name, or the answer is 404.
+/// The object that the path's `{id}` must name. Otherwise the response is 404.
 #[derive(Clone, Copy)]
 pub enum Subject {
     Unchecked,
@@ -73,7 +73,7 @@ pub enum Body {
     Configuration,
 }
 
-/// pcsd's own commands come first: they replace operations of the same name.
+/// Lists the schemas of all commands. pcsd's own come first, because they replace operations of the same name.
 pub fn all_commands() -> impl Iterator<Item = &'static Schemas> {
     [rhapsody_rest::SCHEMAS, table::READ_SCHEMAS, table::CHANGE_SCHEMAS, conf::SCHEMAS].into_iter().flatten()
 }
@@ -124,7 +124,7 @@ impl Route {
         self
     }
 
-    /// `None` if it takes no body.
+    /// Returns the schema of the request body, or `None` if the route takes none.
     pub fn request_schema(&self, generator: &mut SchemaGenerator) -> Option<Value> {
         let Action::Run(run) = self.action else { return None };
         Some(match run.body {
@@ -186,7 +186,7 @@ impl Route {
         }
     }
 
-    /// A health check also answers OPTIONS, which is HAProxy's default method.
+    /// Whether this is a health check, which also accepts OPTIONS, HAProxy's default method.
     pub fn is_health_check(&self) -> bool {
         self.path.ends_with("/health")
     }

@@ -99,7 +99,7 @@ fn items() -> Vec<Route> {
     alerts.chain(levels).collect()
 }
 
-/// `METHOD "path" name "summary": command, subject, body, fields from the path;`
+/// Builds routes from rows of the form `METHOD "path" name "summary": command, subject, body, fields from the path;`.
 macro_rules! changes {
     ($($method:ident $path:literal $name:ident $summary:literal: $command:path, $subject:expr, $body:ident, $bound:expr;)*) => {
         vec![$(Route::new(Method::$method, $path, stringify!($name), $summary, run($command.name, $subject, Body::$body, $bound))),*]

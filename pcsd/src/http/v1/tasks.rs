@@ -21,9 +21,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// For clients that poll rarely.
-const KEPT: Duration = Duration::from_secs(3600);
-/// A node that is off delays only the answer that no node has the task.
+/// How long a finished task is retained, for clients that poll rarely.
+const RETENTION: Duration = Duration::from_secs(3600);
+/// The timeout for other nodes. One that is off delays the response only if no node has the task.
 const PEER_TIME: Duration = Duration::from_secs(5);
 /// The interval at which `?wait` polls another node.
 const POLL: Duration = Duration::from_millis(250);
@@ -64,7 +64,7 @@ pub fn start(
     });
     let command =
         Command { command_name: command.to_owned(), params: Value::Null, options: Default::default() };
-    let id = call.app.tasks.spawn(&call.user, command, sink, KEPT, work);
+    let id = call.app.tasks.spawn(&call.user, command, sink, RETENTION, work);
     let id = id.ok_or_else(|| Problem::refused(429, "too many tasks are running; try again later"))?;
     let task = call.app.tasks.result(&call.user, &id).ok_or_else(messages::internal_error)?;
     Ok(([(header::LOCATION, format!("/v1/tasks/{id}"))], call.json(202, &Task::from(task))).into_response())
@@ -88,7 +88,7 @@ impl From<TaskResult> for Task {
     }
 }
 
-/// Without the outcomes, each of which may hold a whole CIB.
+/// Lists the user's tasks without their outcomes, each of which may hold a whole CIB.
 pub async fn list(call: Call) -> Answer {
     let tasks = &call.app.tasks;
     let own = tasks.of_user(&call.user).into_iter().filter_map(|id| tasks.result(&call.user, &id));
@@ -128,7 +128,7 @@ async fn find(call: &Call) -> Result<(Option<String>, TaskResult), Problem> {
     if let Some(task) = call.app.tasks.result(&call.user, &call.id) {
         return Ok((None, task));
     }
-    // Anything else is no task's id, and must not become a part of a URL.
+    // Only a UUID can be a task's id. Other text must not become a part of a URL.
     if !uuid::Uuid::try_parse(&call.id).is_ok_and(|id| id.to_string() == call.id) {
         return Err(not_found(call));
     }
@@ -139,7 +139,7 @@ async fn find(call: &Call) -> Result<(Option<String>, TaskResult), Problem> {
     while let Some((response, node)) = responses.next().await {
         match response {
             Ok(task) => return Ok((Some(node), task)),
-            Err(PeerError::Odd(404)) => {}
+            Err(PeerError::UnexpectedStatus(404)) => {}
             Err(_) => unreachable.push(node),
         }
     }
@@ -174,7 +174,7 @@ fn not_found(call: &Call) -> Problem {
 }
 
 fn peer_problem(call: &Call, node: &str, error: &PeerError) -> Problem {
-    if *error == PeerError::Odd(404) {
+    if *error == PeerError::UnexpectedStatus(404) {
         return not_found(call);
     }
     let problem = Problem::new(424, error.message("task"));

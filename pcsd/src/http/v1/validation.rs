@@ -77,7 +77,7 @@ impl Validator<'_> {
     }
 }
 
-/// What the value itself should be, if it is something else.
+/// Describes the expected value if this one does not fit the schema. Nested values are not checked.
 fn mismatch(value: &Value, schema: &Value) -> Option<String> {
     let listed = |words: &[Value]| {
         words.iter().map(|word| word.to_string().replace('"', "")).collect::<Vec<_>>().join(" or ")

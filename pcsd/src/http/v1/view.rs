@@ -74,14 +74,14 @@ impl View {
 
 #[derive(Default)]
 pub struct Cache {
-    /// Finding the engine reads files, and asking it is a round trip.
+    /// Coalesces the requests for the version, because finding the engine reads files and asking it is a round trip.
     version: Coalesced<Result<Option<VersionKey>, EngineError>>,
     views: Mutex<Vec<Arc<View>>>,
     /// One request computes a view; the others wait for it.
     computing: tokio::sync::Mutex<()>,
 }
 
-/// The view includes every change that this node knew of when it was asked for.
+/// Returns the user's view. It includes every change that this node knew of at the time of the call.
 pub async fn get(app: &Arc<App>, user: &User) -> Result<Arc<View>, Problem> {
     let (cache, asked) = (&app.v1.views, Instant::now());
     let with_secrets = acl_filter::knows_secrets(app, user);
@@ -122,7 +122,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
             secrets::hide(&mut cib);
         }
         let mut status = Status { fencing, ..Status::new(&cib, rhapsody_host::unix_seconds() as i64) };
-        status.warnings.extend(crate::commands::rolling::notes::warnings(&cib));
+        status.warnings.extend(crate::commands::rolling::records::warnings(&cib));
         let is_partial = acl_filter::elements(&cib) < elements;
         if is_partial {
             status.seen_in_part();

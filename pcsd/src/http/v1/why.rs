@@ -32,7 +32,7 @@ pub async fn get(call: Call) -> Answer {
     Ok(view.mark_if_stale(call.json(200, &value)))
 }
 
-/// An agent may print a secret to stderr.
+/// Removes secrets from all strings, because an agent may print one to stderr.
 fn scrub(value: &mut Value, hidden: &BTreeSet<String>) {
     match value {
         Value::String(text) => *text = secrets::scrub(std::mem::take(text), hidden),

@@ -1,4 +1,4 @@
-//! On the active node: what each service uses.
+//! Collects, on the active node, the files, accounts, ports and packages that each service uses.
 
 use super::super::host::unit_name;
 use super::files::{self, is_below, parent};
@@ -13,11 +13,11 @@ use std::path::Path;
 
 const PATHS_MAX: usize = 600;
 const PROCESSES_MAX: usize = 64;
-/// From here on the kernel picks ports at random.
+/// The start of the range from which the kernel picks ports at random.
 const EPHEMERAL_PORTS: u16 = 32768;
-/// systemd makes these users when a unit starts.
+/// systemd creates these users when a unit starts.
 const DYNAMIC_UIDS: std::ops::RangeInclusive<u32> = 61184..=65519;
-/// What is there is made at boot, or by the service.
+/// The contents of these directories are created at boot, or by the service.
 const VOLATILE: [&str; 7] = ["/run", "/var/run", "/var/lock", "/tmp", "/var/tmp", "/var/cache", "/dev/shm"];
 /// These describe the node or a process, not the service.
 const IGNORED: &str = "/proc /sys /dev/pts /dev/fd /dev/stdin /dev/stdout /dev/stderr /etc/hostname /etc/hosts \
@@ -35,7 +35,8 @@ const PACKAGED: [&str; 10] = [
     "/lib64",
 ];
 const CONFIGURATION: [&str; 2] = ["/etc", "/usr/local/etc"];
-/// Outside of those directories, only such files and programs are installed. The rest is taken for the service's state.
+/// Outside the packaged and configuration directories, only programs and files with these endings count as installed.
+/// Other files are assumed to be the service's state.
 const INSTALLED_ENDINGS: &str =
     "conf cnf cfg ini toml yaml yml properties env pem crt key py pl rb js sh jar";
 const STATE_ENDINGS: [&str; 4] = ["pid", "log", "lock", "state"];
@@ -108,7 +109,7 @@ pub fn of_service(
         Some(found) => collector.add_processes(found),
         None => {
             let is_oneshot = unit_files.iter().any(|path| files::text(path).contains("Type=oneshot"));
-            collector.usage.is_partial |= processes::has_some(candidate) && !is_oneshot;
+            collector.usage.is_partial |= processes::has_processes(candidate) && !is_oneshot;
         }
     }
     if let Some(agent) = host.agents.get(&candidate.id).and_then(|path| path.to_str()) {
@@ -172,7 +173,7 @@ impl Collector<'_> {
                 let kind = if metadata.is_dir() { Kind::Directory } else { Kind::Device };
                 self.record(&path, kind, Need::Loss, None);
             }
-            // Such as the export of a file server.
+            // The source is not a local path. It may be the export of a file server.
             None => self.usage.is_partial = true,
         }
     }
@@ -183,7 +184,7 @@ impl Collector<'_> {
         let sockets: BTreeMap<u32, BTreeSet<u64>> =
             pids().map(|pid| (pid, processes::sockets(pid))).collect();
         self.add_sockets(&sockets.values().flatten().copied().collect());
-        // The other processes are workers, or jobs that happen to run now.
+        // Inspect only the topmost processes and listeners. The others are workers, or jobs that happen to be running.
         let listens =
             |pid: &u32| host.sockets.iter().any(|it| it.peer.is_none() && sockets[pid].contains(&it.inode));
         for pid in sockets.keys().copied().filter(|pid| found.topmost.contains(pid) || listens(pid)) {
@@ -204,7 +205,8 @@ impl Collector<'_> {
 
     fn add_process(&mut self, pid: u32) {
         let arguments = processes::arguments(pid);
-        // The name by which it was called outlasts versions, as `python3` does.
+        // Prefer the name by which the program was called, such as `python3`, because it stays the same across
+        // versions.
         let called = arguments.first().filter(|it| it.starts_with('/') && Path::new(it).is_file()).cloned();
         let Some(program) = called.or_else(|| processes::link(pid, "exe")) else { return };
         self.add(&program, Need::Loss, None);
@@ -223,7 +225,7 @@ impl Collector<'_> {
             self.add(&path, Need::Warning, None);
         }
         for path in processes::libraries(pid) {
-            // A program asks for `libx.so.1`, and the kernel shows `libx.so.1.2.3`.
+            // Use the library's soname: a program links to `libx.so.1`, but the kernel shows `libx.so.1.2.3`.
             let short = path.split_once(".so.").map(|(name, version)| {
                 format!("{name}.so.{}", version.split('.').next().unwrap_or_default())
             });
@@ -272,7 +274,8 @@ impl Collector<'_> {
         is_below(path, &self.skipped) || is_below(&real.to_string_lossy(), &self.skipped)
     }
 
-    /// A path that is named somewhere. `need` holds for what is installed; a directory could be made at the start.
+    /// Adds a path that the service refers to. `need` applies to installed files. A directory gets only a warning,
+    /// because the service could create it at its start.
     fn add(&mut self, path: &str, need: Need, named_by: Option<&str>) {
         let Ok(metadata) = std::fs::metadata(path) else { return };
         if self.is_skipped(path) || self.host.masks.names_a_node(path) || self.has(path) {
@@ -289,7 +292,7 @@ impl Collector<'_> {
                 self.record(path, Kind::Socket, Need::Warning, named_by);
             }
         } else if is_below(path, &VOLATILE) {
-            // It says nothing about a spare.
+            // A volatile path is irrelevant to a spare.
         } else if kind.is_block_device() || kind.is_char_device() {
             self.record(path, Kind::Device, need, named_by);
         } else if kind.is_dir() {
@@ -320,18 +323,18 @@ impl Collector<'_> {
         }
     }
 
-    /// For a unit or an agent, whose contents matter wherever it is.
+    /// Adds a unit file or an agent, whose contents matter in any directory.
     fn add_with_contents(&mut self, path: &str, need: Need) {
         if self.record(path, Kind::File, need, None) {
             self.add_contents(path, need != Need::Doubt);
         }
     }
 
-    /// Of the file that was recorded last.
+    /// Adds the digests of the file that was recorded last and, with `names_paths`, the paths that it names.
     fn add_contents(&mut self, path: &str, names_paths: bool) {
         let (Some(text), Some(last)) = (files::comparable(path), self.usage.paths.last_mut()) else { return };
         last.digests = self.host.masks.digests(&text);
-        // A file that is only listed may be unused, and so may what it names.
+        // A file that was found only by listing a directory may be unused, and so may the paths in it.
         let is_used = last.need == Need::Loss || path.ends_with(".service");
         for (named, is_optional) in
             files::named_in(&text, Some(parent(path))).into_iter().filter(|_| names_paths)
@@ -344,7 +347,7 @@ impl Collector<'_> {
         self.usage.paths.iter().any(|known| known.path == path)
     }
 
-    /// False if it is known already, does not exist, or is one too many.
+    /// Records a path. Returns false if it is already recorded, does not exist, or exceeds the limit.
     fn record(&mut self, path: &str, kind: Kind, need: Need, named_by: Option<&str>) -> bool {
         let is_full = self.usage.paths.len() >= PATHS_MAX;
         self.usage.is_partial |= is_full;

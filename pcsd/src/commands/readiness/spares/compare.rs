@@ -1,4 +1,4 @@
-//! On a spare: what it lacks of what the active node uses.
+//! Compares a spare with the active node, to find what the spare lacks.
 
 use super::files::{self, is_below};
 use super::usage::{Kind, Need, PathUse, Usage};
@@ -16,12 +16,12 @@ const PACKAGES_NAMED_MAX: usize = 3;
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Comparison {
-    /// Why the start would fail.
+    /// The reasons why the start would fail.
     pub losses: Vec<String>,
     pub warnings: Vec<Finding>,
-    /// Something could not be compared.
+    /// True if something could not be compared.
     pub has_doubt: bool,
-    /// It listens on an address that the cluster moves, so a validation without that address may fail.
+    /// True if the service listens on an address that the cluster moves, so that a validation without it may fail.
     pub binds_moving_address: bool,
     pub compared_files: BTreeSet<String>,
 }
@@ -49,7 +49,7 @@ fn of_service(
     let found = Comparison { has_doubt: usage.is_partial, binds_moving_address, ..Comparison::default() };
     let mut spare = Spare { host, id, usage, is_active: host.layout.runs_on(id, &host.name), found };
     let has_other_version = spare.packages(versions);
-    // A file that is not the same here may name other paths.
+    // Skip the paths named by a file that differs on this node, because its copy here may name others.
     let mut same: BTreeSet<&String> = BTreeSet::new();
     for used in &usage.paths {
         if used.named_by.as_ref().is_some_and(|file| !same.contains(file)) {
@@ -81,7 +81,7 @@ struct Spare<'a> {
     host: &'a Host,
     id: &'a str,
     usage: &'a Usage,
-    /// An instance of the clone runs here, so nothing that it lacks keeps it from starting.
+    /// True if an instance of the clone runs here, so that nothing missing can prevent its start.
     is_active: bool,
     found: Comparison,
 }
@@ -96,7 +96,7 @@ impl Spare<'_> {
         ));
     }
 
-    /// Returns whether one has another version.
+    /// Compares the packages. Returns whether any has another version here.
     fn packages(&mut self, versions: Option<&BTreeMap<String, String>>) -> bool {
         let (host, usage, id) = (self.host, self.usage, self.id);
         let Some(versions) = versions else {
@@ -116,7 +116,7 @@ impl Spare<'_> {
         others.iter().any(|(name, _)| versions.contains_key(*name))
     }
 
-    /// Returns whether it has the same settings here.
+    /// Compares one path. Returns whether it is a file with the same settings here.
     fn path(&mut self, used: &PathUse, need: Need) -> bool {
         let (host, id, path, there) = (self.host, self.id, used.path.as_str(), self.usage.node.as_str());
         let here = host.name.as_str();
@@ -127,9 +127,9 @@ impl Spare<'_> {
             Ok(metadata) => metadata,
             Err(error) => {
                 let is_missing = matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory);
-                let may_come = host.layout.after_unknown.contains(id) && !is_below(path, &["/etc", "/usr"]);
+                let may_appear = host.layout.after_unknown.contains(id) && !is_below(path, &["/etc", "/usr"]);
                 match need {
-                    _ if !is_missing || may_come || need == Need::Doubt => self.found.has_doubt = true,
+                    _ if !is_missing || may_appear || need == Need::Doubt => self.found.has_doubt = true,
                     Need::Loss if !self.is_active => {
                         self.found.losses.push(format!("{path} is missing, which {id} uses on {there}"))
                     }
@@ -185,11 +185,11 @@ impl Spare<'_> {
             self.found.warnings.push(warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX));
             return false;
         }
-        // Paths with the name of a node were left out, so the rest is named here too.
+        // Paths that contain a node's name were left out, so this copy of the file names all the remaining ones too.
         true
     }
 
-    /// Of a path that exists here: a damaged program or library, or a directory that takes no files.
+    /// Warns if a path exists here but is a damaged program or library, or a directory that cannot be written.
     fn condition(&mut self, used: &PathUse, has_other_version: bool) {
         let (path, here, there) = (&used.path, &self.host.name, &self.usage.node);
         let is_binary = matches!(used.kind, Kind::Program | Kind::Library) && used.digests.is_empty();
@@ -223,7 +223,8 @@ impl Spare<'_> {
         }
     }
 
-    /// Without `backup_suffix`, the symlink agent replaces nothing.
+    /// Checks that a symlink resource can create its link. Without `backup_suffix`, the agent replaces no existing
+    /// file.
     fn link(&mut self, candidate: &Candidate) {
         let layout = &self.host.layout;
         let Some(link) = parameter(candidate, "link").filter(|_| candidate.agent.name == "symlink") else {
@@ -243,7 +244,7 @@ impl Spare<'_> {
         }
     }
 
-    /// The numbers matter only for files on storage that moves.
+    /// Compares the service's accounts. Their numeric ids matter only for files on storage that moves between nodes.
     fn users(&mut self) {
         let (usage, here) = (self.usage, self.host.name.as_str());
         let has_storage = self.host.layout.after_mount.contains(self.id) || !usage.mounts.is_empty();
@@ -279,20 +280,23 @@ impl Spare<'_> {
         let (host, usage, id) = (self.host, self.usage, self.id);
         let mut reported = BTreeSet::new();
         for port in &usage.ports {
-            let rival = host.sockets.iter().find(|it| {
+            let conflicting = host.sockets.iter().find(|it| {
                 (it.peer, it.is_tcp, it.local.port()) == (None, port.is_tcp, port.number)
                     && network::overlap(it.local.ip(), port.address)
                     && !port.beside.contains(&it.local.ip())
             });
-            let Some(rival) = rival.filter(|_| reported.insert((port.is_tcp, port.number))) else { continue };
+            let Some(conflicting) = conflicting.filter(|_| reported.insert((port.is_tcp, port.number)))
+            else {
+                continue;
+            };
             match host
                 .processes
-                .holder(rival.inode)
+                .holder(conflicting.inode)
                 .map(|(pid, program)| (pid, host.service_of(pid), program))
             {
                 // systemd may listen in order to pass the socket on.
                 None | Some((1, ..)) => self.found.has_doubt = true,
-                // A constraint may make the other one yield.
+                // A constraint may move the other resource away.
                 Some((_, Some(other), _)) => self.warn(
                     "port-shared",
                     id,
@@ -305,7 +309,7 @@ impl Spare<'_> {
         }
     }
 
-    /// What the service uses on its node, and the cluster does not manage.
+    /// Checks the local servers and mounts that the service uses and the cluster does not manage.
     fn surroundings(&mut self) {
         let (host, usage, id) = (self.host, self.usage, self.id);
         let (here, there) = (&host.name, &usage.node);
@@ -334,13 +338,13 @@ impl Spare<'_> {
             parameter("ip").or(parameter("ipv6addr")).filter(|_| candidate.agent.name.starts_with("IP"));
         let Some(address) = own.and_then(|it| it.parse::<IpAddr>().ok()) else { return };
         let interface = parameter("nic").and_then(|name| name.split(':').next());
-        let may_come = host.layout.after_unknown.contains(id);
+        let may_appear = host.layout.after_unknown.contains(id);
         match interface {
-            Some(name) if !network::has_interface(name) && !may_come => {
+            Some(name) if !network::has_interface(name) && !may_appear => {
                 self.found.losses.push(format!("the interface {name} does not exist"))
             }
             _ if network::is_on_link(address) => {}
-            None if !may_come && !address.is_loopback() => self.warn(
+            None if !may_appear && !address.is_loopback() => self.warn(
                 "no-network",
                 id,
                 format!("No interface of {} is up in the network of {address}", host.name),

@@ -1,4 +1,4 @@
-//! Reads files safely, finds the paths that they name, and makes digests that ignore what belongs to one node.
+//! Reads files safely, finds the paths that they name, and computes digests that ignore node-specific values.
 
 use super::network;
 use rustix::fs::{Mode, OFlags, StatVfsMountFlags};
@@ -21,7 +21,8 @@ const IDENTITIES: [&str; 8] = [
 ];
 const BACKUPS: [&str; 7] = ["~", ".bak", ".orig", ".old", ".rpmnew", ".rpmsave", ".ucf-dist"];
 
-/// The beginning of a regular file. A service's user may put a FIFO or a link to a device in its place.
+/// Reads the beginning of a regular file. It checks the type, because a service's user could put a FIFO or a link to a
+/// device in its place.
 pub fn head(path: impl AsRef<Path>, bytes_max: u64) -> Option<Vec<u8>> {
     std::fs::metadata(&path).ok().filter(|it| it.is_file())?;
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
@@ -32,18 +33,19 @@ pub fn head(path: impl AsRef<Path>, bytes_max: u64) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// Empty if it cannot be read.
+/// Reads a file as text. The result is empty if it cannot be read.
 pub fn text(path: impl AsRef<Path>) -> String {
     String::from_utf8_lossy(&head(path, 16 * FILE_BYTES_MAX).unwrap_or_default()).into_owned()
 }
 
-/// `None` for what is large or binary, and for keys and certificates, of which each node may have its own.
+/// Reads a file for a comparison. Returns `None` for large or binary files, and for keys and certificates, which may
+/// differ between nodes.
 pub fn comparable(path: &str) -> Option<String> {
     let bytes = head(path, FILE_BYTES_MAX).filter(|bytes| (bytes.len() as u64) < FILE_BYTES_MAX)?;
     String::from_utf8(bytes).ok().filter(|text| !text.contains('\0') && !text.contains("-----BEGIN"))
 }
 
-/// Without backups. `None` if there are too many.
+/// Lists a directory without hidden files and backups. Returns `None` if it has too many entries.
 pub fn entries(directory: &str) -> Option<Vec<String>> {
     let all = std::fs::read_dir(directory).ok()?.flatten().take(ENTRIES_MAX + 1);
     let mut names: Vec<String> = all.filter_map(|entry| entry.file_name().into_string().ok()).collect();
@@ -57,7 +59,7 @@ pub fn entries(directory: &str) -> Option<Vec<String>> {
     Some(names)
 }
 
-/// Why the file system of a directory takes no new file.
+/// Returns the reason, if no file can be created on the directory's file system.
 pub fn unwritable(directory: &str) -> Option<&'static str> {
     let disk = rustix::fs::statvfs(directory).ok()?;
     if disk.f_flag.contains(StatVfsMountFlags::RDONLY) {
@@ -80,8 +82,8 @@ fn settings(text: &str) -> impl Iterator<Item = &str> {
     lines.filter(|line| !line.is_empty() && !line.starts_with(['#', ';']) && !line.starts_with("//"))
 }
 
-/// The paths in a command line or a configuration, each with whether it is optional. For a pattern, its directory.
-/// `directory` is where relative includes begin.
+/// Finds the paths in a command line or a configuration, each with whether it is optional. A pattern yields its
+/// directory. Relative includes are resolved against `directory`.
 pub fn named_in(text: &str, directory: Option<&str>) -> Vec<(String, bool)> {
     let mut found = Vec::new();
     for line in settings(text) {
@@ -107,10 +109,10 @@ pub fn named_in(text: &str, directory: Option<&str>) -> Vec<(String, bool)> {
     found
 }
 
-/// What may differ between the nodes' versions of a file.
+/// The node-specific strings that are masked before files are compared.
 #[derive(Default)]
 pub struct Masks {
-    /// Of all nodes, the longest first.
+    /// The names of all nodes, the longest first.
     names: Vec<String>,
     /// This node's addresses and host name.
     own: Vec<String>,
@@ -137,8 +139,8 @@ impl Masks {
         self.names.iter().any(|name| path.match_indices(name.as_str()).any(is_word))
     }
 
-    /// Of the settings; of those without the nodes' names and identities; and of those without this node's addresses
-    /// too. Two versions are alike if they agree in one of the three.
+    /// Returns three digests: of the settings, of the settings without the nodes' names and identities, and of those
+    /// without this node's addresses too. Two versions of a file are alike if one of the three agrees.
     pub fn digests(&self, text: &str) -> Vec<String> {
         let is_identity = |line: &&str| {
             let key = line.split(['=', ':', ' ', '\t']).next().unwrap_or_default();
@@ -170,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_belongs_to_one_node_makes_no_difference() {
+    fn node_specific_values_do_not_affect_the_comparison() {
         let on = |address: &str, text: &str| {
             Masks { names: vec!["n1".into(), "n2".into()], own: vec![address.into()] }.digests(text)
         };

@@ -1,6 +1,7 @@
-//! Whether the rules of nftables, and so of firewalld and iptables-nft, seem to close a port.
+//! Estimates whether the rules of nftables, and so of firewalld and iptables-nft, close a port.
 //!
-//! Addresses, named sets and the order of rules are ignored. So the result means something only beside another node's.
+//! Addresses, named sets and the order of rules are ignored, so the result is useful only in comparison with another
+//! node's.
 
 use super::packages;
 
@@ -8,7 +9,7 @@ use super::packages;
 pub struct Firewall(String);
 
 impl Firewall {
-    /// Without rules where `nft` is missing.
+    /// Reads the rules. There are none if `nft` is missing.
     pub fn read() -> Firewall {
         let words = ["list".to_owned(), "ruleset".to_owned()];
         Firewall(packages::output("nft", &["--numeric", "--terse"], &words).unwrap_or_default())
@@ -40,7 +41,7 @@ impl Firewall {
     }
 }
 
-/// `text` begins with `80`, `80-90` or `{ 22, 80-90 }`.
+/// Whether a port list includes `port`. `text` begins with `80`, `80-90` or `{ 22, 80-90 }`.
 fn includes(text: &str, port: u16) -> bool {
     let list = text.strip_prefix('{').map_or(text.split(' ').next(), |set| set.split('}').next());
     list.unwrap_or_default().split(',').map(str::trim).any(|item| {

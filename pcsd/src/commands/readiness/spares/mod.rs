@@ -1,6 +1,7 @@
-//! Compares each spare with what the running service uses. It only reads, and calls no agent.
+//! Checks that each spare node has everything that a running service uses. It only reads, and calls no agent.
 //!
-//! The active node describes the service in a [`Usage`]. Each other node then says what it lacks of that.
+//! There are two steps. The active node describes the service in a [`Usage`], and each other node then reports the
+//! parts that it lacks.
 
 mod collect;
 mod compare;
@@ -30,27 +31,28 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use usage::Usage;
 
-/// For each of the two steps on a node.
+/// The timeout for each of the two steps on a node.
 const STEP_TIME: Duration = Duration::from_secs(15);
 const PEER_TIME: Duration = Duration::from_secs(20);
 const LOSSES_NAMED_MAX: usize = 3;
 
-/// A thread that reads from a dead file server never returns, and further rounds must not add more of them.
+/// Limits the reading threads. One that reads from a dead file server never returns, and further rounds must not add
+/// more of them.
 static READERS: Semaphore = Semaphore::const_new(2);
 
-/// Services, each with a node on which nothing that it uses is different.
+/// The (service, node) combinations for which the comparison found no difference.
 pub type Alike = BTreeSet<(String, String)>;
-/// By service.
+/// The usage of each service, by its id.
 type Usages = BTreeMap<String, Usage>;
 
 pub struct Comparisons {
-    /// By node and service.
+    /// The results, by node and service.
     found: BTreeMap<String, BTreeMap<String, Comparison>>,
-    /// The nodes that have not answered in one of the steps.
+    /// The nodes that did not respond in one of the steps.
     silent: BTreeSet<String>,
 }
 
-/// This node, as both steps need it.
+/// The facts about this node that both steps need.
 #[derive(Default)]
 struct Host {
     name: String,
@@ -59,7 +61,7 @@ struct Host {
     agents: BTreeMap<String, PathBuf>,
     masks: files::Masks,
     processes: Processes,
-    /// The processes of the services that run here, with the topmost ones.
+    /// The processes of each service that runs here.
     services: BTreeMap<String, processes::Found>,
     sockets: Vec<network::Socket>,
     firewall: OnceCell<Firewall>,
@@ -90,8 +92,10 @@ async fn on_host<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + S
             arguments.is_empty().then(|| (it.id.clone(), path))
         };
         let agents = candidates.iter().filter_map(program).collect();
-        let daemons: Vec<&Candidate> =
-            candidates.iter().filter(|it| layout.runs_on(&it.id, &name) && processes::has_some(it)).collect();
+        let daemons: Vec<&Candidate> = candidates
+            .iter()
+            .filter(|it| layout.runs_on(&it.id, &name) && processes::has_processes(it))
+            .collect();
         let processes = Processes::read();
         let services = daemons.into_iter().map(|it| (it.id.clone(), processes.of(it))).collect();
         let masks = files::Masks::new(cluster_files::node_names(&app), &layout.moving_addresses);
@@ -128,7 +132,7 @@ pub fn read<T: DeserializeOwned>(ctx: &Ctx, document: Document) -> Done<T> {
         .map_err(|error| ctx.stop(messages::request_refused(format!("the request cannot be read: {error}"))))
 }
 
-/// Both steps, on this node and on `others`.
+/// Runs both steps on this node and on `others`.
 pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
     let mut silent = BTreeSet::new();
     let (own, theirs) = tokio::join!(
@@ -148,7 +152,7 @@ pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
     Comparisons { found: answers((here, own), theirs, &mut silent), silent }
 }
 
-/// By node. The nodes without a readable answer are added to `silent`.
+/// Parses the responses, by node. Nodes without a readable response are added to `silent`.
 fn answers<T: DeserializeOwned, E>(
     (here, own): (&str, Done<Document>),
     theirs: impl IntoIterator<Item = (String, Result<Document, E>)>,
@@ -166,7 +170,7 @@ fn answers<T: DeserializeOwned, E>(
     found
 }
 
-/// A spare is unknown if `why` gives a reason for it and the service's active node, and nothing worse is known.
+/// Marks a spare as unknown if `why` gives a reason for it and the service's active node, and nothing worse is known.
 pub fn not_compared(layout: &Layout, evidence: &mut Evidence, why: impl Fn(&str, &str) -> Option<String>) {
     for (node, probed) in &mut evidence.nodes {
         for (id, nodes) in layout.active.iter().filter(|(id, _)| !layout.runs_on(id, node)) {
@@ -178,7 +182,7 @@ pub fn not_compared(layout: &Layout, evidence: &mut Evidence, why: impl Fn(&str,
 }
 
 impl Comparisons {
-    /// Losses and warnings take the form that every pcsd understands.
+    /// Adds the losses and warnings to the evidence, in a form that older versions of pcsd understand too.
     pub fn add_to(self, layout: &Layout, evidence: &mut Evidence) -> Alike {
         let (mut alike, mut silent) = (Alike::new(), self.silent);
         silent.extend(evidence.silent.iter().cloned());
@@ -205,7 +209,7 @@ impl Comparisons {
                     probed.resources.insert(id, ResourceProblem::Missing { text, fix });
                 }
                 probed.findings.extend(found.warnings);
-                // The plain digests would also report the settings that belong to one node.
+                // Drop the plain digests of these files, which would also report node-specific settings as differences.
                 probed.files.retain(|path, _| !found.compared_files.contains(path));
             }
         }

@@ -10,7 +10,7 @@ const UDP_UNCONNECTED: &str = "07";
 pub struct Socket {
     pub is_tcp: bool,
     pub local: SocketAddr,
-    /// `None` if it listens.
+    /// The remote address, or `None` for a listening socket.
     pub peer: Option<SocketAddr>,
     pub inode: u64,
 }
@@ -46,7 +46,7 @@ fn endpoint(field: &str) -> Option<SocketAddr> {
     Some(SocketAddr::new(address, u16::from_str_radix(port, 16).ok()?))
 }
 
-/// Whether one port cannot be bound on both addresses. `::` usually includes IPv4.
+/// Whether binding one port on both addresses would conflict. `::` usually includes IPv4.
 pub fn overlap(one: IpAddr, other: IpAddr) -> bool {
     let covers = |wide: IpAddr, narrow: IpAddr| wide.is_unspecified() && (wide.is_ipv6() || narrow.is_ipv4());
     one == other || covers(one, other) || covers(other, one)

@@ -1,4 +1,4 @@
-//! Asks dpkg or rpm which packages have these files, and for their versions.
+//! Queries dpkg or rpm for the packages that own given files, and for their versions.
 
 use rhapsody_engine::tool;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,7 +7,8 @@ use std::time::Duration;
 
 const QUERY_TIME: Duration = Duration::from_secs(5);
 
-/// For a thread that may block. These programs fail if one argument is unknown, and still answer for the others.
+/// Runs a program and returns its output. Call it only on a blocking thread. The exit status is ignored: these programs
+/// fail if one argument is unknown, but still print the results for the others.
 pub fn output<'a>(
     program: &str,
     options: &[&str],
@@ -24,12 +25,12 @@ fn has_dpkg() -> bool {
     Path::new("/var/lib/dpkg/status").exists()
 }
 
-/// A package may list `/lib/x` for what a process knows as `/usr/lib/x`.
+/// Strips `/usr`, because a package may list `/lib/x` for a file that a process opens as `/usr/lib/x`.
 pub fn without_usr(path: &str) -> &str {
     path.strip_prefix("/usr").unwrap_or(path)
 }
 
-/// By the path [`without_usr`].
+/// Returns the package that owns each path, keyed by the path [`without_usr`].
 pub fn owners(paths: &BTreeSet<String>) -> BTreeMap<String, String> {
     let entry = |(path, package): (&str, &str)| (without_usr(path).to_owned(), package.to_owned());
     if !has_dpkg() {
@@ -44,7 +45,7 @@ pub fn owners(paths: &BTreeSet<String>) -> BTreeMap<String, String> {
     pairs.map(|(package, path)| entry((path, package))).collect()
 }
 
-/// Of those that are installed. `None` if the package manager does not answer.
+/// Returns the versions of the installed ones of these packages, or `None` if the package manager does not respond.
 pub fn versions(packages: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {
     let listed = match has_dpkg() {
         true => output("dpkg-query", &["-W", "-f", "${binary:Package}\t${Version}\n"], packages),

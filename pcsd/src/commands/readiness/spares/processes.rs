@@ -1,4 +1,5 @@
-//! Finds the processes of a service: by its unit, by the environment that its agent passed on, by a pid file, or by name.
+//! Finds the processes of a service: by its unit, by the environment that its agent passed on, by a pid file, or by
+//! name.
 
 use super::super::host::unit_name;
 use super::files::{self, text};
@@ -7,14 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 
 const DESCRIPTORS_MAX: usize = 4096;
-/// Agents whose resource is no process.
+/// Agents whose resources have no process.
 const WITHOUT_PROCESS: [&str; 9] =
     ["IPaddr", "IPaddr2", "IPv6addr", "Filesystem", "symlink", "Dummy", "Stateful", "ping", "MailTo"];
 /// A process with one of these as its last argument is the agent, not the service.
 const ACTIONS: [&str; 8] =
     ["monitor", "status", "notify", "validate-all", "meta-data", "stop", "promote", "demote"];
 
-pub fn has_some(candidate: &Candidate) -> bool {
+pub fn has_processes(candidate: &Candidate) -> bool {
     candidate.agent.class != "ocf" || !WITHOUT_PROCESS.contains(&candidate.agent.name.as_str())
 }
 
@@ -22,7 +23,7 @@ struct Process {
     name: String,
     parent: u32,
     cgroup: String,
-    /// `OCF_RESOURCE_INSTANCE`. A program that sets its process title erases it.
+    /// The value of `OCF_RESOURCE_INSTANCE`. A program that sets its process title erases it.
     resource: Option<String>,
 }
 
@@ -49,7 +50,7 @@ impl Process {
 
 #[derive(Default)]
 pub struct Found {
-    /// Those whose parent does not belong to the service.
+    /// The processes whose parent does not belong to the service.
     pub topmost: Vec<u32>,
     pub all: BTreeSet<u32>,
 }
@@ -64,7 +65,7 @@ impl Processes {
         Processes(pids.filter_map(|pid| Some((pid, Process::read(pid)?))).collect())
     }
 
-    /// Those that fit, and whose parent does not.
+    /// Returns the processes that match `fits` while their parent does not.
     fn topmost(&self, fits: impl Fn(&Process) -> bool) -> Vec<u32> {
         let is_topmost = |it: &Process| fits(it) && !self.0.get(&it.parent).is_some_and(&fits);
         self.0.iter().filter(|(_, process)| is_topmost(process)).map(|(pid, _)| *pid).collect()
@@ -92,7 +93,8 @@ impl Processes {
         Found { topmost, all }
     }
 
-    /// Only where there is no doubt: another instance of the program may run outside of the cluster.
+    /// Finds the process by the agent's name, but only if the match is unique. Another instance of the program may run
+    /// outside the cluster.
     fn by_name(&self, candidate: &Candidate) -> Option<u32> {
         let agent = candidate.agent.name.to_lowercase();
         let own_unit = self.0.get(&std::process::id()).and_then(Process::unit);
@@ -114,7 +116,7 @@ impl Processes {
         found.first().copied().filter(|_| found.len() == 1)
     }
 
-    /// The process that has a socket open, with its name for people.
+    /// Returns the process that has a socket open, and its display name.
     pub fn holder(&self, inode: u64) -> Option<(u32, String)> {
         let (pid, process) = self.0.iter().find(|(pid, _)| sockets(**pid).contains(&inode))?;
         let name = &process.name;
@@ -122,7 +124,7 @@ impl Processes {
     }
 }
 
-/// Pid files that a parameter names, or that lie in a data directory which it names.
+/// Reads the pid files that a parameter names, or that are in a data directory which it names.
 fn in_pid_files(candidate: &Candidate) -> Vec<u32> {
     let mut paths = Vec::new();
     for (name, value) in candidate.parameters.iter().filter(|(_, value)| value.starts_with('/')) {
@@ -143,19 +145,19 @@ pub fn arguments(pid: u32) -> Vec<String> {
     text(format!("/proc/{pid}/cmdline")).split('\0').filter(|it| !it.is_empty()).map(str::to_owned).collect()
 }
 
-/// Where a link of the process, such as `exe` or `cwd`, points.
+/// Resolves a link of the process, such as `exe` or `cwd`.
 pub fn link(pid: u32, name: &str) -> Option<String> {
     let target = std::fs::read_link(format!("/proc/{pid}/{name}")).ok()?;
     Some(target.to_str()?.trim_end_matches(" (deleted)").to_owned())
 }
 
-/// The paths of a process in a container or a chroot are not those of this host.
+/// Whether the process has this host's root directory. Paths in a container or a chroot cannot be compared.
 pub fn shares_root(pid: u32) -> bool {
     let identity = |path: &str| std::fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
     identity(&format!("/proc/{pid}/root")) == identity("/")
 }
 
-/// What the open descriptors point to.
+/// Returns the targets of the process's open file descriptors.
 pub fn descriptors(pid: u32) -> Vec<String> {
     let entries =
         std::fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten().take(DESCRIPTORS_MAX);

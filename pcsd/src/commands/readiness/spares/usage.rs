@@ -1,4 +1,4 @@
-//! What a running service uses, as it travels between nodes. It has names and digests, and no contents.
+//! The description of a running service's needs that nodes exchange. It has names and digests, but no file contents.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,19 +8,19 @@ use std::net::IpAddr;
 #[serde(default)]
 pub struct Usage {
     pub node: String,
-    /// A digest. Rules can give each node other parameters.
+    /// A digest of the parameters. Rules can give each node different ones.
     pub parameters: String,
-    /// Its processes were not found, or it uses something that cannot be compared.
+    /// True if the service's processes were not found, or it uses something that cannot be compared.
     pub is_partial: bool,
-    /// Each comes after the file that names it.
+    /// The paths in use. Each comes after the file that names it.
     pub paths: Vec<PathUse>,
     /// Mount points that the cluster does not manage.
     pub mounts: BTreeSet<String>,
     pub users: Vec<Account>,
     pub ports: Vec<Port>,
-    /// The TCP ports on the loopback address to which it is connected, with the server's name.
+    /// The TCP ports on the loopback address to which the service is connected, with the server's name.
     pub servers: BTreeMap<u16, String>,
-    /// With their versions.
+    /// The version of each package that the service uses.
     pub packages: BTreeMap<String, String>,
 }
 
@@ -34,10 +34,10 @@ pub enum Kind {
     Socket,
 }
 
-/// What it means if a spare lacks a path.
+/// The severity of a path that a spare lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Need {
-    /// The start may make it.
+    /// The service may create the path at its start.
     Doubt,
     Warning,
     Loss,
@@ -48,16 +48,16 @@ pub struct PathUse {
     pub path: String,
     pub kind: Kind,
     pub need: Need,
-    /// A spare with another version of that file may use another path.
+    /// The file that names this path. A spare with another version of that file may use another path.
     pub named_by: Option<String>,
     pub owner: String,
     pub mode: u32,
     pub bytes: u64,
-    /// A directory on a file system that takes new files.
+    /// True for a directory on a file system where files can be created.
     pub is_writable: bool,
     /// See [`Masks::digests`](super::files::Masks::digests). Empty if the contents are not compared.
     pub digests: Vec<String>,
-    /// Of a directory with configuration files.
+    /// The file names, if this is a directory with configuration files.
     pub entries: Option<Vec<String>>,
 }
 
@@ -74,9 +74,9 @@ pub struct Port {
     pub is_tcp: bool,
     pub address: IpAddr,
     pub number: u16,
-    /// The addresses on which other programs have the same port on the active node, and so do no harm.
+    /// The addresses on which other programs use the same port on the active node. They are known not to conflict.
     pub beside: Vec<IpAddr>,
-    /// The firewall of the active node seems to close it too.
+    /// True if the firewall of the active node seems to close the port too.
     pub is_closed: bool,
 }
 

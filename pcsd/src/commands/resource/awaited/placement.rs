@@ -49,7 +49,7 @@ impl<'a> Placement<'a> {
         self.status.resources.get(self.index.get(id)?.1?)
     }
 
-    /// The primitives of a resource. A bundle without one stands for its containers.
+    /// The primitives of a resource. A bundle without a primitive yields its own id, which represents its containers.
     pub fn primitives(&self, id: &str) -> Vec<String> {
         let Some(element) = self.element(id) else { return Vec::new() };
         let inner = tree::primitives_in(self.cib, element);
@@ -76,7 +76,7 @@ impl<'a> Placement<'a> {
         self.nodes(id, |instance| !promoted || instance.role == "Promoted")
     }
 
-    /// Without the instances that are blocked after a failure.
+    /// Like [`Placement::active`], without the instances that are blocked after a failure.
     pub fn healthy(&self, id: &str, promoted: bool) -> Nodes {
         self.nodes(id, |instance| !is_blocked(instance) && (!promoted || instance.role == "Promoted"))
     }
@@ -96,7 +96,7 @@ impl<'a> Placement<'a> {
         self.meta(element, "target-role").any(|value| Role::parse(value) == Some(role))
     }
 
-    /// It is configured to be stopped, or follows such a member in its group.
+    /// Whether the resource is configured to be stopped, or follows such a member in its group.
     pub fn is_disabled(&self, id: &str) -> bool {
         let Some(element) = self.element(id) else { return false };
         let group = tree::parent(self.cib, element).filter(|parent| self.cib.name(*parent) == "group");
@@ -111,7 +111,7 @@ impl<'a> Placement<'a> {
         self.instances(id).iter().all(|instance| instance.managed || is_blocked(instance))
     }
 
-    /// It is configured to have a promoted instance. With a ticket, that may be at another site.
+    /// Whether the resource should have a promoted instance here. With a ticket, that instance may be at another site.
     pub fn is_promotable(&self, id: &str) -> bool {
         let (Some(Entry::Clone(clone)), element) = (self.entry(id), self.element(id)) else { return false };
         let mut constraints = self.cib.constraints().into_iter().flat_map(|all| self.cib.children(all));
@@ -129,7 +129,7 @@ impl<'a> Placement<'a> {
             && !constraints.any(needs_ticket)
     }
 
-    /// How long its agent may need to set a promotion score.
+    /// The time that the resource's agent may need to set a promotion score.
     pub fn promotion_time(&self, id: &str) -> Duration {
         let operations = self.element(id).into_iter().flat_map(|element| self.cib.descendants(element));
         let monitors = operations.filter(|op| self.cib.attr(*op, "name") == Some("monitor"));
@@ -137,7 +137,8 @@ impl<'a> Placement<'a> {
         Duration::from_millis(longest.unwrap_or(0).min(u32::MAX.into())) * PROMOTION_MONITORS
     }
 
-    /// The failures on nodes where it has not recovered, and those of promotions.
+    /// The resource's failures from which it has not recovered on that node. After a failed promotion, only a promotion
+    /// counts as a recovery.
     fn failures(&self, id: &str) -> Vec<&Failure> {
         let is_its = |failure: &&Failure| {
             let key = failure.op_key.as_deref().unwrap_or(&failure.id);
@@ -153,7 +154,7 @@ impl<'a> Placement<'a> {
         !self.failures(id).is_empty()
     }
 
-    /// A clone runs fewer instances than it may, because one failed to start.
+    /// Whether a clone runs fewer instances than it may, because one failed to start.
     pub fn lacks_failed_instance(&self, id: &str) -> bool {
         let Some(Entry::Clone(clone)) = self.entry(id) else { return false };
         let running =
@@ -178,7 +179,8 @@ impl<'a> Placement<'a> {
         }
     }
 
-    /// Why `resource` falls short: its failed operations, or else the scheduler's reasons if `may_schedule`.
+    /// Explains a shortfall of `resource` by its failed operations, or else by the scheduler's reasons if
+    /// `may_schedule`.
     pub fn reason(&self, shortfall: &Shortfall, resource: &str, may_schedule: bool) -> String {
         let (Shortfall::Stopped(id) | Shortfall::Active(id) | Shortfall::Unpromoted(id)) = shortfall;
         let mut causes: Vec<String> =
@@ -228,7 +230,7 @@ impl<'a> Placement<'a> {
     }
 }
 
-/// Without the number of an instance.
+/// Strips the instance number from a resource id.
 fn base_name(instance: &str) -> &str {
     instance.split_once(':').map_or(instance, |(name, _)| name)
 }

@@ -1,3 +1,5 @@
+//! Tests of whether a change has taken effect, on small CIBs with a given history.
+
 use super::*;
 
 const GROUP: &str = "<group id='g'>A B</group>";
@@ -9,7 +11,8 @@ fn meta(name: &str, value: &str) -> String {
     )
 }
 
-/// Two nodes. `A` and `B` in `resources` stand for primitives, and `history` has entries such as `n1 a start 0`.
+/// Builds a CIB with two nodes. `A` and `B` in `resources` stand for primitives, and `history` has entries such as
+/// `n1 a start 0`.
 fn cib(resources: &str, history: &[&str]) -> Cib {
     const AGENT: &str = "class='ocf' provider='heartbeat' type='Dummy'";
     let resources = resources.replace(">A", &format!("><primitive id='a' {AGENT}/>"));
@@ -104,13 +107,13 @@ fn a_move_needs_every_member_that_ran() {
 }
 
 #[test]
-fn an_update_must_not_stop_what_ran() {
+fn an_update_must_not_stop_a_running_resource() {
     assert!(reason(Wish::Any, CLONE, &["n1 a start 0"], &[]).is_some());
     assert_eq!(reason(Wish::Any, CLONE, &[], &[]), None);
 }
 
 #[test]
-fn a_whole_configuration_answers_for_what_it_adds_or_changes() {
+fn a_pushed_configuration_checks_only_added_or_changed_resources() {
     let (old, resources) = (cib(CLONE, &["n1 a start 1"]), format!("{CLONE}<group id='h'> B</group>"));
     let expectation = Expectation::of_difference(&old, &cib(&resources, &[]));
     assert_eq!(first_reason(&expectation, &cib(&resources, &["n1 a start 1", "n1 b start 0"])), None);
@@ -118,7 +121,7 @@ fn a_whole_configuration_answers_for_what_it_adds_or_changes() {
 }
 
 #[test]
-fn a_repeated_cluster_file_still_answers_for_a_failed_resource() {
+fn a_repeated_cluster_file_still_reports_a_failed_resource() {
     let (failed, running) = (cib(CLONE, &["n1 a start 1"]), cib(CLONE, &["n1 a start 0"]));
     assert!(first_reason(&Expectation::of_configuration(&failed, &failed), &failed).is_some());
     assert_eq!(first_reason(&Expectation::of_configuration(&failed, &failed), &running), None);

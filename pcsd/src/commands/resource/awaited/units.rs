@@ -1,4 +1,4 @@
-//! A unit that the cluster reports as started counts only once it has stayed up.
+//! Checks that the systemd units of awaited resources stay up after the cluster has reported them as started.
 
 use super::Finding;
 use super::placement::Placement;
@@ -34,7 +34,7 @@ pub fn running(awaited: &[Awaited], cib: &Cib) -> Vec<RunningUnit> {
     found
 }
 
-/// Turns the finding of each resource into a failure whose unit ends.
+/// Watches the units, and turns a resource's finding into a failure if its unit ends.
 pub async fn watch(ctx: &Ctx, mut running: Vec<RunningUnit>, findings: &mut [Finding]) {
     running.retain(|unit| findings[unit.awaited].reason.is_none());
     let ended = stay_up::ended(ctx, running.iter().map(|unit| unit.place.clone()).collect()).await;

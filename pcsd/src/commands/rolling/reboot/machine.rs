@@ -1,4 +1,4 @@
-//! The reboot of this machine.
+//! Reboots this machine, and starts the cluster again afterwards.
 
 use crate::app::App;
 use crate::commands::fence_test::probe::boot;
@@ -8,10 +8,11 @@ use rhapsody_host::files;
 use rhapsody_rest::Nothing;
 
 const UNIT: &str = "rhapsody-pcsd.service";
-/// Has the boot that is being ended. A stopped cluster has no CIB that could say that it is to be started.
+/// The file with the id of the boot that is ending. It requests the next start, since a stopped cluster has no CIB that
+/// could do so.
 const START_FILE: &str = "start-after-reboot";
 
-/// Why it could not reboot and come back.
+/// Returns the reason, if this machine could not reboot and come back.
 pub(super) fn obstacle(app: &App) -> Option<String> {
     if !systemd::is_installed(&app.paths, UNIT) || boot().is_none() {
         Some("it does not run under systemd".to_owned())
@@ -37,12 +38,12 @@ pub(super) async fn reboot(app: &App, boot: &str) -> Result<(), String> {
     systemd::systemctl(&["reboot"], systemd::ANSWER_TIME).await.map(drop).map_err(|error| error.to_string())
 }
 
-/// For a reboot that did not begin.
+/// Cancels the request to start the cluster, after a reboot that did not begin.
 pub(super) fn forget(app: &App) {
     let _ = files::remove(&app.paths.pcsd(START_FILE));
 }
 
-/// Once, also if the cluster is not enabled at boot.
+/// Starts the cluster once after a rolling reboot, even if it is not enabled at boot.
 pub async fn start_after_reboot(app: &App) {
     let Ok(ended) = std::fs::read_to_string(app.paths.pcsd(START_FILE)) else { return };
     if boot() == Some(ended) {

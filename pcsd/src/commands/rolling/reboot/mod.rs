@@ -1,4 +1,4 @@
-//! `cluster reboot`: its commands only write the state. The pcsd of each node then takes that node's steps.
+//! `cluster reboot`. Its commands only write the state to the CIB; the pcsd of each node then runs that node's steps.
 
 pub mod machine;
 pub(super) mod order;
@@ -6,7 +6,7 @@ mod steps;
 
 pub(super) use steps::{History, take_step};
 
-use super::notes::{self, DRAIN, REBOOT};
+use super::records::{self, DRAIN, REBOOT};
 use super::view::View;
 use super::{now, own_name, returning, timeout};
 use crate::auth::User;
@@ -37,7 +37,7 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     if view.members().count() < 2 {
         return Err(refuse(ctx, "a rolling reboot needs at least two nodes"));
     }
-    // The return would end a standby that somebody else has made.
+    // Refuse a node that is already out, because its return would end a standby that an administrator has set.
     let is_out = |node: &&String| !view.is_online(node) || view.node(node).is_some_and(|it| it.standby);
     let out = nodes.iter().find(is_out).map(|node| format!("{node} is out"));
     if let Some(reason) = view.other_node_out("", force).or(out) {
@@ -62,7 +62,7 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
 }
 
 fn require_none(ctx: &Ctx, cib: &Cib) -> Done {
-    let Some(run) = notes::reboot(cib).filter(|run| run.node().is_some()) else { return Ok(()) };
+    let Some(run) = records::reboot(cib).filter(|run| run.node().is_some()) else { return Ok(()) };
     Err(refuse(
         ctx,
         format!("another rolling reboot is not finished ({}); resume or cancel it", run.progress()),
@@ -85,24 +85,24 @@ async fn require_able(ctx: &Ctx, nodes: &[String]) -> Done {
     Ok(())
 }
 
-/// Replaces the state. It is kept on its first node.
+/// Replaces the state, which is stored on the first node of the rolling reboot.
 fn store(cib: &mut Cib, mut run: RollingReboot) {
     (run.step_since, run.epoch) = (now(), cib.version().epoch + 1);
-    let all: Vec<String> = notes::nodes(cib).map(|(node, _)| node.to_owned()).collect();
+    let all: Vec<String> = records::nodes(cib).map(|(node, _)| node.to_owned()).collect();
     let holder = run.nodes.iter().find(|node| all.contains(node));
-    all.iter().filter(|node| Some(*node) != holder).for_each(|node| notes::set(cib, node, REBOOT, ""));
-    holder.into_iter().for_each(|node| notes::write(cib, node, REBOOT, &run));
+    all.iter().filter(|node| Some(*node) != holder).for_each(|node| records::set(cib, node, REBOOT, ""));
+    holder.into_iter().for_each(|node| records::write(cib, node, REBOOT, &run));
 }
 
 pub async fn status(ctx: &Ctx, _: Nothing) -> Done<Option<RollingReboot>> {
-    Ok(notes::reboot(&cib::current(ctx).await?))
+    Ok(records::reboot(&cib::current(ctx).await?))
 }
 
-/// Edits the unfinished rolling reboot, whose current node is passed too.
+/// Edits the unfinished rolling reboot. The closure also receives its current node.
 async fn edit<T>(ctx: &Ctx, edit: impl Fn(&mut RollingReboot, &str, &mut Cib) -> Done<T>) -> Done<T> {
     planned::authorize(ctx).await?;
     let edit = |cib: &mut Cib| {
-        let old = notes::reboot(cib).unwrap_or_default();
+        let old = records::reboot(cib).unwrap_or_default();
         let node = old.node().ok_or_else(|| refuse(ctx, "no rolling reboot is under way"))?;
         let mut run = old.clone();
         let result = edit(&mut run, node, cib)?;
@@ -120,7 +120,7 @@ pub async fn resume(ctx: &Ctx, _: Nothing) -> Done {
             run.since = now();
         }
         // The command must not run on a node that was returned meanwhile.
-        if run.step == RebootStep::Command && !notes::is_on(cib, node, "standby") {
+        if run.step == RebootStep::Command && !records::is_on(cib, node, "standby") {
             run.step = RebootStep::Drain;
         }
         Ok(())
@@ -130,7 +130,7 @@ pub async fn resume(ctx: &Ctx, _: Nothing) -> Done {
 
 pub async fn cancel(ctx: &Ctx, _: Nothing) -> Done {
     let cancel = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
-        // The command may still run, or may have left the node half patched.
+        // Leave the node drained during its command, which may still run or may have left the node half patched.
         let stays = std::mem::replace(&mut run.step, RebootStep::Cancelled) == RebootStep::Command;
         if !stays {
             release(cib, node);
@@ -146,8 +146,8 @@ pub async fn cancel(ctx: &Ctx, _: Nothing) -> Done {
 
 /// Ends the standby of a node, if a rolling reboot has drained it.
 fn release(cib: &mut Cib, node: &str) {
-    let note = notes::read::<notes::Drain>(cib, node, DRAIN);
-    if note.is_some_and(|note| note.reason.reason.as_deref() == Some(steps::REASON)) {
+    let record = records::read::<records::Drain>(cib, node, DRAIN);
+    if record.is_some_and(|record| record.reason.reason.as_deref() == Some(steps::REASON)) {
         returning::end_standby(cib, node);
     }
 }

@@ -2,13 +2,13 @@
 //! node is the one whose drain causes the fewest such moves.
 
 use super::super::drain::{self, Refusal};
-use super::super::notes;
+use super::super::records;
 use super::super::view::{Place, View};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_readiness::{Site, outlook};
 use rhapsody_rest::rolling::NodeReboot;
 
-/// The error names the node that could not be drained.
+/// Orders the nodes and predicts the moves of each. The error names the node that could not be drained.
 pub fn plan(
     view: &View,
     site: &Site,
@@ -54,11 +54,11 @@ fn settled(cib: &Cib, site: &Site) -> View {
 }
 
 fn with_standby(mut cib: Cib, site: &Site, node: &str, value: &str) -> View {
-    notes::set(&mut cib, node, "standby", value);
+    records::set(&mut cib, node, "standby", value);
     settled(&cib, site)
 }
 
-/// After a switchover, agents give the new primary the score of the old one, and the old one that of a replica.
+/// Swaps the promotion scores of the old and the new primary, as agents do after a switchover.
 fn with_new_scores(before: &View, drained: &View, node: &str) -> Cib {
     let mut cib = drained.cib.clone();
     for old in before.instances().filter(|it| it.promoted && it.node == node) {

@@ -1,7 +1,7 @@
-//! The steps of a node in a rolling reboot, and what the other nodes watch for.
+//! The steps of a node in a rolling reboot, and their supervision by the other nodes.
 
 use super::super::follow::Pace;
-use super::super::notes::{self, Reason};
+use super::super::records::{self, Reason};
 use super::super::view::View;
 use super::super::{drain, errors, list, now, returning, timeout};
 use super::{machine, release, store};
@@ -14,14 +14,15 @@ use rhapsody_cib::Cib;
 use rhapsody_rest::rolling::{RebootStep, RollingReboot};
 use std::time::Duration;
 
-/// Of the drains.
+/// The reason that the drains of a rolling reboot record.
 pub const REASON: &str = "rolling reboot";
-/// The node itself gets this long to report its timeout, with a better reason.
+/// The other nodes wait this much longer, so that the node itself can report its timeout with a better reason.
 const MARGIN_S: i64 = 30;
-/// `systemctl reboot` can fail because the shutdown has ended it. Then this process ends within this time too.
+/// How long to wait after `systemctl reboot` fails. If the shutdown itself killed it, this process also ends within
+/// this time.
 const SHUTDOWN_TIME: Duration = Duration::from_secs(10);
 
-/// What this pcsd has last seen.
+/// The epoch and the rolling reboot that this pcsd saw last.
 #[derive(Default)]
 pub struct History {
     epoch: u64,
@@ -33,9 +34,9 @@ impl History {
         History { epoch, run: None }
     }
 
-    /// Stops the rolling reboot if its node cannot. Returns it if it goes on.
+    /// Stops the rolling reboot if its current node has failed. Returns the rolling reboot if it continues.
     pub async fn supervise(&mut self, ctx: &Ctx, view: &View, here: &str) -> Done<Option<RollingReboot>> {
-        let stored = notes::reboot(&view.cib);
+        let stored = records::reboot(&view.cib);
         let active = stored.clone().filter(|run| run.node().is_some() && run.stopped.is_none());
         if let Some(run) = &active
             && let Some(reason) = self.failure(run, view, here, now())
@@ -66,24 +67,24 @@ impl History {
     }
 }
 
-/// Edits the state unless it has changed, as by a cancellation. Returns the new one.
+/// Edits the state unless it has changed, for example by a cancellation. Returns the new state.
 async fn replace(
     ctx: &Ctx,
     old: &RollingReboot,
     edit: impl Fn(&mut RollingReboot, &mut Cib),
 ) -> Done<Option<RollingReboot>> {
     let edit = |cib: &mut Cib| {
-        let Some(mut run) = notes::reboot(cib).filter(|run| run == old) else { return Ok(None) };
+        let Some(mut run) = records::reboot(cib).filter(|run| run == old) else { return Ok(None) };
         edit(&mut run, cib);
         store(cib, run);
-        Ok(notes::reboot(cib))
+        Ok(records::reboot(cib))
     };
     let new = View::update(ctx, edit).await?;
     new.iter().for_each(|run| tracing::info!("rolling reboot: {}", run.progress()));
     Ok(new)
 }
 
-/// On the current node.
+/// Runs the current step. It is called on the node that is being rebooted.
 pub async fn take_step(ctx: Ctx, run: RollingReboot) -> Done {
     let (ctx, run) = (&ctx, &run);
     let (node, pace) = (run.node().unwrap_or_default(), Pace::within(timeout(run.timeout_s)));
@@ -92,7 +93,7 @@ pub async fn take_step(ctx: Ctx, run: RollingReboot) -> Done {
         RebootStep::Drain => {
             let reason = Reason { by: run.by.clone(), reason: Some(REASON.to_owned()), ..Reason::default() };
             let request = drain::Request { node: node.to_owned(), reason, force: run.force };
-            let obstacle = |view: &View| match notes::reboot(&view.cib).as_ref() == Some(run) {
+            let obstacle = |view: &View| match records::reboot(&view.cib).as_ref() == Some(run) {
                 true => view.offline(node).filter(|_| !run.force),
                 false => Some("the rolling reboot was cancelled".to_owned()),
             };
@@ -132,7 +133,7 @@ async fn fenced(ctx: &Ctx, since: i64) -> Option<String> {
     Some(format!("{} was fenced", event.target))
 }
 
-/// Stops before the reboot, and lets the node serve again.
+/// Stops the rolling reboot before the node has rebooted, and ends the node's standby.
 async fn undo(ctx: &Ctx, run: &RollingReboot, reason: String) -> Done {
     let node = run.node().unwrap_or_default();
     let stop = |run: &mut RollingReboot, cib: &mut Cib| {
@@ -151,7 +152,7 @@ async fn reboot(ctx: &Ctx, run: &RollingReboot, node: &str) -> Done {
     let boot = boot().unwrap_or_default();
     let Some(run) = replace(ctx, run, |run, _| run.boot = Some(boot.clone())).await? else { return Ok(()) };
     let begun = machine::reboot(&ctx.app, &boot).await;
-    // The other nodes report a shutdown that hangs.
+    // Wait for the shutdown to end this process. If it hangs, the other nodes report that.
     tokio::time::sleep(if begun.is_ok() { timeout(run.timeout_s) * 2 } else { SHUTDOWN_TIME }).await;
     let Err(reason) = begun else { return Ok(()) };
     // This fails if the cluster on this node has stopped for the shutdown.
@@ -160,13 +161,14 @@ async fn reboot(ctx: &Ctx, run: &RollingReboot, node: &str) -> Done {
     Ok(())
 }
 
-/// A command may have taken long, and much may have happened since the drain.
+/// Checks again just before the reboot, because the user's command may have run for a long time since the drain.
 fn unsafe_to_reboot(view: &View, site: &rhapsody_readiness::Site, node: &str, force: bool) -> Option<String> {
     let is_empty = view.node(node).is_some_and(|state| state.standby && state.active.is_empty());
-    let Some(note) = notes::read::<notes::Drain>(&view.cib, node, notes::DRAIN).filter(|_| is_empty) else {
+    let Some(record) = records::read::<records::Drain>(&view.cib, node, records::DRAIN).filter(|_| is_empty)
+    else {
         return Some(format!("{node} is no longer drained"));
     };
-    let down = &view.down() - &note.down;
+    let down = &view.down() - &record.down;
     let down = (!down.is_empty()).then(|| format!("{} does not run", list(down)));
     let refused = || drain::check(view, site, node, force).err().map(|refusal| refusal.reason);
     view.other_node_out(node, force).or(down).or_else(refused)

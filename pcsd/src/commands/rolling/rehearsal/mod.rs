@@ -1,6 +1,6 @@
 //! `cluster rehearse`: moves a service to a spare and back.
 //!
-//! Its constraints only prefer nodes, and they expire, so that one that is left keeps no service down.
+//! Its constraints only prefer nodes, and they expire, so a leftover one keeps no service down.
 
 mod moving;
 pub(super) mod plan;
@@ -9,7 +9,7 @@ pub mod proofs;
 pub(super) use moving::recover;
 
 use super::view::View;
-use super::{notes, timeout};
+use super::{records, timeout};
 use crate::commands::readiness::{self, planned};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done};
@@ -31,7 +31,7 @@ pub async fn list(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<RehearsedMov
     simulate(ctx, move || Ok(plan::all(&view, &site, &resources))).await
 }
 
-/// The move there and the move back. A failure of either is a result, and no error.
+/// Moves the service to the node and back. A failed move is returned as a result, not as an error.
 pub async fn run(ctx: &Ctx, request: Rehearse) -> Done<Vec<RehearsedMove>> {
     planned::authorize(ctx).await?;
     let view = View::read(ctx).await?;
@@ -43,7 +43,7 @@ pub async fn run(ctx: &Ctx, request: Rehearse) -> Done<Vec<RehearsedMove>> {
 }
 
 fn require_calm(ctx: &Ctx, view: &View) -> Done {
-    let reboots = notes::reboot(&view.cib).is_some_and(|run| run.node().is_some());
+    let reboots = records::reboot(&view.cib).is_some_and(|run| run.node().is_some());
     let reason = match () {
         () if !view.cluster.observed.quorate => Some("this partition has no quorum".to_owned()),
         () if view.cluster.config.settings.maintenance => {
@@ -55,7 +55,7 @@ fn require_calm(ctx: &Ctx, view: &View) -> Done {
     reason.map_or(Ok(()), |reason| Err(ctx.stop(messages::rehearsal_refused(reason))))
 }
 
-/// The group or clone of a resource, which must have a place to move from.
+/// Returns the top-level resource of `id`. It must be running or promoted somewhere, so that it can be moved.
 fn top(ctx: &Ctx, view: &View, id: &str) -> Done<String> {
     let found = view.cluster.config.resource_or_instance(id);
     let top = view.top(found.ok_or_else(|| ctx.stop(messages::id_not_found_of_kind("resource", id)))?);

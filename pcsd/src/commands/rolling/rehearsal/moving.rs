@@ -1,7 +1,7 @@
 //! One move of a rehearsal, and the restoration of the placement.
 
 use super::super::follow::{Outcome, Pace, Progress, follow};
-use super::super::notes::{self, REHEARSAL, Reason, Rehearsal};
+use super::super::records::{self, REHEARSAL, Reason, Rehearsal};
 use super::super::view::{Place, View};
 use super::super::{list, now, own_name};
 use super::plan::{self, Planned};
@@ -19,25 +19,25 @@ use std::fs::File;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The resolution of an outage.
+/// The polling interval, which is also the resolution of a measured outage.
 const POLL: Duration = Duration::from_millis(50);
-/// A service that dies just after its start is not proved.
+/// A service must stay up this long after its start to count as proved.
 const HOLD: Duration = Duration::from_secs(2);
-/// For the restoration after an interruption.
+/// The timeout for restoring the placement after an interruption.
 const RECOVERY_TIME: Duration = Duration::from_secs(600);
-/// Beyond the limit of a step, before another node takes over.
+/// The time beyond the timeout of a step before another node takes over.
 const MARGIN_S: i64 = 30;
 
 /// The rehearsal that this process carries out.
 struct Mover<'a> {
     ctx: &'a Ctx,
     here: String,
-    note: Rehearsal,
+    record: Rehearsal,
     timeout: Duration,
     _lock: File,
 }
 
-/// How a move has ended.
+/// The outcome of one move.
 #[derive(Default)]
 struct Leg {
     at: i64,
@@ -45,7 +45,8 @@ struct Leg {
     failure: Option<String>,
 }
 
-/// Shows that the rehearsal of this node has a process. It is released however that ends.
+/// Takes the file lock that shows that a process runs this node's rehearsal. The kernel releases it if the process
+/// dies.
 fn lock(ctx: &Ctx) -> Option<File> {
     let file = File::create(ctx.app.paths.pcsd("rehearsal.lock")).ok()?;
     flock(&file, FlockOperation::NonBlockingLockExclusive).is_ok().then_some(file)
@@ -60,7 +61,7 @@ pub async fn there_and_back(
     let refuse = |reason: &str| ctx.stop(messages::rehearsal_refused(reason));
     let (here, pace) = (own_name(&ctx.app).await, Pace::within(timeout));
     let lock = lock(ctx).ok_or_else(|| refuse("a rehearsal is under way"))?;
-    let mut mover = Mover { ctx, here, note: Rehearsal::default(), timeout, _lock: lock };
+    let mut mover = Mover { ctx, here, record: Rehearsal::default(), timeout, _lock: lock };
     let asked = Instant::now();
     let (before, planned) = loop {
         let view = View::read(ctx).await?;
@@ -86,7 +87,7 @@ pub async fn there_and_back(
         }
         let reason = Reason { by: ctx.user.name.clone(), since: now(), ..Reason::default() };
         let (resource, node, homes) = (resource.to_owned(), node.to_owned(), planned.homes.clone());
-        mover.note = Rehearsal { reason, resource, node, homes, constraints: Vec::new() };
+        mover.record = Rehearsal { reason, resource, node, homes, constraints: Vec::new() };
         if view.change(ctx, |cib| mover.store(cib, &planned.preferences)).await? {
             break (view, planned);
         }
@@ -115,7 +116,8 @@ pub async fn there_and_back(
     Ok(vec![first, reported(reverse, &back, second_outage, MoveResult::Returned)])
 }
 
-/// After the previous switchover, a replica gets its promotion score back only with a later monitor.
+/// How long to wait before skipping a move. After the previous switchover, a replica regains its promotion score only
+/// in a later monitor.
 fn reattach_time(view: &View) -> Duration {
     let promotable = view.services().filter(|&unit| view.cluster.config.is_promotable(unit));
     promotable.map(|unit| view.score_time(unit)).max().unwrap_or_default() * 4
@@ -124,25 +126,25 @@ fn reattach_time(view: &View) -> Duration {
 /// Takes over a rehearsal whose process or node is gone, and restores the placement.
 pub async fn recover(ctx: &Ctx) -> Done {
     let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
-    let Some((node, note)) = notes::rehearsal(&view.cib) else { return Ok(()) };
-    if node != here && view.is_online(&node) && note.reason.until.is_some_and(|until| until > now()) {
+    let Some((node, record)) = records::rehearsal(&view.cib) else { return Ok(()) };
+    if node != here && view.is_online(&node) && record.reason.until.is_some_and(|until| until > now()) {
         return Ok(());
     }
     let Some(lock) = lock(ctx) else { return Ok(()) };
-    let mover = Mover { ctx, here, note, timeout: RECOVERY_TIME, _lock: lock };
+    let mover = Mover { ctx, here, record, timeout: RECOVERY_TIME, _lock: lock };
     if view.change(ctx, |cib| mover.store(cib, &[])).await? {
         let (_, back) = mover.restore(&view, false).await?;
         let result = back.failure.unwrap_or_else(|| "the placement is restored".to_owned());
-        tracing::info!("the rehearsal of {} was interrupted: {result}", mover.note.resource);
+        tracing::info!("the rehearsal of {} was interrupted: {result}", mover.record.resource);
     }
     Ok(())
 }
 
-/// Removes the note and its constraints.
+/// Removes the rehearsal's record and its constraints.
 fn clear(cib: &mut Cib) {
-    for (node, note) in notes::all::<Rehearsal>(cib, REHEARSAL) {
-        notes::set(cib, &node, REHEARSAL, "");
-        for id in &note.constraints {
+    for (node, record) in records::all::<Rehearsal>(cib, REHEARSAL) {
+        records::set(cib, &node, REHEARSAL, "");
+        for id in &record.constraints {
             if let Some(constraint) = ids::find(cib, id).filter(|it| cib.name(*it) == "rsc_location") {
                 cib.remove(constraint);
             }
@@ -151,19 +153,19 @@ fn clear(cib: &mut Cib) {
 }
 
 impl Mover<'_> {
-    /// Replaces the constraints, and renews the time for which the rehearsal is this node's.
+    /// Replaces the constraints, and extends the time for which this node owns the rehearsal.
     fn store(&self, cib: &mut Cib, preferences: &[(Place, &str)]) {
         clear(cib);
-        // The constraints of the move there also last while a replica catches up.
+        // Allow two timeouts, because the constraints of the outward move must also last while a replica catches up.
         let until = now() + 2 * self.timeout.as_secs() as i64 + MARGIN_S;
-        let mut note = self.note.clone();
-        (note.reason.until, note.constraints) =
+        let mut record = self.record.clone();
+        (record.reason.until, record.constraints) =
             (Some(until), plan::prefer(cib, preferences, &self.here, until));
-        notes::write(cib, &self.here, REHEARSAL, &note);
+        records::write(cib, &self.here, REHEARSAL, &record);
     }
 
     fn owns(&self, cib: &Cib) -> bool {
-        notes::rehearsal(cib).is_some_and(|(node, _)| node == self.here)
+        records::rehearsal(cib).is_some_and(|(node, _)| node == self.here)
     }
 
     async fn update(&self, edit: impl Fn(&mut Cib)) -> Done {
@@ -183,8 +185,8 @@ impl Mover<'_> {
         Pace { poll: POLL, ..Pace::within(self.timeout) }
     }
 
-    /// Waits until the services run and are monitored in these places. A move there ends at the first failure.
-    async fn await_places(&self, before: &View, places: &BTreeSet<Place>, is_there: bool) -> Done<Leg> {
+    /// Waits until the services run and are monitored in these places. An outward move ends at the first failure.
+    async fn await_places(&self, before: &View, places: &BTreeSet<Place>, is_outward: bool) -> Done<Leg> {
         let (down, failures) = (before.down(), before.failures());
         let mut leg = Leg { at: now(), ..Leg::default() };
         let judge = |view: &View| {
@@ -193,7 +195,7 @@ impl Mover<'_> {
             let lost = before.members().find(|node| before.is_online(node) && !view.is_online(node));
             let failure = new_failure.or(lost.map(|node| format!("{node} has left the cluster")));
             let cancelled = self.ctx.reports.is_abandoned().then(|| "the command was cancelled".to_owned());
-            if let Some(reason) = failure.or(cancelled).filter(|_| is_there) {
+            if let Some(reason) = failure.or(cancelled).filter(|_| is_outward) {
                 return Progress::Failed(reason);
             }
             let arrived = leg.arrived.take();
@@ -211,7 +213,7 @@ impl Mover<'_> {
             leg.arrived = arrived.or_else(|| Some(Instant::now()));
             match places.iter().flat_map(|place| view.instances_at(place)).find(|it| !view.is_monitored(it)) {
                 Some(it) => Progress::Waiting(format!("the monitor of {} has not run on {}", it.id, it.node)),
-                None => Progress::Reached(if is_there { HOLD } else { Duration::ZERO }),
+                None => Progress::Reached(if is_outward { HOLD } else { Duration::ZERO }),
             }
         };
         if let Outcome::Failed(reason) | Outcome::TimedOut(reason) =
@@ -224,7 +226,7 @@ impl Mover<'_> {
 
     /// Moves everything back, and ends the rehearsal. Also returns when the move began.
     async fn restore(&self, before: &View, has_arrived: bool) -> Done<(Instant, Leg)> {
-        let homes = &self.note.homes;
+        let homes = &self.record.homes;
         let mut obstacle = None;
         if homes.iter().any(|home| home.promoted) {
             if !has_arrived {
@@ -248,7 +250,7 @@ impl Mover<'_> {
     /// Waits until the former primaries may be promoted again. Returns why not, if they may not.
     async fn await_replicas(&self) -> Done<Option<String>> {
         let demoted = |view: &View| -> Vec<Place> {
-            self.note.homes.difference(&view.places()).filter(|home| home.promoted).cloned().collect()
+            self.record.homes.difference(&view.places()).filter(|home| home.promoted).cloned().collect()
         };
         let judge = |view: &View| {
             let mut hold = Duration::ZERO;
@@ -273,7 +275,7 @@ impl Mover<'_> {
             let (view, site) = (View::read(self.ctx).await?, planned::site(self.ctx).await);
             let seen = view.clone();
             let mut found = simulate(self.ctx, move || Ok(findings(&seen.cib, &site))).await?;
-            // Its other findings did not keep it from being the primary a moment ago.
+            // Only replication findings count. The others did not keep it from being the primary a moment ago.
             found
                 .retain(|it| it.id.starts_with("replica-behind@") || it.id.starts_with("monitor-complains@"));
             let reason = demoted(&view).iter().find_map(|home| plan::unfit(&view, &found, home));

@@ -1,7 +1,7 @@
-//! Which moves a rehearsal makes, and the constraints for them.
+//! Plans the moves of a rehearsal, and builds the constraints for them.
 
 use super::super::view::{Place, View};
-use super::super::{list, notes};
+use super::super::{list, records};
 use rhapsody_cib::{Cib, Element, ids, time};
 use rhapsody_ops::values::role_for_schema;
 use rhapsody_readiness::{Finding, Site, findings, outlook};
@@ -9,19 +9,20 @@ use rhapsody_rest::rolling::{MoveResult, RehearsedMove};
 use rhapsody_scheduler::Cluster;
 use std::collections::BTreeSet;
 
-/// After a failed start, it brings the service straight back. It outweighs any usual score.
+/// The score for the original node, which brings the service straight back after a failed start. It outweighs any usual
+/// score.
 const FALLBACK_SCORE: &str = "100000";
 
 pub struct Planned {
     pub report: RehearsedMove,
     /// The preferences that make the move, with their scores.
     pub preferences: Vec<(Place, &'static str)>,
-    /// The places that it leaves, and those that it reaches, also of other resources.
+    /// The places that the move leaves, and those that it reaches, including those of other resources.
     pub homes: BTreeSet<Place>,
     pub arrivals: BTreeSet<Place>,
 }
 
-/// For `resources`, or for all. A move is left out if an earlier one takes its resource along.
+/// Plans the moves of `resources`, or of all if it is empty. A move is left out if an earlier one includes it.
 pub fn all(view: &View, site: &Site, resources: &[String]) -> Vec<RehearsedMove> {
     let (view, findings) = (View::new(outlook(&view.cib, site).cib), findings(&view.cib, site));
     let mut places: Vec<Place> = view.places().into_iter().collect();
@@ -42,7 +43,7 @@ pub fn all(view: &View, site: &Site, resources: &[String]) -> Vec<RehearsedMove>
     moves
 }
 
-/// `None` if the node could not take the resource over.
+/// Plans one move. Returns `None` if the node could not take the resource over.
 pub fn one(view: &View, site: &Site, findings: &[Finding], resource: &str, node: &str) -> Option<Planned> {
     let places = view.places();
     let home = places.iter().find(|place| place.resource == resource)?;
@@ -85,7 +86,8 @@ pub fn one(view: &View, site: &Site, findings: &[Finding], resource: &str, node:
     Some(Planned { report, preferences, homes, arrivals })
 }
 
-/// `None` if the configuration keeps the resource off that node in a failover too.
+/// Explains why the resource would not move. Returns `None` if the configuration keeps it off that node in a failover
+/// too.
 fn why_it_stays(view: &View, site: &Site, mut cib: Cib, home: &Place, target: &Place) -> Option<String> {
     let Cluster { config, observed, .. } = &view.cluster;
     if view.instances_at(home).any(|it| !observed[it.unit].managed) {
@@ -95,7 +97,7 @@ fn why_it_stays(view: &View, site: &Site, mut cib: Cib, home: &Place, target: &P
         return Some(format!("{} is in maintenance", target.node));
     }
     earlier_failure(view, target).or_else(|| {
-        notes::set(&mut cib, &home.node, "standby", "on");
+        records::set(&mut cib, &home.node, "standby", "on");
         let takes_over = View::new(outlook(&cib, site).cib).places().contains(target);
         takes_over.then(|| format!("a score of INFINITY keeps it on {}", home.node))
     })
@@ -110,12 +112,13 @@ pub fn earlier_failure(view: &View, place: &Place) -> Option<String> {
     Some(format!("{}; see 'rhapsody resource cleanup'", view.describe_failure(&id, &node)))
 }
 
-/// Why the replica there must not be promoted.
+/// Returns the reason, if the replica at this place must not be promoted.
 pub fn unfit(view: &View, findings: &[Finding], place: &Place) -> Option<String> {
     let Place { resource, node, .. } = place;
     let ids: Vec<&str> = view.instances_at(place).map(|it| it.id).collect();
     let finding = findings.iter().find(|finding| match finding.id.split('@').collect::<Vec<_>>()[..] {
-        // An accepted risk of losing data in a failure is no consent to lose it in a rehearsal.
+        // Replication findings count even if acknowledged: accepting data loss in a failure is no consent to it in a
+        // rehearsal.
         [code, id, at] if ids.contains(&id) && at == node => {
             finding.acknowledged.is_none() || ["replica-behind", "monitor-complains"].contains(&code)
         }
@@ -127,7 +130,7 @@ pub fn unfit(view: &View, findings: &[Finding], place: &Place) -> Option<String>
         .or_else(|| (!has_score).then(|| format!("{resource} has no positive promotion score on {node}")))
 }
 
-/// Returns the ids of the new constraints. The embedded engine removes them if the node `by` is lost.
+/// Adds the location constraints and returns their ids. The embedded engine removes them if the node `by` is lost.
 pub fn prefer(cib: &mut Cib, preferences: &[(Place, &str)], by: &str, until: i64) -> Vec<String> {
     let (epoch, role) = (cib.version().epoch, role_for_schema("Promoted", cib.schema()));
     let section = cib.constraints_mut();
@@ -165,7 +168,8 @@ pub fn prefer(cib: &mut Cib, preferences: &[(Place, &str)], by: &str, until: i64
     made
 }
 
-/// Of a clone of one primitive. The scores of a cloned group are added up.
+/// The attribute with the promotion score of a clone of one primitive. A cloned group has none, since its scores are
+/// added up.
 fn score_attribute(cib: &Cib, clone: &str) -> Option<String> {
     let primitive = cib.child(ids::find(cib, clone)?, "primitive")?;
     Some(format!("master-{}", cib.attr(primitive, "id")?))

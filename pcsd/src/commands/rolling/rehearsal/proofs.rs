@@ -1,7 +1,7 @@
 //! Records what a rehearsal has proved, with a fingerprint that changes with the service or the node.
 
 use super::super::view::View;
-use super::super::{notes, now, own_name};
+use super::super::{now, own_name, records};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::fence_test::probe::boot;
@@ -20,17 +20,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const ANSWER_TIME: Duration = Duration::from_secs(15);
-/// A package manager writes one of them with each change.
+/// The package databases. A package manager writes one of them with each change.
 const PACKAGE_DATABASES: [&str; 4] = [
     "/var/lib/dpkg/status",
     "/var/lib/rpm/Packages",
     "/var/lib/rpm/rpmdb.sqlite",
     "/usr/lib/sysimage/rpm/Packages.db",
 ];
-/// Of each service.
+/// The most files in the fingerprint of one service.
 const FILES_MAX: usize = 500;
 
-/// By primitive.
+/// The fingerprint of each primitive, by its id.
 type Fingerprints = BTreeMap<String, String>;
 
 /// Records or withdraws the proofs of these top-level resources. Returns why it could not record them.
@@ -48,7 +48,7 @@ pub(super) async fn record(
     let edit = |cib: &mut Cib| {
         for id in &primitives {
             let proof = fingerprints.as_ref().and_then(|all| all.get(*id)).map(|it| proofs::value(now(), it));
-            notes::set(cib, node, &format!("{}{id}", proofs::ATTRIBUTE_PREFIX), &proof.unwrap_or_default());
+            records::set(cib, node, &format!("{}{id}", proofs::ATTRIBUTE_PREFIX), &proof.unwrap_or_default());
         }
         Ok(())
     };
@@ -59,7 +59,7 @@ pub(super) async fn record(
     Ok((holds && fingerprints.is_none()).then_some(reason))
 }
 
-/// Asks the nodes that have proofs, and that have answered the other probes.
+/// Adds the current fingerprints to the evidence, from the nodes that have proofs and responded to the other probes.
 pub async fn add_to(ctx: &Ctx, evidence: &mut Evidence) {
     let Ok(cib) = cib::whole(ctx).await else { return };
     let is_proof =
@@ -67,7 +67,7 @@ pub async fn add_to(ctx: &Ctx, evidence: &mut Evidence) {
     let has_proofs = |(node, element): &(&str, _)| {
         evidence.nodes.contains_key(*node) && cib.descendants(*element).any(is_proof)
     };
-    let nodes: Vec<&str> = notes::nodes(&cib).filter(has_proofs).map(|(node, _)| node).collect();
+    let nodes: Vec<&str> = records::nodes(&cib).filter(has_proofs).map(|(node, _)| node).collect();
     let answers = futures_util::future::join_all(nodes.iter().map(|node| ask(ctx, node))).await;
     for (node, answer) in nodes.into_iter().zip(answers) {
         evidence
@@ -86,7 +86,7 @@ async fn ask(ctx: &Ctx, node: &str) -> Option<Fingerprints> {
     answers.pop()?.1.ok()
 }
 
-/// Of each service that may run on this node.
+/// Computes the fingerprint of each service that may run on this node.
 pub async fn fingerprints(ctx: &Ctx, _: Nothing) -> Done<Fingerprints> {
     let (cib, here, app) = (cib::whole(ctx).await?, own_name(&ctx.app).await, ctx.app.clone());
     simulate(ctx, move || {
@@ -107,12 +107,13 @@ pub async fn fingerprints(ctx: &Ctx, _: Nothing) -> Done<Fingerprints> {
 }
 
 fn stamp(path: &Path) -> Option<(u64, i64, i64)> {
-    // Unlike the time of the last write, this one also moves with the owner and the permissions.
+    // Use ctime, which unlike mtime also changes with the owner and the permissions.
     let file = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
     Some((file.len(), file.ctime(), file.ctime_nsec()))
 }
 
-/// The agent or the unit, and the configuration and programs that the parameters name. Data change all the time.
+/// Lists the agent or the unit, and the configuration and programs that the parameters name. Data files are left out
+/// because they always change.
 fn files(app: &App, candidate: &Candidate) -> BTreeSet<PathBuf> {
     let agent = &candidate.agent;
     let name = AgentName::new(&agent.class, agent.provider.as_deref(), &agent.name);

@@ -7,7 +7,7 @@ use crate::peers::{self, Ask};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// A monitor must get its answer also while a node is down.
+/// The timeout for each node. A monitoring client must get its response even while a node is down.
 const NODE_TIME: Duration = Duration::from_secs(10);
 
 pub async fn status(call: Call) -> Result<Reply, Reply> {

@@ -92,7 +92,7 @@ fn acls(cib: &Cib) -> Value {
     })
 }
 
-/// Or a recipient.
+/// Describes an alert or a recipient.
 fn alert(cib: &Cib, element: Element) -> Value {
     let mut fields = json!({
         "description": "",

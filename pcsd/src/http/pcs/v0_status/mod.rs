@@ -20,7 +20,7 @@ pub async fn status(call: Call) -> Reply {
     if version != "2" {
         return Reply::refused(format!("Unsupported version '{version}' of status requested"));
     }
-    // Our own commands ask only whether the cluster runs, and must not wait for its CIB.
+    // Rhapsody's own commands only need to know whether the cluster runs, and must not wait for its CIB.
     if form.get("brief").is_some() {
         return Reply::v0(&json!({"node": services(&call.app)}));
     }

@@ -54,7 +54,7 @@ pub struct ClusterEvent {
     /// For `Last-Event-ID`.
     pub id: String,
     pub kind: EventKind,
-    /// What happened, more exactly than `kind`.
+    /// The type of the event, more specific than `kind`.
     pub code: String,
     /// Milliseconds since 1970.
     pub time_ms: u64,
@@ -70,7 +70,7 @@ pub struct ClusterEvent {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub phase: Option<String>,
     pub failed: bool,
-    /// Who made the change: an account, or `token:NAME`.
+    /// The author of the change: an account, or `token:NAME`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -139,7 +139,7 @@ impl ClusterEvent {
         event
     }
 
-    /// As a server-sent event. Compact JSON has no line breaks.
+    /// Formats the event as a server-sent event. Compact JSON has no line breaks.
     pub(super) fn frame(&self) -> String {
         let (kind, data) = (json!(self.kind), serde_json::to_string(self).unwrap_or_default());
         format!("id: {}\nevent: {}\ndata: {data}\n\n", self.id, kind.as_str().unwrap_or_default())

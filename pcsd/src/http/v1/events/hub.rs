@@ -30,7 +30,7 @@ pub struct Hub {
 #[derive(Default)]
 struct Failovers {
     tracker: Tracker,
-    /// The newest first.
+    /// The failovers that have ended, the newest first.
     ended: VecDeque<Failover>,
 }
 

@@ -37,8 +37,8 @@ impl Log {
         self.events.push_back(Arc::new(event));
     }
 
-    /// Where to continue after an event; `0` asks for all. An id that is too old, or from another node, is placed
-    /// by its time, and comes with a gap to send first.
+    /// Returns the position after the event `id`; `0` selects all events. An id that is too old, or from another node,
+    /// is placed by its time, and comes with a gap event to send first.
     pub fn position_after(&self, id: Option<&str>) -> (usize, Option<ClusterEvent>) {
         let Some(id) = id else { return (self.first + self.events.len(), None) };
         if id == "0" {
@@ -52,7 +52,7 @@ impl Log {
         (self.first + at, Some(ClusterEvent::gap(time_ms, "this node does not have the last event")))
     }
 
-    /// `None` if there are too many listeners.
+    /// Registers a listener and returns its id, or `None` if there are too many.
     pub fn register(&mut self, position: usize, user: &str, cut: Arc<Notify>) -> Option<u64> {
         let of_user = self.cursors.values().filter(|cursor| cursor.user == user).count();
         if self.cursors.len() >= LISTENERS_MAX || of_user >= LISTENERS_OF_USER_MAX {

@@ -52,7 +52,7 @@ async fn authorize(app: &Arc<App>, user: &User) -> Result<Arc<BTreeSet<String>>,
     }
 }
 
-/// The newest first.
+/// Returns the recent failovers, the newest first.
 pub async fn failovers(app: &Arc<App>, user: &User) -> Result<Vec<Failover>, Problem> {
     authorize(app, user).await?;
     Ok(Hub::of(app).await.failovers())
@@ -70,7 +70,8 @@ pub struct Listener {
 }
 
 impl Listener {
-    /// From now on the connection counts as a listener and not against its address, and it ends with the listener.
+    /// Registers a listener. The connection then counts against the limit for listeners instead of that of its address,
+    /// and it ends with the listener.
     pub async fn new(
         app: &Arc<App>,
         user: &User,
@@ -97,7 +98,8 @@ impl Listener {
         })
     }
 
-    /// The next events, which are none after a quiet period. `None`: it fell behind, or lost its permission.
+    /// Returns the next events, or an empty list after a quiet period. Returns `None` if the listener fell behind or
+    /// lost its permission.
     pub async fn next(&mut self) -> Option<Vec<Arc<ClusterEvent>>> {
         if let Some(gap) = self.gap.take() {
             return Some(vec![gap]);
@@ -113,7 +115,7 @@ impl Listener {
             match Box::pin(authorize(&self.app, &self.user)).await {
                 Ok(hidden) => self.hidden = hidden,
                 Err(problem) if problem.status == 403 => return None,
-                // The cluster is stopping, and the listener should hear of it.
+                // The cluster is stopping, and the listener should still receive those events.
                 Err(_) => {}
             }
             self.authorized = Instant::now();
@@ -141,9 +143,9 @@ impl Drop for Listener {
 
 struct Stream {
     listener: Listener,
-    /// Empty: all kinds.
+    /// The kinds to send. An empty list means all.
     kinds: Vec<EventKind>,
-    /// The stream ends when this is revoked or expires.
+    /// The stream ends when this token is revoked or expires.
     token: Option<String>,
 }
 

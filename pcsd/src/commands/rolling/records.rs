@@ -1,6 +1,6 @@
-//! The state of planned work, as permanent node attributes with JSON values, and its lines in the status.
+//! The records of planned work, which are permanent node attributes with JSON values, and their lines in the status.
 //!
-//! A note never says what the attributes `standby` and `maintenance` say, because any tool may change those.
+//! A record never duplicates the attributes `standby` and `maintenance`, because any tool may change those.
 
 use super::view::Place;
 use rhapsody_cib::time::format_local;
@@ -14,11 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const DRAIN: &str = "rhapsody-drain";
 pub const REBOOT: &str = "rhapsody-reboot";
 pub const REHEARSAL: &str = "rhapsody-rehearsal";
-/// Each attribute that takes a node out, with the name of its [`Reason`].
+/// Each attribute that takes a node out of service, with the attribute that holds its [`Reason`].
 pub const REASONS: [(&str, &str); 2] =
     [("standby", "rhapsody-standby"), ("maintenance", "rhapsody-maintenance")];
 
-/// Times are in seconds since 1970.
+/// The user, time and reason of planned work. Times are in seconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Reason {
@@ -30,35 +30,35 @@ pub struct Reason {
     pub until: Option<i64>,
 }
 
-/// From the beginning of a drain until the node has returned. No other node is drained meanwhile.
+/// The record of a drain. It exists until the node has returned, and no other node is drained meanwhile.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Drain {
     #[serde(flatten)]
     pub reason: Reason,
-    /// The services have arrived elsewhere, so the standby is no longer undone.
+    /// True once the services run elsewhere. The standby is not rolled back after that.
     pub complete: bool,
-    /// The services that may be down: they were before, or their loss is acknowledged.
+    /// The services that may be down, because they were down before or their loss is acknowledged.
     pub down: BTreeSet<String>,
     /// The cloned primitives that ran on the node.
     pub clones: BTreeMap<String, Instances>,
 }
 
-/// Those of a clone before a drain.
+/// The number of a clone's instances before a drain.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Instances {
     pub running: usize,
-    /// Those that were promoted, or had a promotion score of at least `score`.
+    /// The instances that were promoted, or had a promotion score of at least `score`.
     pub promotable: usize,
     pub score: i32,
 }
 
-/// On the node whose pcsd moves a service.
+/// The record of a rehearsal. It is stored on the node whose pcsd moves the service.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Rehearsal {
-    /// After its `until`, another node takes over.
+    /// After its `until`, another node takes the rehearsal over.
     #[serde(flatten)]
     pub reason: Reason,
     pub resource: String,
@@ -85,12 +85,12 @@ pub fn is_on(cib: &Cib, node: &str, name: &str) -> bool {
     get(cib, node, name).is_some_and(boolean::is_true)
 }
 
-/// An empty value removes it.
+/// Sets a permanent node attribute. An empty value removes it.
 pub fn set(cib: &mut Cib, node: &str, name: &str, value: &str) {
     let Some(node) = element(cib, node) else { return };
     let blocks: Vec<Element> = cib.children_named(node, "instance_attributes").collect();
     let holder = blocks.iter().find(|block| nvpair::get(cib, **block, name).is_some());
-    // A block with a rule would apply only at times.
+    // Avoid a block with a rule, which would not always apply.
     let block = match holder.or_else(|| blocks.iter().find(|block| cib.child(**block, "rule").is_none())) {
         Some(block) => *block,
         None if value.is_empty() => return,
@@ -102,24 +102,24 @@ pub fn set(cib: &mut Cib, node: &str, name: &str, value: &str) {
     nvpair::set_or_remove(cib, block, name, value);
 }
 
-/// A note that cannot be read counts as missing.
+/// Reads a record. One that cannot be parsed counts as missing.
 pub fn read<T: DeserializeOwned>(cib: &Cib, node: &str, name: &str) -> Option<T> {
     serde_json::from_str(get(cib, node, name)?).ok()
 }
 
-pub fn write(cib: &mut Cib, node: &str, name: &str, note: &impl Serialize) {
-    set(cib, node, name, &serde_json::to_string(note).unwrap_or_default());
+pub fn write(cib: &mut Cib, node: &str, name: &str, record: &impl Serialize) {
+    set(cib, node, name, &serde_json::to_string(record).unwrap_or_default());
 }
 
 pub fn all<T: DeserializeOwned>(cib: &Cib, name: &str) -> Vec<(String, T)> {
-    let note = |(node, element): (&str, Element)| {
+    let record = |(node, element): (&str, Element)| {
         let text = nvpair::value(cib, element, "instance_attributes", name)?;
         Some((node.to_owned(), serde_json::from_str(text).ok()?))
     };
-    nodes(cib).filter_map(note).collect()
+    nodes(cib).filter_map(record).collect()
 }
 
-/// The last one, also after its end.
+/// Returns the last rolling reboot, even if it has ended.
 pub fn reboot(cib: &Cib) -> Option<RollingReboot> {
     all(cib, REBOOT).pop().map(|(_, run)| run)
 }
