@@ -1,15 +1,15 @@
-//! Who may only read, or nothing at all, neither learns what is not his nor disturbs anybody.
+//! Users with few permissions can neither read hidden data nor disturb other users.
 
 use crate::common::*;
 use crate::fake_core::FakeCore;
 use serde_json::{Value, json};
 
-/// A running node with users of these levels; their passwords are their names.
+/// Starts a running node with users of these levels. Their passwords are their names.
 async fn with_users(name: &str, levels: &[(&str, &str)]) -> (Pcsd, FakeCore) {
     let pcsd = Pcsd::start(name);
     let core = FakeCore::start(&pcsd.root);
     let token = pcsd.token().await;
-    // By its group everybody could do everything.
+    // Remove the default permissions of haclient, which would give every user more.
     let nothing = json!({"type": "group", "name": "haclient", "allow": []});
     pcsd.run_command(&token, "rhapsody.permissions.set", nothing).await;
     for (user, level) in levels {
@@ -47,17 +47,17 @@ async fn passwords_are_for_those_who_may_write() {
             assert!(text.contains("192.0.2.1"), "{command}: {text}");
         }
     }
-    // Agents tell with what they failed.
-    let folder = pcsd.root.join("var/log/rhapsody");
-    std::fs::create_dir_all(&folder).unwrap();
+    // An agent's error message may contain the password.
+    let directory = pcsd.root.join("var/log/rhapsody");
+    std::fs::create_dir_all(&directory).unwrap();
     let event = json!({"number": 1, "wall_ms": 5000, "mono_ms": 0, "code": "lost", "text": "no login by open sesame"});
-    std::fs::write(folder.join("journal.jsonl"), format!("{event}\n")).unwrap();
+    std::fs::write(directory.join("journal.jsonl"), format!("{event}\n")).unwrap();
     for (token, sees) in [(&ann, true), (&joe, false)] {
         let log =
             pcsd.run_command(token, "rhapsody.log", json!({"from": 0, "to": 9})).await["result"].to_string();
         assert!(log.contains("no login by") && log.contains("open sesame") == sees, "{log}");
     }
-    // What joe keeps has no password, and says so; given back it leaves the password what it is.
+    // joe's copy has no password, and a report says so. Pushing it back leaves the password unchanged.
     let copy = pcsd.run_command(&joe, "rhapsody.cluster.cib", json!({})).await;
     assert_eq!(codes(&copy), ["SECRETS_ARE_HIDDEN"]);
     let root = pcsd.token().await;
@@ -100,11 +100,11 @@ async fn acls_decide_what_is_seen_and_done() {
     assert!(seen.contains("uname") && !seen.contains("crm_config") && !seen.contains("node_state"), "{seen}");
     let status = pcsd.run_command(&root, "rhapsody.status", json!({})).await["result"].to_string();
     assert!(status.contains("n1"), "{status}");
-    let hers = pcsd.run_command(&ann, "rhapsody.status", json!({})).await["result"].to_string();
-    assert_ne!(hers, status, "what is kept for root is not for her");
-    // That no fence device is there is what she sees, not what is.
-    assert!(status.contains("NO_STONITH") && !hers.contains("NO_STONITH"), "{hers}");
-    assert!(hers.contains("the ACLs hide the rest"), "{hers}");
+    let anns_status = pcsd.run_command(&ann, "rhapsody.status", json!({})).await["result"].to_string();
+    assert_ne!(anns_status, status, "root's cached status is not served to ann");
+    // The ACLs hide the resources from ann, so her status must not claim that there is no fence device.
+    assert!(status.contains("NO_STONITH") && !anns_status.contains("NO_STONITH"), "{anns_status}");
+    assert!(anns_status.contains("the ACLs hide the rest"), "{anns_status}");
     let copy = pcsd.run_command(&ann, "rhapsody.configuration.get", json!({})).await;
     assert_eq!(codes(&copy), ["CIB_SEEN_IN_PART"]);
     let cleanup = pcsd.run_command(&ann, "rhapsody.resource.cleanup", json!({})).await;
@@ -112,12 +112,12 @@ async fn acls_decide_what_is_seen_and_done() {
     let log = pcsd.run_command(&ann, "rhapsody.log", json!({"from": 0, "to": 9})).await;
     assert_eq!(codes(&log), ["NOT_AUTHORIZED"]);
 
-    // An earlier configuration without ACLs, or with a role that she had, is judged by those of today.
+    // An earlier configuration is filtered by the current ACLs, whichever ACLs it had itself.
     let earlier = crate::fake_core::CIB.replace("<resources/>", FENCE);
     let stored = rhapsody_cib::stored::Stored { xml: earlier, epoch: 4, ..Default::default() };
-    let folder = pcsd.root.join("var/lib/rhapsody/cib");
-    std::fs::create_dir_all(&folder).unwrap();
-    std::fs::write(folder.join("4.xml"), stored.render()).unwrap();
+    let directory = pcsd.root.join("var/lib/rhapsody/cib");
+    std::fs::create_dir_all(&directory).unwrap();
+    std::fs::write(directory.join("4.xml"), stored.render()).unwrap();
     let view = |token: String| {
         let pcsd = &pcsd;
         async move {
@@ -141,7 +141,7 @@ async fn secrets_of_nodes_are_in_no_status_of_a_reader() {
         state.cib = rhapsody_cib::Cib::parse(&text).unwrap();
         state.event += 1;
     }
-    // Whoever asks first does not decide what the next one sees.
+    // A status that is cached for one user must not be served to the next.
     for (user, sees) in [("ann", true), ("joe", false), ("ann", true)] {
         let token = pcsd.login(user, user).await;
         for (command, params) in
@@ -243,7 +243,7 @@ async fn no_request_fills_the_memory() {
     let post = |token: &str, body: &str| {
         let request = client().post(pcsd.url("/api/v2/task/run")).header("cookie", format!("token={token}"));
         let request = request.header("content-type", "application/json").body(body.to_owned());
-        // Who is refused early may not get to send the rest.
+        // A client that is refused early may fail to send the rest of its body.
         async move { request.send().await.map(|answer| answer.status().as_u16()).unwrap_or(413) }
     };
     for body in [&intricate, &elements] {
@@ -255,7 +255,7 @@ async fn no_request_fills_the_memory() {
         answers.push(answer.await.unwrap());
     }
     assert_eq!(answers, [200, 413, 200, 413, 200, 413]);
-    // Each wrong name is an error, and those of a task are kept.
+    // Each wrong name causes an error report, and a task stores its reports.
     let ids = |count| json!({"resource_or_tag_ids": vec!["x"; count], "strict": false});
     let task =
         |count| json!({"command_name": "resource.disable_simulate", "params": ids(count), "options": {}});

@@ -10,7 +10,7 @@ fn authority() -> CertifiedIssuer<'static, KeyPair> {
     CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
 }
 
-/// The request that installs a certificate.
+/// Returns the parameters of a request that installs a certificate from this authority.
 fn issued(name: &str, authority: &CertifiedIssuer<'_, KeyPair>) -> Value {
     let key = KeyPair::generate().unwrap();
     let certificate = CertificateParams::new([name.to_owned()]).unwrap().signed_by(&key, authority).unwrap();

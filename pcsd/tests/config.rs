@@ -22,7 +22,7 @@ fn stored(epoch: u64) -> String {
     Stored { xml: cib(epoch), epoch, ..Stored::default() }.render()
 }
 
-/// A node of a cluster of one, which was stopped.
+/// Writes the files of a stopped cluster with one node.
 fn make_node(root: &Path) {
     put(root, "etc/corosync/corosync.conf", CONF);
     put(root, "etc/corosync/authkey", "secret");
@@ -31,8 +31,8 @@ fn make_node(root: &Path) {
     put(root, "var/lib/rhapsody/cib/4.xml", &stored(8));
 }
 
-/// Reports come without their node's own name.
-fn said(answer: &Value) -> String {
+/// Returns the messages of all reports, one on each line.
+fn messages(answer: &Value) -> String {
     let reports = answer["reports"].as_array().unwrap();
     reports.iter().map(|report| format!("{}\n", report["message"]["message"].as_str().unwrap())).collect()
 }
@@ -77,9 +77,9 @@ async fn a_backup_makes_another_host_the_same_node() {
     for (tarball, why) in [("aGVsbG8=", "not a tarball"), ("%", "base64"), ("", "empty")] {
         let refused = restore(json!({"tarball": tarball, "local": true})).await;
         assert_eq!(codes(&refused), ["CONFIG_RESTORE_FAILED"]);
-        assert!(said(&refused).contains(why), "{}", said(&refused));
+        assert!(messages(&refused).contains(why), "{}", messages(&refused));
     }
-    // Its nodes are unknown here: nothing is changed anywhere.
+    // The backup's nodes are unknown here, so nothing is changed anywhere.
     let refused = restore(json!({"tarball": tarball})).await;
     assert_eq!(codes(&refused), ["HOST_NOT_FOUND"]);
     assert!(!other.root.join("etc/corosync").exists());
@@ -91,7 +91,7 @@ async fn a_backup_makes_another_host_the_same_node() {
     assert_eq!(read("etc/corosync/uidgid.d/app"), "uidgid {}");
     assert_eq!(Stored::parse(&read("var/lib/rhapsody/cib/1.xml")).unwrap().xml, cib(8));
 
-    // As another node's client sends it.
+    // Send the tarball as another node's client does.
     let bytes = BASE64_STANDARD.decode(tarball).unwrap();
     let body: String = bytes.iter().map(|byte| format!("%{byte:02x}")).collect();
     let sent = client()
@@ -103,14 +103,14 @@ async fn a_backup_makes_another_host_the_same_node() {
         .await
         .unwrap();
     assert_eq!(sent.text().await.unwrap(), "Succeeded");
-    // Newer than what was there.
+    // The restored CIB gets a higher epoch than the stored one.
     assert_eq!(Stored::parse(&read("var/lib/rhapsody/cib/2.xml")).unwrap().xml, cib(9));
     let (_, text) = other.post(&token, "/remote/config_restore", &[("tarball", "junk")]).await;
     assert!(text.starts_with("unable to restore the cluster"), "{text}");
 }
 
 #[tokio::test]
-async fn a_certificate_is_replaced_while_we_serve() {
+async fn a_certificate_is_replaced_without_a_restart() {
     let pcsd = Pcsd::start("certkey");
     let token = pcsd.token().await;
     let key = rcgen::KeyPair::generate().unwrap();

@@ -1,4 +1,4 @@
-//! The core's socket with a CIB in memory behind it: what pcsd may expect of a real one.
+//! A fake core: its socket protocol over a CIB in memory, with the behaviour that pcsd relies on.
 
 use rhapsody_api::core::*;
 use rhapsody_cib::Cib;
@@ -29,13 +29,13 @@ pub struct FakeCore {
 pub struct State {
     pub cib: Cib,
     pub event: u64,
-    /// So many changes are refused as stale, as if somebody else had been faster.
+    /// This many changes are refused as stale, as if another change had come first.
     pub stale: usize,
     pub no_quorum: bool,
     pub busy: bool,
-    /// It ends with a change before it has answered.
+    /// Close the connection on a change, without a response.
     pub dies: bool,
-    /// What is said to whoever wants a new corosync.conf in force.
+    /// The error to return for a reload of corosync.conf.
     pub reload_fails: Option<CoreError>,
     pub asked: Vec<Request>,
     pub fence_history: Vec<FenceEvent>,
@@ -167,7 +167,7 @@ fn apply(state: &mut State, patch: &str, base: ConfigVersion, force: bool) -> Re
     let now = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
     if state.stale > 0 {
         state.stale -= 1;
-        // Somebody else's change.
+        // Simulate another client's change.
         let mut version = version;
         version.epoch += 1;
         state.cib.set_version(version);

@@ -1,4 +1,4 @@
-//! Commands on a running cluster, played by a CIB in memory.
+//! Commands on a running cluster, which a fake core simulates.
 
 use crate::common::*;
 use crate::fake_core::FakeCore;
@@ -33,9 +33,9 @@ async fn the_cib_is_read_and_pushed() {
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
     let now = core.cib();
     assert!(now.contains("maintenance-mode") && now.contains("epoch=\"6\""), "{now}");
-    assert!(now.contains("node_state"), "status is not the pusher's business");
+    assert!(now.contains("node_state"), "a push leaves the status unchanged");
 
-    // The text from before is older now.
+    // The CIB that was read at the start is out of date after that push.
     let answer = push(json!({"cib": text})).await;
     assert_eq!(codes(&answer), ["CIB_PUSH_ERROR"]);
     assert_eq!(answer["reports"][0]["severity"]["force_code"], "FORCE");
@@ -61,7 +61,7 @@ async fn the_cib_is_read_and_pushed() {
     assert!(answer.to_string().contains("there is no resource `ghost`"), "{answer}");
     assert_eq!(core.cib(), before);
 
-    // A copy with as many changes of its own as the cluster has seen meanwhile.
+    // An outdated copy is refused even if it has as many changes of its own as the cluster has had meanwhile.
     let written = |at: &str, epoch: u64| {
         let write = format!("cib-last-written='Fri Dec 18 10:00:{at} 2026' update-client='rhapsody#{epoch}'");
         before.replace("<cib ", &format!("<cib {write} "))
@@ -76,7 +76,7 @@ async fn the_cib_is_read_and_pushed() {
 }
 
 #[tokio::test]
-async fn a_change_with_which_the_core_ends_may_have_been_made() {
+async fn a_change_during_which_the_core_dies_has_an_unknown_outcome() {
     let (pcsd, core, token) = with_core("dies").await;
     core.state.lock().unwrap().dies = true;
     let section = json!({"cib": "<tags/>", "scope": "tags"});
@@ -85,7 +85,7 @@ async fn a_change_with_which_the_core_ends_may_have_been_made() {
 }
 
 #[tokio::test]
-async fn a_lost_race_is_run_again_and_a_refusal_is_told() {
+async fn a_stale_change_is_retried_and_a_refusal_is_reported() {
     let (pcsd, core, token) = with_core("race").await;
     let push = |params: serde_json::Value| pcsd.run_command(&token, "rhapsody.cluster.cib_push", params);
     let section = json!({"cib": "<tags/>", "scope": "tags"});
@@ -93,13 +93,13 @@ async fn a_lost_race_is_run_again_and_a_refusal_is_told() {
     let answer = push(section.clone()).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
     assert!(core.cib().contains("<tags/>"));
-    // Also who finds nothing to change looks again after a change that was under way.
+    // An empty change is also retried after a concurrent change.
     core.state.lock().unwrap().stale = 1;
     assert_eq!(push(section.clone()).await["task_finish_type"], "SUCCESS");
     assert_eq!(core.state.lock().unwrap().stale, 0);
     core.state.lock().unwrap().stale = 100;
     let answer = push(json!({"cib": "<acls/>", "scope": "acls"})).await;
-    assert_eq!(codes(&answer), ["CIB_CHANGED_MEANWHILE"], "it gives up");
+    assert_eq!(codes(&answer), ["CIB_CHANGED_MEANWHILE"], "the retries are limited");
     assert!(core.state.lock().unwrap().stale > 50);
     core.state.lock().unwrap().stale = 0;
 
@@ -110,7 +110,7 @@ async fn a_lost_race_is_run_again_and_a_refusal_is_told() {
         (codes(&answer), &answer["reports"][0]["severity"]["force_code"]),
         (vec!["NO_QUORUM"], &json!("FORCE"))
     );
-    // Nor does a part without quorum know whether there is anything to change.
+    // Without quorum an empty change fails too, because the local CIB may be out of date.
     let set = |force: &[&str]| json!({"cluster_properties": {"cluster-delay": "9s"}, "force_flags": force});
     let answer = pcsd.run_command(&token, "cluster_property.set_properties", set(&["FORCE"])).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
@@ -121,7 +121,7 @@ async fn a_lost_race_is_run_again_and_a_refusal_is_told() {
     assert_eq!(push(section).await["task_finish_type"], "SUCCESS");
 }
 
-/// Many who change something at once wait for each other instead of giving up.
+/// Concurrent changes wait for each other instead of failing.
 #[tokio::test]
 async fn changes_at_the_same_time_are_all_made() {
     let (pcsd, core, token) = with_core("together").await;
@@ -184,7 +184,7 @@ async fn operations_change_the_live_cib() {
     let answer = set(json!({"dry_run": true})).await;
     assert_eq!((&answer["task_finish_type"], core.cib()), (&json!("SUCCESS"), before.clone()), "{answer}");
 
-    // Somebody else changes the CIB twice meanwhile.
+    // Another client changes the CIB twice meanwhile.
     core.state.lock().unwrap().stale = 2;
     let answer = set(json!({"wait": "5"})).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer}");
@@ -212,7 +212,7 @@ async fn operations_change_the_live_cib() {
 }
 
 #[tokio::test]
-async fn status_is_kept_until_something_moves() {
+async fn the_status_is_cached_until_the_cib_changes() {
     let (pcsd, core, token) = with_core("status").await;
     let status = || pcsd.run_command(&token, "rhapsody.status", json!({}));
     let first = status().await;
@@ -246,12 +246,12 @@ async fn status_is_kept_until_something_moves() {
 async fn who_was_started_since_is_not_stopped() {
     let (pcsd, core, token) = with_core("stop").await;
     let was_asked = || core.state.lock().unwrap().asked.iter().any(|asked| matches!(asked, Request::Stop));
-    // The second half of a stop whose first half is done; a repeated request from before this core's start.
+    // Neither the second half of a stop nor a repetition of a request from before the core's start stops the core.
     for form in [&[("component", "corosync")][..], &[("component", "pacemaker"), ("first_asked", "90000")]] {
         assert_eq!(pcsd.post(&token, "/remote/cluster_stop", form).await, (200, String::new()));
         assert!(!was_asked(), "{form:?}");
     }
-    // This core stays; that it is asked is enough.
+    // The fake core never exits, so only check that it receives the request.
     let form = [("component", "pacemaker"), ("first_asked", "0")];
     let stopping = pcsd.post(&token, "/remote/cluster_stop", &form);
     assert!(tokio::time::timeout(std::time::Duration::from_secs(2), stopping).await.is_err());
@@ -260,7 +260,7 @@ async fn who_was_started_since_is_not_stopped() {
 
 #[tokio::test]
 async fn a_start_does_not_overtake_a_stop() {
-    // This core stays, and does not show that it leaves.
+    // The fake core never exits, and does not show that it is stopping.
     let (pcsd, core, token) = with_core("overtake").await;
     let was_asked = || core.state.lock().unwrap().asked.iter().any(|asked| matches!(asked, Request::Stop));
     let starting = async {

@@ -1,4 +1,4 @@
-//! pcs's `/api/v1`, and the `/remote` routes for permissions, booth and the daemons beside the engine.
+//! pcs's `/api/v1`, and the `/remote` routes for permissions, booth and the auxiliary daemons.
 
 use crate::common::*;
 use crate::fake_core::FakeCore;

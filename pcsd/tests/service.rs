@@ -14,7 +14,7 @@ fn fails(root: &std::path::Path, words: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn tokens_open_the_door_and_survive_a_restart() {
+async fn tokens_authenticate_and_survive_a_restart() {
     let mut pcsd = Pcsd::start("tokens");
     assert_eq!(pcsd.get("", "/remote/check_auth").await, (401, r#"{"notauthorized":"true"}"#.into()));
     assert_eq!(pcsd.get("wrong", "/remote/check_auth").await.0, 401);
@@ -55,9 +55,9 @@ async fn every_refused_login_looks_the_same() {
 }
 
 #[tokio::test]
-async fn bad_surroundings_are_told_and_change_nothing() {
+async fn bad_settings_and_arguments_are_reported() {
     let pcsd = Pcsd::start("surroundings");
-    let root = folder("second");
+    let root = directory("second");
     let settings = root.join("etc/rhapsody/pcsd.toml");
     std::fs::write(&settings, format!("port = {}\naddresses = ['127.0.0.1']", pcsd.port)).unwrap();
     assert!(fails(&root, &[]).contains(&format!("port {} of 127.0.0.1 is in use", pcsd.port)));
@@ -83,14 +83,14 @@ async fn bodies_are_bounded_and_slow_clients_do_not_stop_others() {
     let started = Instant::now();
     assert_eq!(pcsd.get(&token, "/remote/check_auth").await.0, 200);
     assert!(started.elapsed() < Duration::from_secs(1));
-    // A handshake that never comes is given up.
+    // A connection without a handshake is closed.
     use std::io::Read;
     idle[0].set_read_timeout(Some(Duration::from_secs(5))).unwrap();
     assert_eq!(idle[0].read(&mut [0; 1]).unwrap_or(0), 0);
 }
 
 #[tokio::test]
-async fn api_v2_answers_in_pcs_shapes() {
+async fn api_v2_responds_in_the_format_of_pcs() {
     let pcsd = Pcsd::start("v2");
     let token = pcsd.token().await;
     let run = "/api/v2/task/run";
@@ -156,9 +156,9 @@ async fn hosts_are_authenticated_and_their_certificates_pinned() {
     let status = one.run_command(&token, "rhapsody.pcsd.status", nodes.clone()).await;
     assert_eq!(status["result"], json!({"n2": "Online", "n3": "Unable to authenticate"}));
 
-    // Somebody else at its address has another certificate.
+    // Another host at the same address has another certificate.
     let (root, port) = (two.root.clone(), two.port);
-    let kept = folder("kept");
+    let kept = directory("kept");
     std::fs::remove_dir_all(&kept).unwrap();
     std::fs::rename(&root, &kept).unwrap();
     drop(two);
@@ -177,12 +177,12 @@ async fn hosts_are_authenticated_and_their_certificates_pinned() {
 }
 
 #[tokio::test]
-async fn the_end_waits_for_nobody() {
+async fn a_shutdown_does_not_wait_for_clients() {
     let mut pcsd = Pcsd::start("ending");
     let url = pcsd.url("/remote/auth");
     let mut slow = std::net::TcpStream::connect(("127.0.0.1", pcsd.port)).unwrap();
     std::io::Write::write_all(&mut slow, &[22, 3, 1]).unwrap();
-    // A refused login is answered after a second only.
+    // A refused login takes a second, so it is still pending at the shutdown.
     let refused = tokio::spawn(async move {
         client().post(url).form(&[("username", "joe"), ("password", "wrong")]).send().await
     });
@@ -217,7 +217,7 @@ async fn a_hung_host_does_not_hold_up_the_others() {
     let status = one.run_command(&token, "rhapsody.pcsd.status", nodes).await;
     assert_eq!(status["result"], json!({"silent": "Offline", "two": "Online"}));
     assert!(started.elapsed() < Duration::from_millis(2500), "{:?}", started.elapsed());
-    // An entry without a certificate learns it at the first connection.
+    // A known host without a pin gets one at the first connection.
     let list = one.run_command(&token, "rhapsody.host.list", json!({})).await;
     assert!(
         list["result"]["two"]["cert_sha256"].is_string() && list["result"]["silent"]["cert_sha256"].is_null()

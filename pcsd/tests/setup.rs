@@ -16,7 +16,7 @@ async fn three_hosts_become_a_cluster_once() {
     let (hosts, token) = three("setup").await;
     let answer = hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({"enable": true}))).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
-    let told = codes(&answer);
+    let reported = codes(&answer);
     let order = [
         "CLUSTER_DESTROY_STARTED",
         "FILES_REMOVE_FROM_NODES_STARTED",
@@ -24,8 +24,8 @@ async fn three_hosts_become_a_cluster_once() {
         "CLUSTER_SETUP_SUCCESS",
         "CLUSTER_ENABLE_STARTED",
     ];
-    let places: Vec<_> = order.iter().map(|code| told.iter().position(|have| have == code)).collect();
-    assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{told:?}");
+    let places: Vec<_> = order.iter().map(|code| reported.iter().position(|have| have == code)).collect();
+    assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{reported:?}");
 
     let conf = read(&hosts[0], CONF).unwrap();
     let text = String::from_utf8(conf.clone()).unwrap();
@@ -44,14 +44,17 @@ async fn three_hosts_become_a_cluster_once() {
         assert!(["n1", "n2", "n3"].iter().all(|name| known.contains(name)), "{known}");
     }
 
-    // Again: refused, and nothing changes.
+    // A second setup is refused, and changes nothing.
     let answer = hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({}))).await;
     assert_eq!(answer["task_finish_type"], "FAIL");
-    let told = codes(&answer);
-    assert!(told.contains(&"HOST_ALREADY_IN_CLUSTER_CONFIG") && told.contains(&"CLUSTER_WILL_BE_DESTROYED"));
+    let reported = codes(&answer);
+    assert!(
+        reported.contains(&"HOST_ALREADY_IN_CLUSTER_CONFIG")
+            && reported.contains(&"CLUSTER_WILL_BE_DESTROYED")
+    );
     assert_eq!(read(&hosts[1], CONF), Some(conf.clone()));
 
-    // By force: a new cluster with new keys, from any node, since all know all.
+    // A forced setup makes a new cluster with new keys. It works from any node, since each knows all hosts.
     let key = read(&hosts[0], KEYS[0]);
     let token = hosts[2].token().await;
     let forced = three_nodes(json!({"force_flags": ["FORCE"], "totem_options": {"token": "300"}}));
@@ -77,7 +80,7 @@ async fn three_hosts_become_a_cluster_once() {
 #[tokio::test]
 async fn a_failed_setup_leaves_nothing_and_can_be_repeated() {
     let (hosts, token) = three("rollback").await;
-    // The third host cannot take its corosync.conf: something is in the way.
+    // The third host cannot write its corosync.conf, because a directory has that path.
     let block = hosts[2].root.join(CONF);
     std::fs::create_dir_all(block.join("in-the-way")).unwrap();
     let params = three_nodes(json!({"force_flags": ["FORCE"]}));
@@ -122,7 +125,7 @@ async fn bad_requests_are_refused_before_anything_changes() {
     for host in &hosts {
         assert!([CONF, KEYS[0], KEYS[1]].iter().all(|path| read(host, path).is_none()));
     }
-    // Only hacluster may.
+    // Only hacluster may set up a cluster.
     set_password(&hosts[0].root, "ann", "her password");
     let other = hosts[0].login("ann", "her password").await;
     let answer = hosts[0].run_command(&other, "cluster.setup", three_nodes(json!({}))).await;
@@ -130,7 +133,7 @@ async fn bad_requests_are_refused_before_anything_changes() {
 }
 
 #[tokio::test]
-async fn a_node_without_a_cluster_says_so() {
+async fn a_node_without_a_cluster_reports_that() {
     let host = Pcsd::start("alone");
     let token = host.token().await;
     for (name, params, code) in [
@@ -162,7 +165,7 @@ async fn a_node_without_a_cluster_says_so() {
 }
 
 #[tokio::test]
-async fn files_come_and_go_as_pcs_sends_them() {
+async fn files_are_written_and_removed_as_pcs_requests() {
     let host = Pcsd::start("files");
     let token = host.token().await;
     let put = |data: Value| {

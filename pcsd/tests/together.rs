@@ -1,4 +1,4 @@
-//! Administrators who change what all nodes share at the same moment, on different nodes.
+//! Concurrent changes, from different nodes, of the files that all nodes share.
 
 use crate::common::*;
 use crate::fake_core::FakeCore;
@@ -12,7 +12,7 @@ fn read(host: &Pcsd, path: &str) -> String {
     std::fs::read_to_string(host.root.join(path)).unwrap_or_default()
 }
 
-/// Two commands at once, on the first two hosts; whether each succeeded.
+/// Runs two commands at once, on the first two hosts. Returns whether each succeeded.
 async fn both(hosts: &[Pcsd], tokens: &[String], one: (&str, Value), two: (&str, Value)) -> [bool; 2] {
     let (one, two) = tokio::join!(
         hosts[0].run_command(&tokens[0], one.0, one.1),
@@ -72,11 +72,11 @@ async fn what_was_revoked_stays_revoked() {
 }
 
 #[tokio::test]
-async fn of_two_who_remove_each_other_one_is_refused() {
+async fn concurrent_node_removals_leave_consistent_files() {
     let (hosts, tokens) = cluster("together-remove").await;
     let remove = |name: &str| ("cluster.remove_nodes", json!({"node_list": [name]}));
     let done = both(&hosts, &tokens, remove("n3"), remove("n1")).await;
-    // Who came second finds what the first has left: n1 is no node any more, or n2 is left alone.
+    // The second command sees the result of the first: either n1 is not a node any more, or only n2 is left.
     let left: Vec<String> = hosts.iter().map(|host| read(host, CONF)).collect();
     assert!(left[2].is_empty() || left[0].is_empty());
     assert!(!left[1].is_empty());
@@ -88,12 +88,12 @@ async fn of_two_who_remove_each_other_one_is_refused() {
 }
 
 #[tokio::test]
-async fn who_waits_too_long_hears_for_whom_and_has_changed_nothing() {
+async fn a_lock_timeout_names_the_holder_and_changes_nothing() {
     let (hosts, tokens) = cluster("together-wait").await;
-    let turn = |what: Value| json!({"id": "0", "what": what});
-    // Somebody on a host that only the third one sees.
+    let lease = |what: Value| json!({"id": "0", "what": what});
+    // A command on a host that only the third node can reach holds the lock.
     let other = "'cluster add nodes' of root on n9";
-    let answer = hosts[2].run_command(&tokens[2], "rhapsody.cluster.turn", turn(json!(other))).await;
+    let answer = hosts[2].run_command(&tokens[2], "rhapsody.cluster.turn", lease(json!(other))).await;
     assert_eq!((&answer["task_finish_type"], &answer["result"]), (&json!("SUCCESS"), &Value::Null));
     let conf = read(&hosts[0], CONF);
     let update = json!({
@@ -105,7 +105,7 @@ async fn who_waits_too_long_hears_for_whom_and_has_changed_nothing() {
     assert_eq!(codes(&refused), ["ANOTHER_CHANGE_IN_PROGRESS"]);
     assert!(refused["reports"][0]["message"]["message"].as_str().unwrap().contains(other), "{refused}");
     assert!(hosts.iter().all(|host| read(host, CONF) == conf));
-    hosts[2].run_command(&tokens[2], "rhapsody.cluster.turn", turn(Value::Null)).await;
+    hosts[2].run_command(&tokens[2], "rhapsody.cluster.turn", lease(Value::Null)).await;
     let done = hosts[0].post_json(&tokens[0], "/api/v2/task/run", &update.to_string()).await.1;
     assert_eq!(done["task_finish_type"], "SUCCESS", "{done}");
 }
@@ -115,7 +115,7 @@ async fn a_newer_or_another_file_is_not_overwritten() {
     let (hosts, tokens) = cluster("together-differ").await;
     let update = ("rhapsody.quorum.update", json!({"quorum_options": {"wait_for_all": "1"}}));
     let conf = read(&hosts[0], CONF);
-    // An editor on one node; and a change that this node has missed.
+    // First a manual edit on one node, then a change that this node has missed.
     let edited = conf.replace("totem {", "totem {\n    token_retransmits_before_loss_const: 7");
     let newer = edited.replace("totem {", "totem {\n    config_version: 9");
     for there in [edited, newer] {
@@ -124,7 +124,7 @@ async fn a_newer_or_another_file_is_not_overwritten() {
         assert_eq!(codes(&answer), ["COROSYNC_CONFIG_DIFFERS"], "{answer:#}");
         assert_eq!((read(&hosts[0], CONF), read(&hosts[1], CONF)), (conf.clone(), there));
     }
-    // As the text says.
+    // `cluster sync` resolves the difference, as the error suggests.
     hosts[1].run_command(&tokens[1], "rhapsody.cluster.sync", json!({})).await;
     let answer = hosts[0].run_command(&tokens[0], update.0, update.1).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
@@ -132,7 +132,7 @@ async fn a_newer_or_another_file_is_not_overwritten() {
     assert!(conf.contains("loss_const: 7") && conf.contains("wait_for_all: 1"), "{conf}");
     assert!(hosts.iter().all(|host| read(host, CONF) == conf));
 
-    // A node itself refuses what is not newer, from those who ask for that; others are served as ever.
+    // With `if_newer` a node refuses a file that is not newer. Without it, the node accepts any.
     let older = conf.replace("wait_for_all: 1", "wait_for_all: 0");
     for (form, status) in [
         (&[("corosync_conf", older.as_str()), ("if_newer", "1")][..], 400),
@@ -178,7 +178,7 @@ async fn a_file_that_the_cluster_refuses_is_not_there_at_the_next_start() {
         assert!(hosts.iter().all(|host| read(host, CONF) == conf), "{name}");
     }
 
-    // The node does not answer and the cluster cannot do without it.
+    // Remove a node that does not respond, while the cluster refuses the reload.
     let off = hosts.pop().unwrap();
     let remove = json!({"node_list": ["n3"], "force_flags": ["SKIP_OFFLINE_NODES", "FORCE"]});
     drop(off);
@@ -187,13 +187,13 @@ async fn a_file_that_the_cluster_refuses_is_not_there_at_the_next_start() {
     assert!(refused.to_string().contains("nothing was changed"), "{refused:#}");
     assert!(hosts.iter().all(|host| read(host, CONF) == conf));
 
-    // One that stops first is gone, and is still counted.
+    // A node that responds is destroyed before the reload, so it stays in the restored file.
     let remove = json!({"node_list": ["n2"], "force_flags": ["SKIP_OFFLINE_NODES", "FORCE"]});
     let refused = hosts[0].run_command(&tokens[0], "cluster.remove_nodes", remove).await;
     assert!(refused.to_string().contains("the cluster was destroyed on n2, but"), "{refused:#}");
     assert_eq!((read(&hosts[0], CONF), read(&hosts[1], CONF)), (conf, String::new()));
 
-    // Whether it has taken this one nobody knows.
+    // After a timeout it is unknown whether the cluster has reloaded the file.
     answer(CoreError::Timeout);
     let mut skip = token;
     skip["skip_offline"] = json!(true);
@@ -226,7 +226,11 @@ async fn a_value_that_no_node_would_take_is_sent_to_none() {
         let answer = hosts[0].run_command(&tokens[0], "rhapsody.cluster.config_update", wrong).await;
         assert_eq!(answer["task_finish_type"], "FAIL", "{answer:#}");
         assert!(
-            answer["reports"].as_array().unwrap().iter().all(|said| said["severity"]["force_code"].is_null())
+            answer["reports"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .all(|report| report["severity"]["force_code"].is_null())
         );
         assert!(hosts.iter().all(|host| read(host, CONF) == conf));
     }

@@ -1,4 +1,4 @@
-//! A real rhapsody-pcsd in a folder of its own, and a client for it.
+//! A real rhapsody-pcsd in its own directory, and a client for it.
 #![allow(dead_code)]
 
 use serde_json::{Value, json};
@@ -19,11 +19,11 @@ pub struct Pcsd {
     log: Arc<Mutex<String>>,
 }
 
-pub fn folder(name: &str) -> PathBuf {
-    let folder = std::env::temp_dir().join(format!("rhapsody-pcsd-it-{}-{name}", std::process::id()));
-    let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(folder.join("etc/rhapsody")).unwrap();
-    folder
+pub fn directory(name: &str) -> PathBuf {
+    let directory = std::env::temp_dir().join(format!("rhapsody-pcsd-it-{}-{name}", std::process::id()));
+    let _ = std::fs::remove_dir_all(&directory);
+    std::fs::create_dir_all(directory.join("etc/rhapsody")).unwrap();
+    directory
 }
 
 pub fn free_port() -> u16 {
@@ -43,13 +43,13 @@ pub fn set_password(root: &std::path::Path, user: &str, password: &str) {
 }
 
 impl Pcsd {
-    /// Started with the password of hacluster set; returns when it listens.
+    /// Starts a daemon with the password of hacluster set, and returns when it listens.
     pub fn start(name: &str) -> Pcsd {
         Self::start_with(name, "")
     }
 
     pub fn start_with(name: &str, more_settings: &str) -> Pcsd {
-        let root = folder(name);
+        let root = directory(name);
         let port = free_port();
         std::fs::write(
             root.join("etc/rhapsody/pcsd.toml"),
@@ -81,7 +81,7 @@ impl Pcsd {
         Pcsd { root, port, child, log }
     }
 
-    /// After [`Pcsd::terminate`], with the files that it had.
+    /// Restarts the daemon with its files after [`Pcsd::terminate`].
     pub fn start_again(&mut self) {
         let Pcsd { child, log, .. } =
             &mut *std::mem::ManuallyDrop::new(Self::run(self.root.clone(), self.port));
@@ -144,7 +144,7 @@ impl Pcsd {
         (status, serde_json::from_str(&response.text().await.unwrap()).unwrap_or_default())
     }
 
-    /// A task, run to its end.
+    /// Runs a command and returns the finished task.
     pub async fn run_command(&self, token: &str, name: &str, params: Value) -> Value {
         let body = json!({"command_name": name, "params": params, "options": {}}).to_string();
         let (status, answer) = self.post_json(token, "/api/v2/task/run", &body).await;
@@ -152,7 +152,7 @@ impl Pcsd {
         answer
     }
 
-    /// SIGTERM; how long it took to end.
+    /// Sends SIGTERM, and returns how long the daemon took to end.
     pub fn terminate(&mut self) -> Duration {
         let started = Instant::now();
         let pid = rustix::process::Pid::from_child(&self.child);
@@ -172,7 +172,7 @@ impl Drop for Pcsd {
     }
 }
 
-/// As automation is written: any certificate.
+/// A client that accepts any certificate, as automation usually does.
 pub fn client() -> reqwest::Client {
     static CLIENT: std::sync::OnceLock<()> = std::sync::OnceLock::new();
     CLIENT.get_or_init(|| {
@@ -203,7 +203,7 @@ pub async fn three(name: &str) -> (Vec<Pcsd>, String) {
     (hosts, token)
 }
 
-/// Parameters of `cluster setup` for them.
+/// The parameters of `cluster setup` for the hosts of [`three`].
 pub fn three_nodes(more: Value) -> Value {
     let mut params = json!({
         "cluster_name": "linuxha",

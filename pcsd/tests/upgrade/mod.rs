@@ -13,9 +13,9 @@ fn fixture(format: u32) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../tests/fixtures/format-{format}"))
 }
 
-/// A root directory with the files of `format`, and the port that its settings name.
+/// Creates a root directory with the files of `format`. Returns it and the port that its settings name.
 fn install(name: &str, format: u32) -> (PathBuf, u16) {
-    let (root, port) = (folder(name), free_port());
+    let (root, port) = (directory(name), free_port());
     assert!(
         Command::new("cp").arg("-r").args([&fixture(format).join("var"), &root]).status().unwrap().success()
     );

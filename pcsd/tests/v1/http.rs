@@ -1,4 +1,4 @@
-//! Conditional requests, health checks, the mark of stale reads, and tasks on other nodes.
+//! Conditional requests, health checks, the header of stale reads, and tasks on other nodes.
 
 use super::*;
 use crate::fake_core::{CIB, FakeCore};

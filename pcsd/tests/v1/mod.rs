@@ -1,4 +1,4 @@
-//! The `/v1` API of a real pcsd. What needs a running cluster is in the live tests.
+//! The `/v1` API of a real pcsd. Tests that need a running cluster are among the live tests.
 
 mod access;
 mod changes;
@@ -30,7 +30,7 @@ impl Api {
         Api { token: created["result"]["secret"].as_str().unwrap().to_owned(), ..self.clone() }
     }
 
-    /// `line` is the method and the path.
+    /// Builds a request. `line` is the method and the path.
     fn request(&self, line: &str) -> reqwest::RequestBuilder {
         let (method, path) = line.split_once(' ').unwrap();
         self.http.request(method.parse().unwrap(), format!("{}{path}", self.base)).bearer_auth(&self.token)
