@@ -1,5 +1,5 @@
-//! How many operations a node is given at once: `node-action-limit`, or twice its processors, and fewer while its
-//! load is above `load-threshold`.
+//! Limits how many operations run on a node at once: `node-action-limit`, or twice its number of processors. The limit
+//! is lower while the load is above `load-threshold`.
 
 use crate::{Config, NodeId};
 use rhapsody_cib::ClusterOptions;
@@ -19,14 +19,15 @@ impl Capacity {
     }
 
     fn limit(self, options: &ClusterOptions<'_>) -> u32 {
-        let most = option(options, "node-action-limit").unwrap_or(2 * self.cores);
-        // Only where it is set: a node is most likely to be busy when it has to take over.
-        let Some(threshold) = option(options, "load-threshold") else { return most };
-        // In percent of what is allowed; half, a quarter and one, as with Pacemaker.
+        let unthrottled = option(options, "node-action-limit").unwrap_or(2 * self.cores);
+        // The threshold applies only if it is set explicitly, because a node is most likely to be busy just when it has
+        // to take over.
+        let Some(threshold) = option(options, "load-threshold") else { return unthrottled };
+        // The load in percent of the threshold. As in Pacemaker, the limit falls to a half, a quarter, and then one.
         let limit = match u64::from(self.load) * 100 / (u64::from(threshold) * u64::from(self.cores.max(1))) {
-            0..=120 => most,
-            121..=160 => most / 2,
-            161..=200 => most / 4,
+            0..=120 => unthrottled,
+            121..=160 => unthrottled / 2,
+            161..=200 => unthrottled / 4,
             _ => 1,
         };
         limit.max(1)
@@ -37,7 +38,7 @@ fn option(options: &ClusterOptions<'_>, name: &str) -> Option<u32> {
     options.configured(name)?.trim().trim_end_matches('%').parse().ok().filter(|number| *number > 0)
 }
 
-/// The capacity of this machine, and what members have reported of theirs.
+/// The capacity of this machine, and the capacities that other members have reported.
 #[derive(Default)]
 pub(crate) struct Capacities(BTreeMap<NodeId, Capacity>);
 
@@ -72,15 +73,15 @@ mod tests {
             ("load-threshold", "50%", 700, 4, 16),
             ("load-threshold", "50%", 900, 1, 16),
         ] {
-            let mut one = SingleNode::new(&format!(
+            let mut single = SingleNode::new(&format!(
                 "<crm_config><cluster_property_set id='s'><nvpair id='p' name='{name}' value='{value}'/>\
                  </cluster_property_set></crm_config><resources/>"
             ));
-            one.give(Input::Load(load));
-            one.plan((1..=20).map(|n| action(n, "start", &format!("r{n}"), "")).collect());
-            assert_eq!(one.executes.len(), at_once, "{name} {load}");
-            one.give(Input::Load(0));
-            assert_eq!(one.executes.len(), when_idle, "{name} {load}");
+            single.handle(Input::Load(load));
+            single.run_transition((1..=20).map(|n| action(n, "start", &format!("r{n}"), "")).collect());
+            assert_eq!(single.executing.len(), at_once, "{name} {load}");
+            single.handle(Input::Load(0));
+            assert_eq!(single.executing.len(), when_idle, "{name} {load}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a node knows before it starts.
+//! The settings that a node is started with.
 
 use crate::format::Versions;
 use crate::{Bug, Incarnation, NodeId};
@@ -10,16 +10,16 @@ use std::collections::BTreeMap;
 pub struct Config {
     pub id: NodeId,
     pub cluster_name: String,
-    /// Must be greater at every start of the node process, also across power cuts (a wall clock in
-    /// milliseconds does, the shell takes the maximum with what it remembers plus one).
+    /// Must be greater at every start of the node process, also across power cuts. The driver uses the wall clock in
+    /// milliseconds, or the previous incarnation plus one if that is greater.
     pub incarnation: Incarnation,
     pub corosync: CorosyncConf,
     /// The program's version, for `dc-version`.
     pub version: String,
     /// Sets `have-watchdog` even if no member has announced one.
     pub have_watchdog: bool,
-    /// What it understands of other nodes: [`SPEAKS`](crate::format::SPEAKS), except where the simulation
-    /// has nodes of other versions.
+    /// The supported protocol versions: [`SPEAKS`](crate::format::SPEAKS), except where the simulation has nodes of
+    /// other versions.
     pub speaks: Versions,
     /// The number of processors.
     pub cores: u32,
@@ -31,9 +31,9 @@ pub struct Config {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CorosyncConf {
-    /// `config_version`: only a greater one replaces it.
+    /// `config_version`. Only a file with a greater version replaces this one.
     pub version: u64,
-    /// All nodes of the nodelist, this one too, in any order.
+    /// All nodes of the nodelist, including this one, in any order.
     pub nodes: Vec<Peer>,
     /// With `consensus`, the silence after which a peer is [lost](crate::heartbeat::lost_after_ms).
     pub token_ms: u64,
@@ -62,10 +62,10 @@ pub struct QuorumConfig {
     /// 0: the sum of the nodelist's votes.
     pub expected_votes: u32,
     pub two_node: bool,
-    /// `None`: on if and only if `two_node` is.
+    /// `None` enables it exactly if `two_node` is set.
     pub wait_for_all: Option<bool>,
     pub last_man_standing: bool,
-    /// 10 000 if 0.
+    /// 0 selects the default of 10 s.
     pub last_man_standing_window_ms: u64,
     pub auto_tie_breaker: bool,
     /// `auto_tie_breaker_node: lowest | highest | list`.
@@ -81,7 +81,7 @@ pub enum TieBreaker {
     #[default]
     Lowest,
     Highest,
-    /// The first of these that was a member.
+    /// The first listed node that was a member of the last quorate view.
     List(Vec<NodeId>),
 }
 
@@ -104,7 +104,7 @@ impl CorosyncConf {
         if self.found { 0 } else { self.mark() }
     }
 
-    /// Whether the same partitions are quorate by both.
+    /// Whether both files have the same votes and quorum settings, and so make the same partitions quorate.
     pub fn counts_as(&self, other: &CorosyncConf) -> bool {
         let votes = |corosync: &CorosyncConf| -> BTreeMap<NodeId, u32> {
             corosync.nodes.iter().map(|peer| (peer.id, peer.votes)).collect()
@@ -118,7 +118,7 @@ impl Config {
         self.corosync.nodes.iter().find(|p| p.id == id)
     }
 
-    /// The name of a node; its number where the nodelist does not know it.
+    /// The name of a node, or its id if it is not in the nodelist.
     pub fn name_of(&self, id: NodeId) -> String {
         self.peer(id).map_or_else(|| id.to_string(), |p| p.name.clone())
     }

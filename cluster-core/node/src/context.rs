@@ -1,4 +1,4 @@
-//! What a part is given for one call: read access to the parts below it, and a list for its effects.
+//! The context of one call of a part: read access to the parts below it, and a list for its effects.
 //!
 //! A part changes only its own state. The router carries out its effects in order after the call has returned, so
 //! a part never sees the result of an effect within the call that emits it.
@@ -13,11 +13,11 @@ use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-/// What every part may read.
+/// The state that every part may read.
 pub(crate) struct Env {
     pub config: Config,
     pub now: Now,
-    /// Includes nodes that corosync.conf no longer lists but the status still knows.
+    /// Also has the nodes that are in the status but not in corosync.conf.
     pub names: BTreeMap<NodeId, String>,
     /// The `request` for the next [`Output::Schedule`].
     pub next_schedule: u64,
@@ -47,7 +47,7 @@ impl Env {
         Some(if one.id == self.me() { other.id } else { one.id })
     }
 
-    /// Identifies the incarnation of the DC in transition keys; 36 characters, as Pacemaker's.
+    /// Identifies the incarnation of the DC in transition keys. It has 36 characters, like Pacemaker's UUID.
     pub fn transition_uuid(&self) -> String {
         let incarnation = self.config.incarnation;
         format!(

@@ -1,4 +1,4 @@
-//! Coverage marks. Each stands at a rule that only a rare sequence of faults needs, and a scenario of the simulation
+//! Coverage marks. Each is placed at a rule that only a rare sequence of faults needs, and a scenario of the simulation
 //! must hit it. That shows that the scenario still reaches the case it was written for. Release builds have none.
 
 use std::cell::Cell;

@@ -87,10 +87,10 @@ impl Fixture {
     }
 }
 
-/// The effects of the part's own type so far.
+/// The effects of the part's own type that it has emitted so far.
 pub fn effects<R, E>(cx: &PartContext<R, E>) -> Vec<&E> {
     cx.emitted()
         .iter()
-        .filter_map(|one| if let Emitted::Effect(effect) = one { Some(effect) } else { None })
+        .filter_map(|item| if let Emitted::Effect(effect) = item { Some(effect) } else { None })
         .collect()
 }

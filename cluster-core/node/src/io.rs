@@ -1,4 +1,4 @@
-//! What goes into a node and what comes out of it.
+//! The inputs and outputs of a [`Node`](crate::Node).
 
 use crate::config::CorosyncConf;
 use crate::heartbeat::{Beacon, Connectivity};
@@ -16,35 +16,35 @@ pub use rhapsody_cib::Cib;
 /// The time of an input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Now {
-    /// Milliseconds on the machine's monotonic clock: all timers. The executor and the heartbeat
-    /// thread must use the same clock.
+    /// Milliseconds on the machine's monotonic clock, used for all timers. The executor and the heartbeat thread must
+    /// use the same clock.
     pub mono_ms: u64,
-    /// Milliseconds since 1970 (UTC): date rules, failure-timeout, text. It may jump.
+    /// Milliseconds since 1970 (UTC), used for date rules, `failure-timeout` and timestamps. It may jump.
     pub wall_ms: u64,
 }
 
-/// Number of a running operation, unique within one boot of the machine: the shell seeds it through
-/// [`Start::next_operation`], so that a node process that was restarted continues the count.
+/// The number of an operation, unique within one boot of the machine. A restarted node process continues the count from
+/// [`Start::next_operation`].
 pub type OperationId = u64;
 
-/// What happens to a node.
+/// An event that the node has to handle.
 #[derive(Debug, Clone)]
 pub enum Input {
-    /// The first input, once.
+    /// The first input. It is given exactly once.
     Start(Box<Start>),
-    /// Nothing but time passed.
+    /// Time has passed.
     Timer,
-    /// What the heartbeat sees now.
+    /// The failure detector's current connectivity matrix.
     Connectivity(Connectivity),
     /// The load average of the last minute, in percent of one processor.
     Load(u32),
     /// A datagram of a peer's [`Output::Datagram`].
     Datagram { from: NodeId, bytes: Vec<u8> },
-    /// From the connection to the witness, or from the heuristics.
+    /// An event of the connection to the witness, or of the heuristics.
     Witness(rhapsody_witness::client::Input),
     /// The transition for an [`Output::Schedule`].
     Scheduled { request: u64, transition: Result<Box<Runner>, String> },
-    /// The document of an [`Output::Persist`] is on disk (file and directory synced), or is not.
+    /// The result of an [`Output::Persist`]. `Ok` means that the file and its directory are synced.
     Persisted { seq: u64, result: Result<(), String> },
     /// An [`Output::Execute`] ended.
     Executed(Executed),
@@ -52,36 +52,35 @@ pub enum Input {
     ServiceEvent { resource: String, reason: String },
     /// An [`Output::Fence`] ended.
     Fenced { id: u64, result: FenceResult },
-    /// What an agent says about its parameters: before the first result for which
-    /// [`needs_agent`](crate::needs_agent) says so. Without it a reload is not possible.
+    /// An agent's metadata about its parameters. It must precede the first result of an operation for which
+    /// [`needs_agent`](crate::needs_agent) is true. Without it, a resource cannot be reloaded.
     Agent(Agent),
-    /// A client asks. `Events` and `Reload` are the shell's own and never come here.
+    /// A client's request. The daemon handles `Events` and `Reload` itself, and never passes them on.
     Request { id: u64, request: Request },
-    /// The client has gone. Work that was begun continues.
+    /// The client has disconnected. Work that was begun continues.
     Abandoned { id: u64 },
-    /// A client wants the file of this node, which the shell has read, to be in force.
+    /// A client requests that this node's corosync.conf, which the daemon has read, be put in force.
     Reload { id: u64, corosync: Box<CorosyncConf> },
     /// A discovered nodelist, which is in force at once.
     Found(Box<CorosyncConf>),
 }
 
-/// What survived from earlier incarnations.
+/// The state that earlier incarnations have left behind.
 #[derive(Debug, Clone, Default)]
 pub struct Start {
-    /// What is on disk; `None` on a new node (or after a bad file was set aside).
+    /// The configuration on disk; `None` on a new node, or after a damaged file was set aside.
     pub document: Option<Document>,
-    /// There was a newer one that cannot be read: this node does not know all that it once knew.
+    /// A newer document existed but is unreadable, so this node may have lost acknowledged changes.
     pub lost: bool,
-    /// It was added to a cluster that has a configuration already; counts while there is no document.
+    /// The node was added to a cluster that already has a configuration. It matters only while there is no document.
     pub added: bool,
-    /// corosync.conf is not what a command has written last: the other nodes may know nothing of what it says.
+    /// corosync.conf differs from the file that a command wrote last, so the other nodes may not know its settings.
     pub edited: bool,
     /// The watchdog that is armed on this machine. It needs [`Output::Watchdog`] from now on.
     pub watchdog: Option<rhapsody_watchdog::Announcement>,
-    /// Everything remembered by the executor in this boot ([`Output::Remember`]). Empty after a boot.
+    /// The values that the executor has saved in this boot ([`Output::Remember`]). Empty after a boot.
     pub remembered: BTreeMap<String, Vec<u8>>,
-    /// Operations that the executor still runs, or has ended but not reported yet (each of these
-    /// will come as [`Input::Executed`]).
+    /// Operations that the executor is still running, or has not reported yet. An [`Input::Executed`] follows for each.
     pub running: Vec<OperationId>,
     /// Greater than every operation number of this boot.
     pub next_operation: OperationId,
@@ -89,10 +88,10 @@ pub struct Start {
     pub fence_history: BTreeMap<u64, rhapsody_protocol::FenceEvent>,
 }
 
-/// What a node wants.
+/// An action that the node requests from its caller.
 #[derive(Debug, Clone)]
 pub enum Output {
-    /// At most [`DATAGRAM_MAX`] bytes; may be lost, doubled, reordered.
+    /// A datagram of at most [`DATAGRAM_MAX`] bytes. It may be lost, duplicated or reordered.
     Datagram {
         to: NodeId,
         bytes: Vec<u8>,
@@ -109,21 +108,21 @@ pub enum Output {
     },
     /// Drop this off the event loop, because freeing a large one is slow.
     Spent(Box<Runner>),
-    /// Put this on disk, whole. A later one replaces an earlier one that is not done yet; that one
-    /// may then be answered together with the later one.
+    /// Write this document to disk as a whole. It supersedes an unfinished earlier write, which may then be answered
+    /// together with this one.
     Persist {
         seq: u64,
         document: Document,
     },
-    /// Keep a losing configuration beside the history and list it (`origin` says where it was from).
+    /// Store a configuration that lost a merge beside the history, and list it. `origin` describes where it came from.
     KeepLoser {
         origin: String,
         document: Document,
     },
-    /// Run one agent operation, once. Directly before exec: refuse (as [`OpStatus::NotExecuted`]) if
+    /// Run one agent operation, once. Directly before the exec, refuse it as [`OpStatus::NotExecuted`] if
     /// `exec_before_ms` has passed.
     Execute(Box<Operation>),
-    /// End an operation early (its process group is killed; it is still answered), or the [`Output::Fence`] of this id.
+    /// Kill the process group of the operation or [`Output::Fence`] with this id. Its result must still be reported.
     Cancel(OperationId),
     /// The cluster no longer manages this resource, which may keep running.
     LeftAlone(Box<ActionResource>),
@@ -131,8 +130,8 @@ pub enum Output {
     Watchdog(rhapsody_watchdog::feeder::Lease),
     /// Run a fence agent.
     Fence(Box<FenceRequest>),
-    /// To be kept by the executor process until the machine or the executor ends; `None` forgets. What
-    /// begins with [`KEPT`] is also there for the next incarnation after an orderly leave.
+    /// Save a value in the executor until the executor ends or the machine reboots; `None` deletes it. Keys that begin
+    /// with [`KEPT`] also survive a clean shutdown of the node.
     Remember {
         key: String,
         value: Option<Vec<u8>>,
@@ -141,7 +140,7 @@ pub enum Output {
         id: u64,
         response: Response,
     },
-    /// A line of the journal. The shell numbers and stores it and feeds `Events` streams (`number` is 0).
+    /// A journal entry. The daemon assigns its `number` (0 here), stores it, and feeds the `Events` streams.
     Event(Event),
     /// This corosync.conf is in force now: store it, and configure the heartbeat and the links by it.
     CorosyncConf(Box<CorosyncConf>),
@@ -149,21 +148,22 @@ pub enum Output {
     Exit(Exit),
 }
 
-/// Resources may go on without the cluster (maintenance); these keys are about them.
+/// The prefix of keys that survive a clean shutdown, because resources in maintenance keep running without the cluster.
 pub const KEPT: &str = "kept/";
 
-/// No datagram is longer.
+/// The maximum size of a datagram, in bytes.
 pub const DATAGRAM_MAX: usize = 1200;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Exit {
-    /// Left in order: no resource runs here; the executor ends too. Send pending datagrams first.
+    /// A clean shutdown: no resource runs here, and the executor ends too. Send pending datagrams first.
     Left,
-    /// Resources run on, and the others wait: the executor ends and keeps what it knows for the next.
+    /// The resources keep running, and the other members wait. The executor ends, and saves its state for its
+    /// successor.
     Detached,
-    /// Start again at once as a new incarnation, resources untouched.
+    /// Restart at once as a new incarnation, without touching the resources.
     Restart { reason: String },
-    /// Likewise, with an incarnation above this one, which the others know of this node.
+    /// Like `Restart`, but the new incarnation must be above this one, which the other nodes have already seen.
     Outlive(crate::Incarnation),
 }
 
@@ -172,7 +172,7 @@ pub enum Exit {
 pub struct Document {
     /// The CIB without status.
     pub xml: String,
-    /// What the node needs beside it; opaque to the shell, to be stored in the same file.
+    /// The node's own metadata. The daemon treats it as opaque, and stores it in the same file.
     pub meta: Vec<u8>,
     pub admin_epoch: u64,
     pub epoch: u64,
@@ -193,19 +193,19 @@ pub struct Operation {
     pub params: BTreeMap<String, String>,
     /// The name of this node (`OCF_RESKEY_CRM_meta_on_node`).
     pub node: String,
-    /// Incarnation and view in which it was ordered, for the journal.
+    /// The incarnation and view in which the operation was requested, for the journal.
     pub incarnation: Incarnation,
     pub view: u64,
     /// On the monotonic clock. Start and promote must not be executed later than this.
     pub exec_before_ms: u64,
 }
 
-/// What has to be known of a resource agent.
+/// The parts of a resource agent's metadata that the node needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Agent {
-    /// As [`agent_name`](crate::agent_name) spells it.
+    /// The name in the format of [`agent_name`](crate::agent_name).
     pub name: String,
-    /// Parameters that count only from a start on. `None`: it cannot reload at all.
+    /// The parameters that take effect only with a restart. `None` if the agent cannot reload.
     pub fixed: Option<Vec<String>>,
     pub secret: Vec<String>,
 }
@@ -217,7 +217,7 @@ pub struct Executed {
     pub status: OpStatus,
     /// The agent's exit code (OCF); ignored unless `Done`.
     pub rc: i32,
-    /// One line for people (`ocf_exit_reason`, or what the executor has to say).
+    /// A one-line explanation: the agent's `ocf_exit_reason`, or the executor's own error.
     pub exit_reason: String,
     /// The last lines that the agent wrote to stderr, without exit reasons.
     #[serde(default)]
@@ -232,9 +232,9 @@ pub enum OpStatus {
     Done,
     /// Killed at its timeout.
     Timeout,
-    /// It was not started: too late (`exec_before_ms`), or the fork failed. Nothing happened.
+    /// The agent was not started, because `exec_before_ms` had passed or the fork failed.
     NotExecuted,
-    /// The agent is not there.
+    /// The agent is not installed.
     NotInstalled,
     /// It ran, but its result was lost with an executor. The node probes the resource.
     Lost,
@@ -252,30 +252,29 @@ pub struct FenceRequest {
     pub agent: String,
     /// `reboot`, `off`, `on`, `list`, `status`, `metadata`.
     pub action: String,
-    /// The node in the cluster's words (`nodename`); `None` for `list` and `metadata`.
+    /// The target's name in the cluster (`nodename`); `None` for `list` and `metadata`.
     pub target: Option<String>,
-    /// All parameters for stdin in order, `nodename`, `port` and the agent's own word for `action`
-    /// included.
+    /// All parameters for the agent's stdin, including `nodename`, `port` and the agent's own name for `action`.
     pub params: BTreeMap<String, String>,
-    /// Kill its process group after so long, and answer [`FenceResult::Timeout`].
+    /// After this time, kill the agent's process group and report [`FenceResult::Timeout`].
     pub timeout_ms: u64,
-    /// On the monotonic clock: not to be started later than this; 0: it does not matter.
+    /// The latest start, on the monotonic clock; 0 for no limit.
     pub exec_before_ms: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FenceResult {
-    /// Exit code 0; stdout for `list` and `metadata`.
+    /// The exit code was 0. `stdout` is used for `list` and `metadata`.
     Ok {
         stdout: String,
     },
-    /// It failed and said why (2 of `status`: the machine is off).
+    /// The exit code was not 0. For `status`, 2 means that the machine is off.
     Failed {
         rc: i32,
         reason: String,
     },
     Timeout,
-    /// Nothing happened: the agent is not there, or it was too late to start it.
+    /// The agent did not run, because it is missing or it was too late to start it.
     NotRun {
         reason: String,
     },

@@ -33,12 +33,12 @@ impl Env {
             Entry::Outcome(outcome) if outcome.node != self.me() && outcome.recorded => {
                 // An unrequested result is a monitor's, or restores the history after a refused operation.
                 let record = &outcome.record;
-                let is_news = if outcome.answers {
+                let is_logged = if outcome.answers {
                     outcome.failed || changes(&record.task)
                 } else {
                     record.interval_ms > 0
                 };
-                is_news.then(|| self.operation_event(outcome))
+                is_logged.then(|| self.operation_event(outcome))
             }
             _ => None,
         }

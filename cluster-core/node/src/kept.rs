@@ -1,13 +1,13 @@
 //! The encoding of state for a later process of this node, on disk or with the executor.
 //!
 //! That process may be of another version, so this is JSON, in which unknown fields are ignored. A new field has a
-//! default, and none changes its meaning. `testdata/kept/` has what earlier versions wrote.
+//! default, and no field changes its meaning. `testdata/kept/` has the state that earlier versions wrote.
 
 use crate::format::tree::Tree;
 use serde::{Serialize, de::DeserializeOwned};
 
 pub fn write<T: Serialize>(value: &T) -> Vec<u8> {
-    // Plain data into memory, with names or numbers as keys: there is nothing to fail on.
+    // This cannot fail: it writes plain data to memory, and all map keys are strings or numbers.
     let value: &dyn erased_serde::Serialize = value;
     serde_json::to_vec(value).unwrap_or_default()
 }
@@ -32,28 +32,31 @@ mod tests {
 
     /// A node that runs a resource, and is just starting another.
     fn busy() -> SingleNode {
-        let mut one = SingleNode::new(RESOURCES);
-        one.plan(vec![action(1, "start", "vip", "ip=10.0.0.1")]);
-        one.ends(0);
-        one.plan(vec![action(2, "monitor 10000", "vip", "ip=10.0.0.1"), action(3, "start", "d", "state=x")]);
-        let monitor = one.executes.remove(0);
-        one.ended(monitor.id, crate::OpStatus::Done, 0);
-        one
+        let mut single = SingleNode::new(RESOURCES);
+        single.run_transition(vec![action(1, "start", "vip", "ip=10.0.0.1")]);
+        single.finish_last(0);
+        single.run_transition(vec![
+            action(2, "monitor 10000", "vip", "ip=10.0.0.1"),
+            action(3, "start", "d", "state=x"),
+        ]);
+        let monitor = single.executing.remove(0);
+        single.finish(monitor.id, crate::OpStatus::Done, 0);
+        single
     }
 
-    fn as_json(one: &SingleNode) -> Value {
+    fn as_json(single: &SingleNode) -> Value {
         let text = |bytes: &Vec<u8>| {
             serde_json::from_slice(bytes).unwrap_or_else(|_| json!(String::from_utf8_lossy(bytes)))
         };
         let remembered: Map<String, Value> =
-            one.remembered.iter().map(|(key, value)| (key.clone(), text(value))).collect();
-        let meta = one.cluster().replica.committed().document(one.cluster().replica.persistent()).meta;
+            single.remembered.iter().map(|(key, value)| (key.clone(), text(value))).collect();
+        let meta = single.cluster().replica.committed().document(single.cluster().replica.persistent()).meta;
         json!({ "remembered": remembered, "meta": text(&meta) })
     }
 
     /// Run once for each version that is released: `RHAPSODY_RECORD=1 cargo test -p rhapsody-node kept`.
     #[test]
-    fn this_version_is_on_record() {
+    fn state_of_this_version_is_recorded() {
         let path = file(env!("CARGO_PKG_VERSION"));
         if std::env::var_os("RHAPSODY_RECORD").is_some() {
             let text = serde_json::to_string_pretty(&as_json(&busy())).unwrap();
@@ -96,14 +99,14 @@ mod tests {
                     (key.clone(), text.map_or_else(|| serde_json::to_vec(value).unwrap(), |text| text.into()))
                 })
                 .collect();
-            let running = before.executes[0].id;
+            let running = before.executing[0].id;
             let after = before.crash(&[running]);
             let tended = after.node.tended();
             assert_eq!(tended["vip"].started_with.as_ref().unwrap()["ip"], "10.0.0.1", "{}", path.display());
             assert!(tended["d"].is_busy && tended["vip"].monitors.len() == 1, "{}", path.display());
-            let history = after.history("vip_monitor_10000").expect("what ran is known");
+            let history = after.history("vip_monitor_10000").expect("the history is restored");
             assert_eq!(history["rc-code"], "0");
-            // Nothing is lost between the two.
+            // The new process preserves every key of the earlier version, except those of jobs.
             let known: Vec<&String> = kept["remembered"].as_object().unwrap().keys().collect();
             for key in known.iter().filter(|key| !key.starts_with("job/")) {
                 assert!(after.remembered.contains_key(*key), "{}: {key}", path.display());

@@ -7,7 +7,7 @@ use std::fmt;
 
 macro_rules! tasks {
     ($($variant:ident = $name:literal,)*) => {
-        /// What an action of a transition does.
+        /// The task of an action in a transition.
         #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
         #[serde(from = "String")]
         pub enum Task {
@@ -182,7 +182,7 @@ impl OcfCode {
         matches!(self, OcfCode::Success | OcfCode::Promoted)
     }
 
-    /// One of the errors that say nothing about whether the resource runs.
+    /// Whether this is an error that leaves it unknown whether the resource runs.
     pub fn is_error(self) -> bool {
         (1..=6).contains(&i32::from(self))
     }

@@ -52,7 +52,7 @@ impl Outbox {
     }
 }
 
-/// How long an entry may wait for more. No member acts on another's monitor, unless it fails.
+/// How long an entry may wait to be batched with later ones. No member acts on another's monitor, unless it fails.
 pub(crate) fn linger_ms(entry: &Entry, to: NodeId) -> u64 {
     match entry {
         Entry::Intent(intent) if intent.node != to && intent.task == Task::Monitor => LINGER_MS,

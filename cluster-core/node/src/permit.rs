@@ -5,11 +5,11 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Who goes first when the cluster needs the resource while the permit is held.
+/// The purpose of a permit. It decides what happens when the cluster needs the resource while the permit is held.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PermitKind {
-    /// A validation. Any operation revokes it, and an unmanaged resource has none.
+    /// A validation. Any operation revokes it, and it is never granted for an unmanaged resource.
     Probe,
     /// A query of a fence device. A fencing, start or stop revokes it. A monitor waits, because a killed agent can
     /// leave its session open on the device.
@@ -27,8 +27,8 @@ pub struct PermitEvent {
     pub result: Result<(), String>,
 }
 
-/// Between the node that wants a permit and the one that grants it. It is sent like a [`Message`](crate::wire::Message).
-/// An older node ignores it, and so grants nothing.
+/// A message between the node that requests a permit and the one that grants it. It is sent like a
+/// [`Message`](crate::wire::Message). An older node ignores it, and so grants nothing.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum PermitMessage {
     AskPermit { id: u64, device: String, timeout_ms: u64 },

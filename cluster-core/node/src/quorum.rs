@@ -1,4 +1,4 @@
-//! votequorum's arithmetic.
+//! Computes quorum by the rules of Corosync's votequorum.
 //!
 //! [`judge`] is a pure function of the configuration, the [`Memory`] of earlier views, and the members.
 
@@ -12,49 +12,52 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub mod standing;
 
-/// What is remembered between views.
+/// The quorum state that is carried from one view to the next.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Memory {
-    /// All nodes were seen together once in this boot (or a member that had seen them was met).
+    /// `wait_for_all` is satisfied: in this boot, this node or a member that it has met saw all nodes together.
     pub waited: bool,
-    /// Votes that an administrator said are expected, until corosync.conf is changed; 0: nobody did.
+    /// The expected votes that an administrator has set, or 0. They apply until corosync.conf changes.
     pub ordered: u32,
     /// The latest quorate view that this node was in.
     pub latest: ViewId,
-    /// Its members: only they can hold the tie breaker.
+    /// The members of that view. Only one of them can be the tie breaker.
     pub last_quorate: BTreeSet<NodeId>,
-    /// Later views that this node has promised and not seen, with their tie breakers: others may have installed them.
+    /// Later views that this node has promised but not installed, with their tie breakers. Other nodes may have
+    /// installed them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unseen: Vec<(ViewId, NodeId)>,
-    /// The tie breaker has moved from an absent node, and not all members' disks have that. A member that reboots could
-    /// form a half with the old holder, so no half is quorate yet.
+    /// The tie breaker has moved away from an absent node, and not all members have persisted that. A member that
+    /// reboots could form a half with the old tie breaker, so no half is quorate yet.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_unnoted: bool,
     /// Nodes that shared a view with this one in this boot, directly or indirectly.
     pub met: BTreeSet<NodeId>,
-    /// `last_man_standing`: the nodes whose votes count; empty for all. A number would not do: of four nodes, two that
-    /// were dropped and two that continued are both two of three.
+    /// For `last_man_standing`: the nodes whose votes count; empty if all do. A count would not be enough: of four
+    /// nodes, the two that were dropped and the two that continued could each claim two of three votes.
     pub standing: BTreeSet<NodeId>,
-    /// The set that is about to replace it, and may have elsewhere. Quorum needs a majority of both.
+    /// The set that is about to replace `standing`, and may already have on other nodes. Quorum needs a majority of
+    /// both.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub next_standing: BTreeSet<NodeId>,
     /// A member's disk records a change of that set which no member remembers. A quorum may exist elsewhere, so all
     /// nodes are awaited.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub standing_unknown: bool,
-    /// Version of the corosync.conf that a quorate view counted by last.
+    /// The version of the corosync.conf that the last quorate view used.
     #[serde(rename = "layout")]
     pub corosync: u64,
     /// Earlier versions of corosync.conf. They must give quorum too, until a quorum of theirs is known to have the new
     /// one.
     pub before: Vec<CorosyncConf>,
-    /// They were replaced manually, perhaps only here, so their `wait_for_all` still applies.
+    /// The files in `before` were replaced by a manual edit, perhaps only on this node, so their `wait_for_all` still
+    /// applies.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub edited: bool,
 }
 
-/// The answer, with the figures of `quorum status`.
+/// Whether a partition is quorate, with the figures that `quorum status` shows.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     pub quorate: bool,
@@ -62,7 +65,7 @@ pub struct Verdict {
     pub highest_expected: u32,
     pub total: u32,
     pub quorum: u32,
-    /// As corosync-quorumtool spells them.
+    /// The flags, spelled as corosync-quorumtool prints them.
     pub flags: Vec<String>,
     pub waiting: bool,
     /// The votes of the quorum device. They are among the expected ones, but never in `total`.
@@ -73,7 +76,7 @@ pub struct Verdict {
 /// How a quorum device counts for a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeviceVote {
-    /// As if there were none, because a member does not know it.
+    /// The device is not counted at all, because a member does not know it.
     Ignored,
     Withheld,
     Cast,
@@ -93,13 +96,13 @@ impl QuorumConfig {
         self.wait_for_all.unwrap_or(self.two_node)
     }
 
-    /// The time after which last_man_standing counts again.
+    /// The time after which `last_man_standing` recomputes the expected votes.
     pub fn window_ms(&self) -> u64 {
         if self.last_man_standing_window_ms == 0 { 10_000 } else { self.last_man_standing_window_ms }
     }
 }
 
-/// `no-quorum-policy=ignore`
+/// Whether `no-quorum-policy` is `ignore`.
 pub(crate) fn is_ignored(cib: &crate::Cib, now: i64) -> bool {
     ClusterOptions::at(cib, now).no_quorum_policy() == NoQuorumPolicy::Ignore
 }
@@ -109,7 +112,7 @@ pub fn votes(config: &Config) -> BTreeMap<NodeId, u32> {
     config.corosync.nodes.iter().map(|p| (p.id, p.votes)).collect()
 }
 
-/// Is a partition with these members quorate, without the vote of a quorum device?
+/// Computes the quorum of a partition with these members, without the vote of a quorum device.
 pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Verdict {
     judge_with(config, memory, members, DeviceVote::Withheld)
 }
@@ -132,7 +135,7 @@ pub fn judge_with(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>, 
     let waits = options.waits_for_all() && !planted!(config, IgnoresWaitForAll);
     let unseen =
         (waits || memory.standing_unknown) && !memory.waited && count.total + count.device < count.configured;
-    let waiting = unseen || (count.enough && !agreed) || count.lacks_the_standing;
+    let waiting = unseen || (count.enough && !agreed) || count.lacks_standing_majority;
     let quorate = count.enough && !waiting;
     let mut flags = Vec::new();
     for (on, flag) in [
@@ -159,7 +162,7 @@ pub fn judge_with(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>, 
     }
 }
 
-/// The votes of a partition by one corosync.conf.
+/// The votes of a partition under one corosync.conf.
 struct Count {
     configured: u32,
     expected: u32,
@@ -167,8 +170,9 @@ struct Count {
     device: u32,
     quorum: u32,
     enough: bool,
-    /// A majority of all nodes, but not of the `last_man_standing` set, which may be quorate elsewhere.
-    lacks_the_standing: bool,
+    /// The partition has a majority of all nodes, but not of the `last_man_standing` set, which may be quorate
+    /// elsewhere.
+    lacks_standing_majority: bool,
 }
 
 impl Count {
@@ -187,23 +191,24 @@ impl Count {
             (0, wanted) if !options.unasked => wanted.max(votes(&|id| memory.met.contains(id))),
             (0, votes) | (votes, _) => votes,
         };
-        // Votes that an administrator has set are those of nodes alone.
+        // Manually set expected votes do not include the device.
         let device = options.device.as_ref().filter(|_| vote != DeviceVote::Ignored && memory.ordered == 0);
         let device = device.map_or(0, |device| device.votes);
         // `expected_votes` may or may not include the device.
         let configured = if device > 0 { configured.max(votes(&|_| true) + device) } else { configured };
         let total = votes(&|id| members.contains(id));
-        let some_stand = options.last_man_standing && memory.ordered == 0 && !memory.standing.is_empty();
-        let (here, voters) = if some_stand {
+        let has_dropped_nodes =
+            options.last_man_standing && memory.ordered == 0 && !memory.standing.is_empty();
+        let (here, voters) = if has_dropped_nodes {
             let standing = &memory.standing;
             (votes(&|id| standing.contains(id) && members.contains(id)), votes(&|id| standing.contains(id)))
         } else {
             (total + if vote == DeviceVote::Cast { device } else { 0 }, configured.max(total))
         };
         let expected = voters.max(total);
-        // Whatever their votes: votequorum(5) sets the quorum of such a two-node cluster to 1.
-        let is_pair = expected == 2 || (corosync.nodes.len() == 2 && expected == votes(&|_| true));
-        let two_node = options.is_two_node() && is_pair;
+        // votequorum(5) sets the quorum of a two-node cluster to 1, however many votes its nodes have.
+        let is_two_node_sized = expected == 2 || (corosync.nodes.len() == 2 && expected == votes(&|_| true));
+        let two_node = options.is_two_node() && is_two_node_sized;
         let tie = options.auto_tie_breaker
             && here * 2 == voters
             && !memory.tie_unnoted
@@ -217,31 +222,39 @@ impl Count {
             expected / 2 + 1
         };
         // The other half of the set can have neither a majority of it nor one of all nodes.
-        let are_most = some_stand && total * 2 > configured;
-        let outnumbers = are_most && here * 2 == voters && !options.auto_tie_breaker;
+        let has_overall_majority = has_dropped_nodes && total * 2 > configured;
+        let outnumbers = has_overall_majority && here * 2 == voters && !options.auto_tie_breaker;
         let enough = total > 0 && (two_node || tie || outnumbers || here * 2 > voters);
-        Count { configured, expected, total, device, quorum, enough, lacks_the_standing: are_most && !enough }
+        Count {
+            configured,
+            expected,
+            total,
+            device,
+            quorum,
+            enough,
+            lacks_standing_majority: has_overall_majority && !enough,
+        }
     }
 }
 
-/// An administrator says that all but these are down.
+/// Ends all waiting for absent nodes, because an administrator has confirmed that they are down.
 pub fn stop_waiting(config: &Config, memory: &mut Memory, members: &BTreeSet<NodeId>) {
     memory.waited = true;
     memory.before.clear();
     memory.next_standing.clear();
-    if Count::of(&config.corosync, memory, members).lacks_the_standing {
+    if Count::of(&config.corosync, memory, members).lacks_standing_majority {
         memory.standing.clear();
     }
 }
 
-/// Whether all nodes of a corosync.conf together are quorate by it.
+/// Whether a corosync.conf gives quorum when all its nodes are present.
 pub fn can_be_had(corosync: &CorosyncConf) -> bool {
     let all = corosync.nodes.iter().map(|peer| peer.id).collect();
     Count::of(corosync, &Memory::default(), &all).enough
 }
 
 impl Verdict {
-    /// Enough votes, but something has to be waited for.
+    /// Withholds quorum from a partition that has enough votes, because it must wait for other nodes.
     pub fn wait(&mut self) {
         self.quorate = false;
         self.waiting = true;
@@ -249,8 +262,8 @@ impl Verdict {
     }
 }
 
-/// The node that decides an even split: of the last quorate view, as votequorum does, so that two
-/// halves that never met do not both go on.
+/// The node that decides an even split. As in votequorum, it is a member of the last quorate view, so that two halves
+/// that have never met do not both continue.
 fn tie_breaker(options: &QuorumConfig, last_quorate: &BTreeSet<NodeId>) -> Option<NodeId> {
     match &options.auto_tie_breaker_node {
         TieBreaker::Lowest => last_quorate.first().copied(),
@@ -259,7 +272,7 @@ fn tie_breaker(options: &QuorumConfig, last_quorate: &BTreeSet<NodeId>) -> Optio
     }
 }
 
-/// Whether a quorate view of these members gives the tie to another node than the last one did.
+/// Whether a quorate view of these members has another tie breaker than the last one.
 pub fn moves_tie(options: &QuorumConfig, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
     options.auto_tie_breaker && tie_breaker(options, members) != tie_breaker(options, &memory.last_quorate)
 }
@@ -272,7 +285,7 @@ pub fn leaves_holder_out(corosync: &CorosyncConf, memory: &Memory, members: &BTr
         && (memory.tie_unnoted || holder.is_none_or(|holder| !members.contains(&holder)))
 }
 
-/// What to remember when a view of these members is promised; `None`: the same as before.
+/// The memory after a view of these members is promised; `None` if it is unchanged.
 pub fn promise(config: &Config, memory: &Memory, view: ViewId, members: &BTreeSet<NodeId>) -> Option<Memory> {
     let options = &config.corosync.quorum;
     let node = tie_breaker(options, members)?;
@@ -285,24 +298,24 @@ pub fn promise(config: &Config, memory: &Memory, view: ViewId, members: &BTreeSe
     Some(next)
 }
 
-/// What members that form a view know together; `last`: the view that each comes from. They will
-/// count by the corosync.conf of version `corosync`.
+/// Merges the memories of a new view's members. Each comes with the member's last view. `corosync` is the version of
+/// the corosync.conf that the new view uses.
 pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosync: u64) -> Memory {
     let mut all = Memory::default();
-    let mut last_order = ViewId::default();
+    let mut latest_view = ViewId::default();
     let mut before: BTreeMap<u64, &CorosyncConf> = BTreeMap::new();
-    let mut is_counted_by = false;
+    let mut is_conf_established = false;
     for (last, memory) in members {
-        is_counted_by |=
+        is_conf_established |=
             memory.corosync == corosync && memory.latest != ViewId::default() && memory.before.is_empty();
         all.waited |= memory.waited;
         all.met.extend(&memory.met);
         all.unseen.extend(&memory.unseen);
         // Of different manual settings, that of the later view wins.
-        if last >= last_order {
-            (last_order, all.ordered) = (last, memory.ordered);
+        if last >= latest_view {
+            (latest_view, all.ordered) = (last, memory.ordered);
         }
-        // A later quorate view shares a member with each before it, so that it is known here.
+        // Each quorate view shares a member with the one before it, so the latest memory is complete.
         if memory.latest >= all.latest {
             all.tie_unnoted = memory.tie_unnoted && (memory.latest > all.latest || all.tie_unnoted);
             if memory.latest > all.latest {
@@ -320,13 +333,13 @@ pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosyn
     all.unseen.retain(|(view, _)| *view > all.latest);
     all.unseen.sort_by_key(|(view, node)| (*node, std::cmp::Reverse(*view)));
     all.unseen.dedup_by_key(|(_, node)| *node);
-    if !is_counted_by {
+    if !is_conf_established {
         all.before = before.into_values().cloned().collect();
     }
     all
 }
 
-/// What to remember after a view with this verdict was installed.
+/// The memory after a view with this verdict was installed.
 pub fn remember(
     memory: &Memory,
     verdict: &Verdict,
@@ -335,12 +348,12 @@ pub fn remember(
     corosync: u64,
 ) -> Memory {
     let mut next = memory.clone();
-    // All nodes of an edited file are not all that the one before it waits for.
+    // The nodes of an edited file may not include all those that the previous file waits for.
     let are_all = verdict.quorate || !memory.edited || memory.before.is_empty();
     next.waited |= are_all && verdict.total + verdict.device >= verdict.highest_expected;
     next.met.extend(members);
     if next.ordered > 0 {
-        // A returned node raises the expected votes for good.
+        // A node that returns raises the expected votes permanently.
         next.ordered = next.ordered.max(verdict.total);
     }
     if verdict.quorate {

@@ -7,7 +7,7 @@ use crate::Cib;
 use rhapsody_cib::{Element, boolean, nvpair};
 use std::collections::BTreeSet;
 
-/// Without the number of an instance.
+/// The resource id without its instance number: `web` for `web:3`.
 pub(crate) fn base(id: &str) -> &str {
     id.split_once(':').map_or(id, |(base, _)| base)
 }
@@ -22,14 +22,14 @@ pub(crate) fn primitive(cib: &Cib, history: &str) -> Option<Element> {
     primitives(cib).find(|(id, _)| *id == base(history)).map(|(_, e)| e)
 }
 
-/// Whether something is configured that this is the history of.
+/// Whether this history belongs to a configured resource.
 pub(crate) fn is_configured(cib: &Cib, history: &str) -> bool {
-    // Most are found without a list of all.
+    // Fast path: most resources are top-level primitives, so the list of all resources is not needed.
     let mut top = cib.resources().into_iter().flat_map(|all| cib.children_named(all, "primitive"));
-    top.any(|e| cib.attr(e, "id") == Some(history)) || Selection::all(cib).takes(history)
+    top.any(|e| cib.attr(e, "id") == Some(history)) || Selection::all(cib).matches_history(history)
 }
 
-/// Whether a transition would look for this instance of a unique clone (`web:3`).
+/// Whether the scheduler would probe this instance of a unique clone (`web:3`).
 pub(crate) fn has_instance(cib: &Cib, history: &str) -> bool {
     let Some((id, number)) = history.split_once(':') else { return true };
     let mut clones = cib.resources().into_iter().flat_map(|all| cib.children(all));
@@ -38,12 +38,12 @@ pub(crate) fn has_instance(cib: &Cib, history: &str) -> bool {
     let count = |name| meta(name)?.parse::<usize>().ok();
     let is_unique =
         meta("globally-unique").and_then(boolean::parse).unwrap_or(count("clone-node-max") > Some(1));
-    let most =
+    let clone_max =
         count("clone-max").unwrap_or_else(|| cib.nodes().map_or(0, |nodes| cib.children(nodes).count()));
-    is_unique && number.parse().is_ok_and(|number: usize| number < most)
+    is_unique && number.parse().is_ok_and(|number: usize| number < clone_max)
 }
 
-/// The histories that the name of a resource stands for.
+/// The histories that a resource name selects.
 #[derive(Debug, Default)]
 pub(crate) struct Selection {
     /// Primitives, with all their instances.
@@ -56,8 +56,8 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// A part of a group, and one instance of a clone or bundle, stand for the whole, unless it is
-    /// `strict`ly the part. None when nothing of that name is configured.
+    /// A group member, or an instance of a clone or bundle, selects its whole parent unless `strict` is set. `None` if
+    /// no resource has that name.
     pub fn of(cib: &Cib, name: &str, strict: bool) -> Option<Selection> {
         let section = cib.resources()?;
         let is_resource =
@@ -90,7 +90,7 @@ impl Selection {
         Some(selection)
     }
 
-    /// Everything that is configured.
+    /// Selects all configured resources.
     fn all(cib: &Cib) -> Selection {
         let all: Vec<Element> = cib.resources().into_iter().flat_map(|all| cib.descendants(all)).collect();
         let ids = |kind: &str| {
@@ -100,7 +100,7 @@ impl Selection {
         Selection { primitives: ids("primitive"), bundles: ids("bundle"), ..Selection::default() }
     }
 
-    /// What is not configured any more may still have a history.
+    /// Selects the history of a resource that is not configured.
     pub fn removed(name: &str) -> Selection {
         Selection {
             primitives: BTreeSet::from([name.to_owned()]),
@@ -109,7 +109,7 @@ impl Selection {
         }
     }
 
-    pub fn takes(&self, history: &str) -> bool {
+    pub fn matches_history(&self, history: &str) -> bool {
         self.primitives.contains(base(history))
             || self.instances.contains(history)
             || self.bundles.iter().any(|bundle| is_part(bundle, history))
@@ -155,7 +155,7 @@ mod tests {
     fn check(name: &str, strict: bool, expected: &[&str]) {
         let cib = Cib::parse(RESOURCES).unwrap();
         let selection = Selection::of(&cib, name, strict).unwrap();
-        let taken: Vec<&str> = HISTORIES.iter().copied().filter(|id| selection.takes(id)).collect();
+        let taken: Vec<&str> = HISTORIES.iter().copied().filter(|id| selection.matches_history(id)).collect();
         assert_eq!(taken, expected, "{name}, strict: {strict}");
     }
 
@@ -181,6 +181,8 @@ mod tests {
         assert!(
             Selection::of(&cib, "gone", false).is_none() && Selection::of(&cib, "gone:1", true).is_none()
         );
-        assert!(Selection::removed("gone").takes("gone:2") && !Selection::removed("gone").configured);
+        assert!(
+            Selection::removed("gone").matches_history("gone:2") && !Selection::removed("gone").configured
+        );
     }
 }

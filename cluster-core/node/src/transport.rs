@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, VecDeque};
 #[derive(Default)]
 pub(crate) struct Transport {
     channels: BTreeMap<NodeId, Channel>,
-    /// Channels to removed nodes. A node that is added again in the same incarnation would take a new one for stale.
+    /// Channels to removed nodes. They are reused, because a node that is added again in the same incarnation would
+    /// discard the packets of a new channel as stale.
     removed: BTreeMap<NodeId, Channel>,
 }
 
@@ -59,7 +60,7 @@ impl Transport {
         self.channels.get(&peer).map_or(0, Channel::progress_at)
     }
 
-    /// What the peer has not acknowledged.
+    /// The number of bytes that the peer has not acknowledged.
     pub fn backlog_bytes(&self, peer: NodeId) -> usize {
         self.channels.get(&peer).map_or(0, Channel::backlog_bytes)
     }

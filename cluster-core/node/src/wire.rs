@@ -1,4 +1,5 @@
-//! The messages between nodes. [`format`](crate::format) encodes them and says what may change; API values are JSON.
+//! The messages between nodes. [`format`](crate::format) encodes them and has the rules for changing them. Values of
+//! the API are embedded as JSON.
 
 use crate::capacity::Capacity;
 use crate::config::CorosyncConf;
@@ -24,11 +25,11 @@ pub enum Message {
     Flush { view: ViewId, state: Box<FlushState> },
     /// The agreed view, with its configuration and status.
     Install(Box<Install>),
-    /// Between a proposer and a joining node.
+    /// A step of the state transfer between a proposer and a joining node.
     CatchUp { id: TransferId, step: Box<Step> },
     /// The sender's view change, or the catching up before it, is still under way.
     ViewPending,
-    /// To the DC.
+    /// An entry or request for the DC.
     Submit { view: ViewId, submission: Submission },
     /// From the DC: a sequenced entry.
     Ordered { view: ViewId, number: u64, entry: Entry },
@@ -40,11 +41,12 @@ pub enum Message {
     NotTaken { view: ViewId, request: u64 },
     /// Asks for a receipt for the view's entries up to `number`.
     Have { view: ViewId, number: u64 },
-    /// The receipt.
+    /// The receipt for a `Have`.
     Has { view: ViewId, number: u64 },
     /// Asks whether the receiver is still in this view. `sent` is on the sender's clock.
     Confirm { view: ViewId, sent: u64 },
-    /// It is. Also whether its disk has that the asker detaches, and what it knows of absent nodes' watchdogs.
+    /// The reply to `Confirm`: the sender is still in the view. It also reports whether it has persisted that the
+    /// receiver detaches, and its records of absent nodes' watchdogs.
     Confirmed { view: ViewId, sent: u64, stored_detach: bool, absent: crate::replica::watchdogs::Records },
     /// The receiver is being fenced, and must have its watchdog reset it.
     Reset { view: ViewId },
@@ -72,7 +74,8 @@ impl Message {
         crate::format::read(bytes)
     }
 
-    /// Whether it is repeated and needs no order, and something times out if it waits behind a long message.
+    /// Whether the message may overtake a backlog: it is repeated, needs no ordering, and something would time out if
+    /// it waited behind a long message.
     pub(crate) fn may_overtake(&self, view: Option<&View>) -> bool {
         match self {
             Message::ViewPending => true,
@@ -81,7 +84,7 @@ impl Message {
         }
     }
 
-    /// For people and tests; nothing where JSON has no words for it.
+    /// The message as JSON, for debugging and tests. Empty if JSON cannot represent it.
     pub fn to_json(&self) -> Vec<u8> {
         crate::kept::write(self)
     }
@@ -91,22 +94,22 @@ impl Message {
 pub struct Proposal {
     pub view: ViewId,
     pub members: BTreeMap<NodeId, Incarnation>,
-    /// What the proposer has of configuration, corosync.conf and status.
+    /// The proposer's versions of the configuration, corosync.conf and the status.
     pub config: Stamp,
     #[serde(rename = "layout")]
     pub corosync: u64,
     pub known: Known,
 }
 
-/// What a member brings into a new view.
+/// The state that a member brings into a new view.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FlushState {
     pub last_view: ViewId,
-    /// It was quorate in that view when it left it.
+    /// The member was quorate when it left `last_view`.
     pub was_quorate: bool,
-    /// It could change the configuration until then: it was quorate, or needs no quorum.
+    /// The member could change the configuration until then: it was quorate, or needs no quorum.
     pub was_active: bool,
-    /// It was the DC of that view.
+    /// The member was the DC of `last_view`.
     pub was_dc: bool,
     pub quorum: Memory,
     pub cannot_persist: bool,
@@ -118,22 +121,22 @@ pub struct FlushState {
     pub lineage: Lineage,
     /// The configuration, if it is not the one that the proposer has.
     pub xml: Option<String>,
-    /// Its own state, as a difference to the proposer's copy.
+    /// The member's own status, as a difference to the proposer's copy.
     #[serde(rename = "part")]
     pub state: NodeState,
-    /// Its copy of the status, likewise.
+    /// The member's copy of the whole status, also as a difference.
     pub others: Status,
     pub shutting_down: bool,
-    /// It has no pending operation, so the DC need not search its histories.
+    /// The member has no pending operation, so the DC need not search its histories.
     #[serde(default)]
     pub at_rest: bool,
-    /// The last change that it prepared as DC, if it rolled that back.
+    /// The last change that the member prepared as DC, if it rolled that back.
     #[serde(default)]
     pub withdrawn: Option<Stamp>,
-    /// Its disk does not have the number of the new view.
+    /// The member's disk does not have the number of the new view.
     #[serde(default)]
     pub owes_note: bool,
-    /// `None` if it counts no quorum device.
+    /// `None` if the member has no quorum device configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ballot: Option<Ballot>,
 }
@@ -141,12 +144,12 @@ pub struct FlushState {
 /// A member's state with the witness.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Ballot {
-    /// What it has reported, and the vote that it holds for that.
+    /// The partition that the member has reported to the witness, and the vote that it holds for it.
     pub partition: Option<rhapsody_witness::Partition>,
     pub grant: Option<rhapsody_witness::Grant>,
-    /// How much longer it may hold its resources without quorum.
+    /// How much longer the member may hold its resources without quorum.
     pub hold_ms: u64,
-    /// Nodes that it knows at first hand to have gone down.
+    /// The nodes that the member itself has seen go down.
     pub seen_down: BTreeSet<NodeId>,
 }
 
@@ -155,30 +158,30 @@ pub struct Install {
     pub view: View,
     pub stamp: Stamp,
     pub lineage: Lineage,
-    /// Missing where the receiver has this configuration.
+    /// The configuration; `None` if the receiver already has it.
     pub xml: Option<String>,
-    /// As a difference to what the receiver flushed.
+    /// The status, as a difference to the one that the receiver flushed.
     pub status: Status,
-    /// Members whose configuration lost, and which it was.
+    /// The members whose configuration lost the merge, with its stamp.
     pub losers: Vec<(NodeId, Stamp)>,
     pub quorum: Memory,
     /// The latest quorate view that the configuration is from.
     pub since: ViewId,
     /// Members that have the configuration on disk.
     pub stored: BTreeSet<NodeId>,
-    /// Members whose disks have lost something.
+    /// The members whose disks may have lost acknowledged changes.
     pub doubtful: BTreeSet<NodeId>,
-    /// num_updates.
+    /// The CIB's `num_updates`.
     pub updates: u64,
     /// Members that are [at rest](FlushState::at_rest).
     #[serde(default)]
     pub at_rest: BTreeSet<NodeId>,
-    /// Too few disks have its number.
+    /// Too few disks have the view's number.
     #[serde(default, rename = "unnoted")]
     pub awaits_disks: bool,
 }
 
-/// What a member asks of the DC.
+/// An entry or request that a member sends to the DC.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Submission {
     Entry(Entry),
@@ -186,7 +189,7 @@ pub enum Submission {
     Request {
         request: u64,
         json: String,
-        /// A change that is asked for again: what an earlier DC has prepared of it.
+        /// For a retried change: the configuration that an earlier DC prepared for it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         made: Option<Stamp>,
     },

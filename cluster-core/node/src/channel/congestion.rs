@@ -5,13 +5,13 @@
 
 use super::PAYLOAD;
 
-/// About what the headers of all layers add to a segment.
+/// The approximate size of the headers that all layers add to a segment.
 pub(super) const OVERHEAD: usize = 160;
 const DATAGRAM: usize = PAYLOAD + OVERHEAD;
 const INITIAL: usize = 10 * DATAGRAM;
 const MINIMUM: usize = 3 * DATAGRAM;
 const QUEUEING_MAX_MS: u64 = 100;
-/// A window that was not filled for this long says nothing about the path any more.
+/// A window that was not filled for this long is out of date, and is reset.
 const VALID_MS: u64 = 1000;
 
 pub(super) struct Window {

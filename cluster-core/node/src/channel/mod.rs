@@ -13,15 +13,15 @@ use sender::Sender;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Segments on the way at most.
+/// The maximum number of unacknowledged segments.
 const WINDOW: u64 = 256;
 /// How many segments after a gap an acknowledgement can name.
 const SACK_BITS: u64 = 64;
-/// Bytes of payload in a datagram: what is left after the longest header.
+/// The payload bytes of a datagram, allowing for the longest header.
 const PAYLOAD: usize = DATAGRAM_MAX - 96;
 /// A peer with a longer backlog is treated as not receiving.
 const QUEUE_BYTES_MAX: usize = 128 << 20;
-/// No message is longer.
+/// The maximum size of a message.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
 const ACK_DELAY_MS: u64 = 4;
 
@@ -51,10 +51,10 @@ struct Packet {
     session: u64,
     #[serde(rename = "p")]
     ack_session: u64,
-    /// The next segment wanted.
+    /// The next segment that the sender of this packet expects.
     #[serde(rename = "a")]
     ack: u64,
-    /// Bit i: segment `ack + 1 + i` is here already.
+    /// Bit i is set if segment `ack + 1 + i` has arrived.
     #[serde(rename = "m")]
     sack: u64,
     #[serde(rename = "d", default, skip_serializing_if = "Option::is_none")]
@@ -71,7 +71,7 @@ struct Packet {
 struct Segment {
     #[serde(rename = "n")]
     number: u64,
-    /// The message ends here.
+    /// This is the last segment of its message.
     #[serde(rename = "l")]
     last: bool,
     #[serde(rename = "b", with = "serde_bytes")]
@@ -161,7 +161,7 @@ impl Channel {
         overtakes
     }
 
-    /// Takes a datagram; returns the messages that are complete now.
+    /// Handles a datagram, and returns the messages that it completes.
     pub fn receive(&mut self, now: u64, bytes: &[u8]) -> Vec<Vec<u8>> {
         let Some(packet) = format::read::<Packet>(bytes) else {
             self.counters.stale += 1;
@@ -180,17 +180,17 @@ impl Channel {
             self.progress_at = now;
         }
         match packet.data {
-            Some(segment) => self.take(now, segment, packet.queued),
+            Some(segment) => self.handle_segment(now, segment, packet.queued),
             None if packet.urgent.is_empty() => Vec::new(),
             None => vec![packet.urgent],
         }
     }
 
-    fn take(&mut self, now: u64, segment: Segment, more_is_queued: bool) -> Vec<Vec<u8>> {
+    fn handle_segment(&mut self, now: u64, segment: Segment, more_is_queued: bool) -> Vec<Vec<u8>> {
         let number = segment.number;
         let in_window = number >= self.expected && number < self.expected + 2 * WINDOW;
         if !in_window || self.early.contains_key(&number) {
-            // Sent again: our acknowledgement was lost.
+            // The peer has retransmitted it, so our acknowledgement was lost.
             self.counters.duplicates += 1;
             self.ack_at = Some(now);
             return Vec::new();
@@ -224,7 +224,7 @@ impl Channel {
         self.datagrams(now, false)
     }
 
-    /// The last datagrams of a process, which cannot wait for the congestion window.
+    /// Returns the last datagrams of an exiting process, which cannot wait for the congestion window.
     pub(crate) fn flush(&mut self, now: u64) -> Vec<Vec<u8>> {
         self.datagrams(now, true)
     }

@@ -11,7 +11,7 @@ pub(super) struct Rtt {
     latest_ms: u64,
     /// Timeouts since the last sample.
     backoff: u32,
-    /// No timeout is longer, so that several probes go out before a peer counts as unresponsive.
+    /// The upper limit of all timeouts. It lets several probes go out before a peer counts as unresponsive.
     pub timeout_max_ms: u64,
 }
 

@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, VecDeque};
 
 struct InFlight {
     segment: Segment,
-    /// Counts all transmissions except probes.
+    /// The sequence number of this transmission. Probes get no number of their own.
     transmission: u64,
     sent_at: u64,
-    /// An acknowledgement may be for either copy, so it gives no round-trip time.
+    /// The segment was retransmitted. An acknowledgement may be for either copy, so it gives no round-trip time.
     repeated: bool,
 }
 
@@ -23,9 +23,9 @@ pub(super) struct Sender {
     queue: VecDeque<Segment>,
     in_flight: BTreeMap<u64, InFlight>,
     lost: BTreeMap<u64, Segment>,
-    /// The payload of these three.
+    /// The payload bytes in `queue`, `in_flight` and `lost`.
     pub backlog_bytes: usize,
-    /// With headers.
+    /// Includes the headers.
     in_flight_bytes: usize,
     /// The peer has all segments below this one.
     acknowledged: u64,
@@ -55,7 +55,7 @@ impl Sender {
         self.backlog_bytes += message.len();
     }
 
-    /// Segments wait for the window, or will when they are polled.
+    /// Whether any segment waits to be sent or retransmitted.
     pub fn has_queue(&self) -> bool {
         !self.queue.is_empty() || !self.lost.is_empty()
     }
@@ -77,7 +77,7 @@ impl Sender {
                 self.rtt.sample(rtt_ms);
                 self.window.on_rtt(rtt_ms, sent.transmission, self.transmissions);
             }
-            // An answer this early is for the first copy, which was only late.
+            // An acknowledgement this early is for the first copy, which was only late.
             if !sent.repeated || rtt_ms >= self.rtt.smoothed_ms() / 2 {
                 self.delivered = self.delivered.max(sent.transmission);
             }
@@ -121,7 +121,7 @@ impl Sender {
         }
         let repeated = !self.lost.is_empty();
         let fits = self.queue.front().is_some_and(|next| next.number < self.acknowledged + WINDOW);
-        // The first gap holds up the acknowledgements that would open the window.
+        // The first missing segment bypasses the window, because it holds up the acknowledgements that would open it.
         let is_exempt = ignores_window || self.lost.contains_key(&self.acknowledged);
         if !((repeated || fits)
             && (is_exempt || self.window.admits(now, self.in_flight_bytes, self.transmissions)))

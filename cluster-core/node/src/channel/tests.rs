@@ -1,19 +1,22 @@
+//! Tests of the channel over lossy, narrow and stalled links.
+
 use super::*;
 
-fn pair() -> (Channel, Channel) {
+fn connected() -> (Channel, Channel) {
     let (mut a, mut b) = (Channel::new(10), Channel::new(20));
     a.set_peer(20);
     b.set_peer(10);
     (a, b)
 }
 
-/// Carries packets with `loss` percent lost, some doubled, delays up to 30 ms.
+/// Exchanges packets until `until`, and returns the messages that `b` receives. `loss` percent are lost, some are
+/// duplicated, and all are delayed by up to 30 ms.
 fn carry(a: &mut Channel, b: &mut Channel, loss: u64, seed: u64, until: u64) -> Vec<Vec<u8>> {
     let mut rng = fastrand::Rng::with_seed(seed);
-    let mut air: Vec<(u64, bool, Vec<u8>)> = Vec::new();
+    let mut in_transit: Vec<(u64, bool, Vec<u8>)> = Vec::new();
     let mut got = Vec::new();
     for now in 0..until {
-        let mut due: Vec<_> = air.extract_if(.., |p| p.0 <= now).collect();
+        let mut due: Vec<_> = in_transit.extract_if(.., |p| p.0 <= now).collect();
         if rng.u64(..2) == 0 {
             due.reverse();
         }
@@ -28,9 +31,9 @@ fn carry(a: &mut Channel, b: &mut Channel, loss: u64, seed: u64, until: u64) -> 
         for (to_b, packets) in [(true, a.poll(now)), (false, b.poll(now))] {
             for bytes in packets {
                 if rng.u64(..100) >= loss {
-                    air.push((now + 1 + rng.u64(..30), to_b, bytes.clone()));
+                    in_transit.push((now + 1 + rng.u64(..30), to_b, bytes.clone()));
                     if rng.u64(..10) == 0 {
-                        air.push((now + 1 + rng.u64(..60), to_b, bytes));
+                        in_transit.push((now + 1 + rng.u64(..60), to_b, bytes));
                     }
                 }
             }
@@ -40,9 +43,9 @@ fn carry(a: &mut Channel, b: &mut Channel, loss: u64, seed: u64, until: u64) -> 
 }
 
 #[test]
-fn messages_arrive_once_in_order_whatever_the_net_does() {
+fn messages_arrive_once_and_in_order_despite_loss() {
     for seed in 0..20 {
-        let (mut a, mut b) = pair();
+        let (mut a, mut b) = connected();
         let sent: Vec<Vec<u8>> = (0..50u8).map(|i| vec![i; 1 + usize::from(i) * 211]).collect();
         for m in &sent {
             a.send(m).unwrap();
@@ -54,20 +57,20 @@ fn messages_arrive_once_in_order_whatever_the_net_does() {
 
 #[test]
 fn earlier_incarnation_is_ignored() {
-    let (mut a, mut b) = pair();
+    let (mut a, mut b) = connected();
     a.send(b"old").unwrap();
     let old = a.poll(0);
-    let mut reborn = Channel::new(21);
-    reborn.set_peer(10);
-    assert!(reborn.receive(1, &old[0]).is_empty());
+    let mut restarted = Channel::new(21);
+    restarted.set_peer(10);
+    assert!(restarted.receive(1, &old[0]).is_empty());
     b.set_peer(11);
     assert!(b.receive(1, &old[0]).is_empty());
-    assert_eq!((reborn.counters.stale, b.counters.stale), (1, 1));
+    assert_eq!((restarted.counters.stale, b.counters.stale), (1, 1));
 }
 
 #[test]
 fn reset_drops_unsent_messages() {
-    let (mut a, mut b) = pair();
+    let (mut a, mut b) = connected();
     a.send(b"lost").unwrap();
     let old = a.poll(0);
     a.reset();
@@ -79,7 +82,7 @@ fn reset_drops_unsent_messages() {
 
 #[test]
 fn garbage_is_counted_and_ignored() {
-    let (mut a, _) = pair();
+    let (mut a, _) = connected();
     for junk in [&b""[..], &[9, 9], &[1], &[1, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255]] {
         assert!(a.receive(0, junk).is_empty());
     }
@@ -87,8 +90,8 @@ fn garbage_is_counted_and_ignored() {
 }
 
 #[test]
-fn a_queue_has_an_end() {
-    let (mut a, _) = pair();
+fn the_send_queue_is_bounded() {
+    let (mut a, _) = connected();
     let big = vec![0; 60 << 20];
     a.send(&big).unwrap();
     a.send(&big).unwrap();
@@ -99,7 +102,7 @@ fn a_queue_has_an_end() {
 fn a_narrow_link_is_filled_but_not_flooded() {
     const BYTES_PER_MS: u64 = 64;
     for queue_ms in [60, 200, 10_000] {
-        let (mut a, mut b) = pair();
+        let (mut a, mut b) = connected();
         a.send(&vec![7; 300_000]).unwrap();
         let mut queue: Vec<(u64, Vec<u8>)> = Vec::new();
         let (mut dropped, mut longest_wait) = (0, 0);
@@ -124,7 +127,7 @@ fn a_narrow_link_is_filled_but_not_flooded() {
 
 #[test]
 fn a_stalled_receiver_gets_only_probes() {
-    let (mut a, mut b) = pair();
+    let (mut a, mut b) = connected();
     (0..500).for_each(|_| a.send(&[1; 100]).unwrap());
     let mut waiting: Vec<_> = (0..1000).flat_map(|now| a.poll(now)).collect();
     for now in 1000..1100 {
@@ -139,7 +142,7 @@ fn a_stalled_receiver_gets_only_probes() {
 
 #[test]
 fn a_short_message_overtakes_only_a_backlog() {
-    let (mut a, mut b) = pair();
+    let (mut a, mut b) = connected();
     assert!(!a.overtake(b"first"));
     a.send(&vec![0; 100_000]).unwrap();
     assert!(a.overtake(b"first"));

@@ -11,7 +11,7 @@ use crate::{Exit, NodeId, Output, watchdog};
 use rhapsody_protocol::{CoreError, EventData, Response};
 use std::collections::BTreeSet;
 
-/// For the members to agree, and for local operations to finish.
+/// The time for the members to agree, and for local operations to finish.
 const TIMEOUT_MS: u64 = 8_000;
 
 pub(crate) struct Detaching {
@@ -55,19 +55,19 @@ impl Clients {
 
     pub fn tick_detaching(&mut self, cx: &mut Context) {
         let Some(detaching) = &self.detaching else { return };
-        let over = cx.now.mono_ms >= detaching.deadline;
+        let timed_out = cx.now.mono_ms >= detaching.deadline;
         let (asked_in, agreed) = (detaching.asked_in, detaching.agreed.clone());
         let (node, incarnation) = (cx.me(), cx.config.incarnation);
         let Some((view, members)) = cx.view().map(|view| (view.id, view.ids())) else {
             // Without a view, no member relies on this node and none can be asked.
             match cx.watchdog.detach_refusal(&cx.watchdog_reads()) {
-                _ if !over => {}
+                _ if !timed_out => {}
                 Some(text) => self.answer_detaching(cx, &Response::Error(CoreError::Refused { text })),
                 None => self.finish_detaching(cx),
             }
             return;
         };
-        if over {
+        if timed_out {
             cx.submit(Entry::Away { node, incarnation, detached: false });
             let text = "not all members agreed in time to wait for this node, or it still starts or stops \
                         something; nothing was changed"
@@ -96,7 +96,7 @@ impl Clients {
             cx.emit(Effect::WaitForAllAgain);
         }
         cx.event("this node leaves its resources running", EventData::Detached { node: cx.name(cx.me()) });
-        // Only to members: any other node would conclude that all resources were stopped.
+        // Only members are notified. Any other node would conclude that all resources were stopped.
         for peer in cx.other_members() {
             cx.send(peer, Message::Leave);
         }

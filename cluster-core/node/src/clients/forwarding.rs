@@ -19,20 +19,22 @@ pub(super) const PENDING_MAX: usize = 10_000;
 pub(super) struct Pending {
     request: Request,
     pub deadline: u64,
-    /// The DC that has the request.
+    /// The DC that the request was sent to.
     sent_to: Option<(NodeId, Incarnation)>,
     sent_in: ViewId,
     /// Set while a change is retried. The first attempt may still take effect, so this error is returned if the retry
     /// fails.
-    doubt: Option<CoreError>,
+    uncertain_error: Option<CoreError>,
     /// The configuration that a DC has prepared for it, if this node has seen one.
     made: Option<Stamp>,
-    /// Another request's configuration, prepared in the view `sent_in`. Once that is in force, this request's base is gone.
+    /// Another request's configuration, prepared in the view `sent_in`. Once that is in force, this request's base
+    /// version is outdated.
     overtaken_by: Option<Stamp>,
 }
 
 impl Pending {
-    /// A DC prepares one change at a time, and this node sees them in order.
+    /// Notes a prepared change that supersedes the request's base. A DC prepares one change at a time, and this node
+    /// sees them in order.
     fn note_prepared(&mut self, stamp: &Stamp) {
         if matches!(&self.request, Request::Apply { base, .. } if stamp.version() > (base.admin_epoch, base.epoch))
         {
@@ -51,7 +53,8 @@ impl Clients {
         let longer = match &request {
             Request::Wait { timeout_ms } => *timeout_ms,
             Request::Fence { .. } => 600_000,
-            // The DC names the stalled disks just before this ends.
+            // Slightly longer than the DC waits for stalled disks, so that the client receives the error that names
+            // them.
             Request::Apply { .. } if cx.last_view().is_some() => STALL_MS + 5_000 - TIMEOUT_MS,
             _ => 0,
         };
@@ -62,7 +65,7 @@ impl Clients {
             deadline,
             sent_to: None,
             sent_in,
-            doubt: None,
+            uncertain_error: None,
             made: None,
             overtaken_by: None,
         };
@@ -119,13 +122,13 @@ impl Clients {
             self.pending.iter().filter(|(_, p)| p.sent_to != Some(dc)).map(|(id, _)| *id).collect();
         let mut ids = Vec::new();
         for id in lost {
-            let told = self.pending.get(&id).is_some_and(|pending| cx.awaits_fencing(pending));
+            let fences_dc = self.pending.get(&id).is_some_and(|pending| cx.awaits_fencing(pending));
             let Some(pending) = self.pending.get_mut(&id) else { continue };
-            if told {
+            if fences_dc {
                 pending.deadline = pending.deadline.min(until);
                 continue;
             }
-            // A change that the DC has not prepared is on no node.
+            // A change that the DC has not prepared has reached no node, so it can be resent.
             let lineage = &cx.replica.committed().lineage;
             let is_overtaken = cx.quorate()
                 && pending.overtaken_by.as_ref().is_some_and(|stamp| lineage.has_gone_on_from(stamp));
@@ -154,10 +157,10 @@ impl Clients {
     pub(super) fn on_fencing_ended(&mut self, cx: &mut Context, node: NodeId, failure: Option<&str>) {
         let dc = cx.view().and_then(|view| Some((view.dc, *view.members.get(&view.dc)?)));
         let pending = self.pending.iter();
-        let told = pending.filter(|(_, p)| {
+        let fences_dc = pending.filter(|(_, p)| {
             p.sent_to != dc && p.sent_to.is_some_and(|(to, _)| to == node) && cx.awaits_fencing(p)
         });
-        for id in told.map(|(id, _)| *id).collect::<Vec<u64>>() {
+        for id in fences_dc.map(|(id, _)| *id).collect::<Vec<u64>>() {
             let response = match failure {
                 None => Response::Done,
                 Some(text) => Response::Error(CoreError::FenceFailed { text: text.to_owned() }),
@@ -205,11 +208,13 @@ impl Clients {
             Request::Apply { base, force: false, .. } if is_adopted || (base.admin_epoch, base.epoch) == held);
         match response {
             Response::Error(error @ (CoreError::NotReady { .. } | CoreError::Uncertain { .. }))
-                if is_open && (pending.doubt.is_none() || matches!(error, CoreError::Uncertain { .. })) =>
+                if is_open
+                    && (pending.uncertain_error.is_none()
+                        || matches!(error, CoreError::Uncertain { .. })) =>
             {
                 cover!(LostChangeRetried);
                 cover!(AdoptedChangeRetried, is_adopted);
-                (pending.doubt, pending.sent_to) = (Some(error), None);
+                (pending.uncertain_error, pending.sent_to) = (Some(error), None);
                 self.send_to_dc(cx, id);
             }
             response => self.reply(cx, id, response),
@@ -218,8 +223,8 @@ impl Clients {
 
     fn reply(&mut self, cx: &mut Context, id: u64, response: Response) {
         let Some(pending) = self.pending.remove(&id) else { return };
-        let doubt = pending.doubt.filter(|_| matches!(response, Response::Error(_)));
-        cx.output(Output::Reply { id, response: doubt.map_or(response, Response::Error) });
+        let uncertain_error = pending.uncertain_error.filter(|_| matches!(response, Response::Error(_)));
+        cx.output(Output::Reply { id, response: uncertain_error.map_or(response, Response::Error) });
     }
 }
 

@@ -41,7 +41,7 @@ extends!(Reads, cluster: Cluster<'a>);
 
 #[derive(Debug)]
 pub(crate) enum Effect {
-    /// A request for the controller of this node, with what an earlier DC has prepared of it.
+    /// A request for this node's controller, with the configuration that an earlier DC prepared for it.
     Request(Origin, Request, Option<Stamp>),
     /// The DC was asked to let this node detach.
     DetachRequested,
@@ -66,13 +66,13 @@ impl Clients {
                 self.on_fencing_ended(cx, node, (event.state == FenceState::Failed).then_some(reason));
             }
             Entry::Prepare { stamp, origin, .. } => self.on_prepared(cx, *origin, stamp),
-            Entry::Dismiss { node } if *node == cx.me() => self.dismissed(cx),
+            Entry::Dismiss { node } if *node == cx.me() => self.on_dismissed(cx),
             _ => {}
         }
     }
 
-    /// The DC has stopped all resources here: announces the shutdown and exits.
-    fn dismissed(&mut self, cx: &mut Context) {
+    /// Announces the shutdown and exits, once the DC has stopped all resources here.
+    fn on_dismissed(&mut self, cx: &mut Context) {
         if !cx.local.is_leaving() && !cx.local.own_state().attributes.contains_key("shutdown") {
             return cx.emit(Effect::Stay);
         }

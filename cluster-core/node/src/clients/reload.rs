@@ -15,10 +15,10 @@ pub(super) struct Reload {
 }
 
 impl Clients {
-    /// A client wants this node's file, which the daemon has read, to be in force.
+    /// Handles a request to put this node's corosync.conf, which the daemon has read, in force.
     pub fn handle_reload(&mut self, cx: &mut Context, id: u64, corosync: CorosyncConf) {
-        let held = cx.config.corosync.version;
-        let newer = corosync.version > held;
+        let in_force = cx.config.corosync.version;
+        let newer = corosync.version > in_force;
         let refusal = if let Some(text) = cx.device_change_refusal(&corosync).filter(|_| newer) {
             cover!(DeviceChangeRefused);
             Some(CoreError::Refused { text: text.to_owned() })
@@ -30,7 +30,7 @@ impl Clients {
             Some(CoreError::NotReady { text: "no view is installed; try again".to_owned() })
         } else if !newer && corosync.text != cx.config.corosync.text {
             let text = format!(
-                "corosync.conf was changed, but its config_version {} is not greater than the {held} in force; \
+                "corosync.conf was changed, but its config_version {} is not greater than the {in_force} in force; \
                  'rhapsody cluster sync corosync' makes it the newest and sends it to all nodes",
                 corosync.version
             );
@@ -48,35 +48,37 @@ impl Clients {
     /// If the file removes a node, waits for that node to finish shutting down or to be fenced. The wait is short if
     /// the node is a member, or its fencing has already failed.
     fn submit_reload(&mut self, cx: &mut Context, id: u64, corosync: CorosyncConf) {
-        let stays = cx.blocked_removal(&corosync);
-        let soon = stays.as_ref().is_some_and(|stays| stays.runs || cx.fencer.has_failed(&stays.name));
-        let timeout = if soon { 2 * cx.token_ms() } else { TIMEOUT_MS };
+        let blocked = cx.blocked_removal(&corosync);
+        let is_wait_short =
+            blocked.as_ref().is_some_and(|blocked| blocked.runs || cx.fencer.has_failed(&blocked.name));
+        let timeout = if is_wait_short { 2 * cx.token_ms() } else { TIMEOUT_MS };
         let deadline = cx.now.mono_ms + timeout;
         self.reloads.insert(id, Reload { corosync: corosync.clone(), deadline });
-        if stays.is_none() {
+        if blocked.is_none() {
             cx.submit(Entry::CorosyncConf(Box::new(corosync)));
         }
     }
 
     /// Answers or resubmits the waiting reloads, after a view change or a fencing.
     pub fn retry_reloads(&mut self, cx: &mut Context) {
-        let held = cx.config.corosync.version;
-        for (id, asked) in std::mem::take(&mut self.reloads) {
-            if asked.corosync.version <= held {
+        let in_force = cx.config.corosync.version;
+        for (id, reload) in std::mem::take(&mut self.reloads) {
+            if reload.corosync.version <= in_force {
                 cx.output(Output::Reply { id, response: Response::Done });
             } else {
-                self.submit_reload(cx, id, asked.corosync);
+                self.submit_reload(cx, id, reload.corosync);
             }
         }
     }
 
     pub fn tick_reloads(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        for (&id, asked) in self.reloads.iter().filter(|(_, asked)| now >= asked.deadline) {
-            let stays = cx.blocked_removal(&asked.corosync);
-            let error = stays.map_or(CoreError::Timeout, |stays| CoreError::Refused { text: stays.why() });
+        for (&id, reload) in self.reloads.iter().filter(|(_, reload)| now >= reload.deadline) {
+            let blocked = cx.blocked_removal(&reload.corosync);
+            let error =
+                blocked.map_or(CoreError::Timeout, |blocked| CoreError::Refused { text: blocked.why() });
             cx.output(Output::Reply { id, response: Response::Error(error) });
         }
-        self.reloads.retain(|_, asked| now < asked.deadline);
+        self.reloads.retain(|_, reload| now < reload.deadline);
     }
 }

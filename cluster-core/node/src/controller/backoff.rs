@@ -1,19 +1,19 @@
 //! Delays an operation that has failed on the same node before.
 //!
-//! The scheduler may plan it again without end: a promotion, a first monitor, or a start with
+//! The scheduler may repeat it without end: a promotion, a first monitor, or a start with
 //! `start-failure-is-fatal=false`. Other nodes and other operations are not delayed.
 
 use crate::NodeId;
 use crate::replica::entry::Outcome;
 use std::collections::BTreeMap;
 
-/// It doubles with each failure in a row.
+/// The delay doubles with each consecutive failure.
 const DELAY_FIRST_MS: u64 = 100;
-/// Short, because a resource may have to reach its `migration-threshold` before it moves.
+/// The limit is short, because a resource may have to reach its `migration-threshold` before it moves.
 const DELAY_MAX_MS: u64 = 5_000;
 const FORGET_MS: u64 = 60_000;
 
-/// By node, resource and operation key.
+/// The delayed operations, by node, resource and operation key.
 #[derive(Default)]
 pub(super) struct Backoff(BTreeMap<(NodeId, String, String), Retry>);
 
@@ -54,30 +54,30 @@ mod tests {
     #[test]
     fn a_failed_notification_is_not_retried_and_blocks_nothing() {
         for status in [OpStatus::Done, OpStatus::Timeout, OpStatus::NotInstalled] {
-            let mut one = SingleNode::new(RESOURCES);
+            let mut single = SingleNode::new(RESOURCES);
             let promote = Action { inputs: vec![ActionId(1)], ..action(2, "promote", "a", "") };
-            one.plan(vec![action(1, "notify", "a", ""), promote]);
-            let notify = one.executes.pop().unwrap();
-            one.ended(notify.id, status, 1);
-            assert_eq!(one.ends(0).task, "promote");
-            assert!(one.asked.is_none());
+            single.run_transition(vec![action(1, "notify", "a", ""), promote]);
+            let notify = single.executing.pop().unwrap();
+            single.finish(notify.id, status, 1);
+            assert_eq!(single.finish_last(0).task, "promote");
+            assert!(single.schedule_request.is_none());
         }
     }
 
     #[test]
     fn only_the_failing_operation_waits_and_only_until_it_succeeds() {
-        let mut one = SingleNode::new(RESOURCES);
+        let mut single = SingleNode::new(RESOURCES);
         for _ in 0..8 {
-            one.plan(vec![action(1, "promote", "a", "")]);
-            one.pass(super::DELAY_MAX_MS);
-            one.ends(1);
+            single.run_transition(vec![action(1, "promote", "a", "")]);
+            single.advance(super::DELAY_MAX_MS);
+            single.finish_last(1);
         }
-        one.plan(vec![action(1, "promote", "a", ""), action(2, "start", "b", "")]);
-        assert_eq!(one.ends(0).resource.id, "b");
-        assert!(one.executes.is_empty());
-        one.pass(super::DELAY_MAX_MS);
-        one.ends(0);
-        one.plan(vec![action(1, "promote", "a", "")]);
-        assert_eq!(one.executes.len(), 1);
+        single.run_transition(vec![action(1, "promote", "a", ""), action(2, "start", "b", "")]);
+        assert_eq!(single.finish_last(0).resource.id, "b");
+        assert!(single.executing.is_empty());
+        single.advance(super::DELAY_MAX_MS);
+        single.finish_last(0);
+        single.run_transition(vec![action(1, "promote", "a", "")]);
+        assert_eq!(single.executing.len(), 1);
     }
 }

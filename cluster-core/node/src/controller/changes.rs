@@ -32,15 +32,15 @@ pub(super) enum Stage {
 }
 
 pub(crate) struct ChangeRequest {
-    /// `None`: the DC itself.
+    /// `None` for the DC's own changes.
     pub origin: Option<Origin>,
     pub patch: String,
-    /// `None`: applies to any version.
+    /// `None` if the patch applies to any version.
     pub base: Option<ConfigVersion>,
     pub force: bool,
     pub user: Option<String>,
-    /// What an earlier view prepared for it. If the current configuration descends from that, an empty change is made.
-    /// The disks then have the first change as of this view, and no other can win against it.
+    /// The configuration that an earlier view prepared for this request. If the current one descends from it, an empty
+    /// change is made. The disks then have the first change as of this view, and no other can win against it.
     pub made: Option<Stamp>,
 }
 
@@ -87,9 +87,9 @@ impl Controller {
         due.or(Some(race_until.max(cx.durability_deadline())).filter(|at| *at > cx.now.mono_ms))
     }
 
-    pub(super) fn queue_change(&mut self, cx: &mut Context, wanted: ChangeRequest) {
-        let origin = wanted.origin;
-        let refusal = if !cx.may_decide() && !cx.awaits_vote() && !wanted.force {
+    pub(super) fn queue_change(&mut self, cx: &mut Context, request: ChangeRequest) {
+        let origin = request.origin;
+        let refusal = if !cx.may_decide() && !cx.awaits_vote() && !request.force {
             Some(CoreError::NoQuorum)
         } else if self.changes.queue.len() >= QUEUE_MAX {
             Some(CoreError::NotReady { text: "too many changes are waiting; try again".to_owned() })
@@ -102,91 +102,94 @@ impl Controller {
             }
             return;
         }
-        if !cx.quorate() && wanted.force {
+        if !cx.quorate() && request.force {
             cx.event("a change without quorum was forced", EventData::ConfigForced {});
         }
-        self.changes.queue.push_back(wanted);
+        self.changes.queue.push_back(request);
         self.next_change(cx);
     }
 
     pub fn next_change(&mut self, cx: &mut Context) {
         // The loser of a fence race would bring the change back on its disk.
-        let is_asked = self.changes.queue.front().is_some_and(|wanted| wanted.origin.is_some());
+        let is_from_client = self.changes.queue.front().is_some_and(|request| request.origin.is_some());
         if self.worked_in_step
             || self.changes.preparing().is_some()
             || cx.awaits_vote()
             || cx.now.mono_ms < cx.durability_deadline()
-            || (is_asked && cx.now.mono_ms < cx.fence_race_until())
+            || (is_from_client && cx.now.mono_ms < cx.fence_race_until())
         {
             return;
         }
-        let Some(wanted) = self.changes.queue.pop_front() else { return };
+        let Some(request) = self.changes.queue.pop_front() else { return };
         self.worked_in_step = true;
-        let origin = wanted.origin;
-        if let (Err(error), Some(origin)) = (self.advance_change(cx, wanted), origin) {
+        let origin = request.origin;
+        if let (Err(error), Some(origin)) = (self.advance_change(cx, request), origin) {
             cx.answer(origin, Response::Error(error));
         }
     }
 
-    fn advance_change(&mut self, cx: &mut Context, wanted: ChangeRequest) -> Result<(), CoreError> {
+    fn advance_change(&mut self, cx: &mut Context, request: ChangeRequest) -> Result<(), CoreError> {
         let stage = std::mem::take(&mut self.changes.stage);
-        // It may have waited since an earlier view.
-        if !cx.may_decide() && !wanted.force {
+        // The change may have been queued in an earlier view, which had quorum.
+        if !cx.may_decide() && !request.force {
             return Err(CoreError::NoQuorum);
         }
-        let held = cx.replica.committed();
-        let now = ConfigVersion { admin_epoch: held.stamp.admin_epoch, epoch: held.stamp.epoch };
-        let is_made = wanted.made.as_ref().is_some_and(|stamp| held.lineage.has_gone_on_from(stamp));
-        if !is_made && wanted.base.is_some_and(|base| base != now) {
+        let current = cx.replica.committed();
+        let now = ConfigVersion { admin_epoch: current.stamp.admin_epoch, epoch: current.stamp.epoch };
+        let is_already_applied =
+            request.made.as_ref().is_some_and(|stamp| current.lineage.has_gone_on_from(stamp));
+        if !is_already_applied && request.base.is_some_and(|base| base != now) {
             return Err(CoreError::Stale { now });
         }
         let Some(view) = cx.view().map(|v| v.id) else {
             return Err(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
         };
-        if let Some(origin) = wanted.origin.filter(|_| wanted.patch.is_empty() && !cx.needs_empty_change()) {
+        if let Some(origin) = request.origin.filter(|_| request.patch.is_empty() && !cx.needs_empty_change())
+        {
             let refusal =
-                cx.fence_race_refusal(&held.cib).map(|text| Response::Error(CoreError::Refused { text }));
+                cx.fence_race_refusal(&current.cib).map(|text| Response::Error(CoreError::Refused { text }));
             cx.answer(origin, refusal.unwrap_or(Response::Done));
             return Ok(());
         }
         if let Some(view) = cx.view().filter(|_| cx.awaits_disks()) {
-            let owing: Vec<String> = cx.members_not_durable(view).into_iter().map(|id| cx.name(id)).collect();
-            let text = format!("the change cannot be stored on {}; check their disks", owing.join(", "));
+            let lagging: Vec<String> =
+                cx.members_not_durable(view).into_iter().map(|id| cx.name(id)).collect();
+            let text = format!("the change cannot be stored on {}; check their disks", lagging.join(", "));
             return Err(CoreError::NotDurable { text });
         }
         if let Stage::Validated(cib) = stage {
-            self.prepare_change(cx, &wanted, *cib, view);
+            self.prepare_change(cx, &request, *cib, view);
             return Ok(());
         }
-        let mut cib = held.cib.clone();
-        if !is_made && !wanted.patch.is_empty() {
-            if wanted.origin.is_some() {
+        let mut cib = current.cib.clone();
+        if !is_already_applied && !request.patch.is_empty() {
+            if request.origin.is_some() {
                 cx.list_first_nodes(&mut cib);
             }
-            patch::apply(&mut cib, &wanted.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
+            patch::apply(&mut cib, &request.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
         }
         cx.keep_members(&mut cib);
         cx.keep_have_watchdog(&mut cib);
-        if let Some(error) = cib.errors_since(&held.cib).first() {
+        if let Some(error) = cib.errors_since(&current.cib).first() {
             return Err(CoreError::Invalid { text: error.to_string() });
         }
         let refusal = cx
             .fence_race_refusal(&cib)
             .or_else(|| cx.node_removal_refusal(&cib))
-            .or_else(|| unsupported::unsafe_since(&cib, &held.cib).map(|setting| setting.to_string()))
+            .or_else(|| unsupported::unsafe_since(&cib, &current.cib).map(|setting| setting.to_string()))
             .or_else(|| cx.watchdog_refusal(&cib))
             .or_else(|| cx.adds_unread_sbd_device(&cib));
-        if let Some(text) = refusal.filter(|_| wanted.origin.is_some()) {
+        if let Some(text) = refusal.filter(|_| request.origin.is_some()) {
             return Err(CoreError::Refused { text });
         }
         self.changes.stage = Stage::Validated(Box::new(cib));
-        self.changes.queue.push_front(wanted);
+        self.changes.queue.push_front(request);
         Ok(())
     }
 
-    fn prepare_change(&mut self, cx: &mut Context, wanted: &ChangeRequest, mut cib: Cib, view: ViewId) {
-        cover!(EmptyChangeWritten, wanted.patch.is_empty());
-        cx.finish_cib(&mut cib, wanted.user.as_deref(), wanted.origin);
+    fn prepare_change(&mut self, cx: &mut Context, request: &ChangeRequest, mut cib: Cib, view: ViewId) {
+        cover!(EmptyChangeWritten, request.patch.is_empty());
+        cx.finish_cib(&mut cib, request.user.as_deref(), request.origin);
         let next = Configuration::new(cib, view, Some(&cx.replica.committed().lineage));
         let change = match patch::diff(cx.cib(), &next.cib) {
             Some(text) => Change::Patch(text),
@@ -195,16 +198,16 @@ impl Controller {
         let stamp = next.stamp.clone();
         // If the patch does not reproduce the result, the whole document is sent.
         let change = match &change {
-            Change::Patch(text) if !cx.makes_same(text, &stamp) => Change::Whole(next.cib.to_xml()),
+            Change::Patch(text) if !cx.patch_reproduces(text, &stamp) => Change::Whole(next.cib.to_xml()),
             _ => change,
         };
-        cx.emit(Effect::Prepared(Box::new(next), wanted.origin));
+        cx.emit(Effect::Prepared(Box::new(next), request.origin));
         let since = cx.now.mono_ms;
-        let force = wanted.force || !cx.quorate();
+        let force = request.force || !cx.quorate();
         self.changes.stage = Stage::Preparing(Preparing {
             stamp: stamp.clone(),
             view,
-            origin: wanted.origin,
+            origin: request.origin,
             stored: BTreeSet::new(),
             refused: BTreeSet::new(),
             since,
@@ -212,7 +215,7 @@ impl Controller {
             committed: false,
             recording_until: None,
         });
-        cx.sequence(Entry::Prepare { stamp, change, origin: wanted.origin });
+        cx.sequence(Entry::Prepare { stamp, change, origin: request.origin });
         if planted!(cx.config, AcknowledgesBeforeSync)
             && let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage)
         {
@@ -276,9 +279,11 @@ impl Reads<'_> {
             }
     }
 
-    /// An absent node may hold a prepared change that was never acknowledged, which would win when it returns. So even
-    /// a request that changes nothing is written, once in a view. Nodes that may have missed an acknowledged change do
-    /// not do this, because their write would override it.
+    /// Whether a request that changes nothing must still be written, once in a view.
+    ///
+    /// An absent node may hold a prepared change that was never acknowledged, which would otherwise win when it
+    /// returns. Nodes that may have missed an acknowledged change do not do this, because their write would override
+    /// it.
     fn needs_empty_change(&self) -> bool {
         let Some(view) = self.view().filter(|_| self.quorate()) else { return false };
         if view.needs_vote() {
@@ -294,7 +299,7 @@ impl Reads<'_> {
             && self.replica.committed().stamp.made_in != view.id
     }
 
-    fn makes_same(&self, text: &str, stamp: &Stamp) -> bool {
+    fn patch_reproduces(&self, text: &str, stamp: &Stamp) -> bool {
         let mut cib = self.cib().clone();
         if patch::apply(&mut cib, text).is_err() {
             return false;
@@ -303,9 +308,11 @@ impl Reads<'_> {
         crate::replica::config::digest(&cib) == stamp.digest
     }
 
-    /// Absent nodes may hold an unacknowledged change that the only member that knew of it has lost in a power cut. Such a node skips
-    /// its reserved view numbers, and skipping as many epochs keeps the two changes from sharing a version. Not where
-    /// the higher version wins a merge.
+    /// How many epochs the next change skips.
+    ///
+    /// Absent nodes may hold an unacknowledged change that this partition has forgotten in a power cut. A node skips
+    /// its reserved view numbers after a power cut, and skipping as many epochs keeps the two changes from sharing a
+    /// version. None are skipped where the higher version wins a merge.
     fn epochs_to_skip(&self) -> u64 {
         let nodes = self.config.corosync.nodes.len();
         let view = self.view().filter(|view| view.members.len() < nodes && view.witness.is_none());

@@ -14,17 +14,18 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct Cleanup {
     /// `None`: all resources.
     pub resource: Option<String>,
-    /// Only what is named, and not the group or clone that it is a part of.
+    /// Selects only the named resource, and not the group or clone that contains it.
     pub strict: bool,
     pub node: Option<String>,
-    /// As in the name of a fail count: `monitor_10000`.
+    /// The operation, as it appears in the name of a fail count: `monitor_10000`.
     pub operation: Option<String>,
     /// A refresh, which also erases histories without failures.
     pub all: bool,
 }
 
 impl Context<'_> {
-    /// The scheduler then probes before it starts anything. Where a history has to be kept, its node probes by itself.
+    /// Erases the histories of stopped resources whose maintenance has ended, so that the scheduler probes before it
+    /// starts anything. Where a history has to be kept, its node probes by itself.
     pub(super) fn probe_after_maintenance(&mut self) {
         for (node, id, history) in self.unverified_after_maintenance() {
             if history.is_dispensable() {
@@ -33,8 +34,8 @@ impl Context<'_> {
         }
     }
 
-    pub(super) fn clean(&mut self, origin: Origin, wanted: Cleanup) {
-        let only = match &wanted.node {
+    pub(super) fn clean(&mut self, origin: Origin, request: Cleanup) {
+        let only = match &request.node {
             Some(name) => match self.id_of(name) {
                 Some(id) => Some(id),
                 None => {
@@ -46,21 +47,21 @@ impl Context<'_> {
         };
         // Only the history shows what may still run on an absent node. Without it, the cluster would start a second
         // copy and not fence.
-        let mut here: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
+        let mut online: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
         // A dismissed node stays a member until the next view.
         let stays = |state: &NodeState| !state.detached && state.expected;
         cover!(
             RefreshSkipsDismissedNode,
-            here.iter().any(|id| self.state_of(*id).is_some_and(|s| !s.expected))
+            online.iter().any(|id| self.state_of(*id).is_some_and(|s| !s.expected))
         );
-        here.retain(|id| self.state_of(*id).is_none_or(stays));
+        online.retain(|id| self.state_of(*id).is_none_or(stays));
         // The exception is a refresh that releases a shutdown lock.
         let is_locked = |id: &NodeId| {
             let state = self.state_of(*id).filter(|state| !state.expected && !state.detached);
             let mut locks = state.iter().flat_map(|state| state.resources.values());
-            wanted.all && wanted.resource.is_some() && locks.any(|history| history.shutdown_lock.is_some())
+            request.all && request.resource.is_some() && locks.any(|history| history.shutdown_lock.is_some())
         };
-        if let Some(id) = only.filter(|id| !here.contains(id) && !is_locked(id)) {
+        if let Some(id) = only.filter(|id| !online.contains(id) && !is_locked(id)) {
             let text = format!(
                 "{} is not online, and what may still run there must not be forgotten; try again when it is back",
                 self.name(id)
@@ -68,15 +69,18 @@ impl Context<'_> {
             self.answer(origin, Response::Error(CoreError::Refused { text }));
             return;
         }
-        let is_selected = |id: &NodeId| only.map_or_else(|| here.contains(id), |only| only == *id);
-        let selection = wanted.resource.as_ref().map(|name| {
-            Selection::of(self.cib(), name, wanted.strict).unwrap_or_else(|| Selection::removed(name))
+        let is_selected = |id: &NodeId| only.map_or_else(|| online.contains(id), |only| only == *id);
+        let selection = request.resource.as_ref().map(|name| {
+            Selection::of(self.cib(), name, request.strict).unwrap_or_else(|| Selection::removed(name))
         });
-        let takes = |rsc: &str| selection.as_ref().is_none_or(|selection| selection.takes(rsc));
+        let selects = |rsc: &str| selection.as_ref().is_none_or(|selection| selection.matches_history(rsc));
         let nodes = &self.status().nodes;
-        if let (Some(selection), Some(name)) = (&selection, &wanted.resource)
+        if let (Some(selection), Some(name)) = (&selection, &request.resource)
             && !selection.configured
-            && !nodes.values().flat_map(|state| state.resources.keys()).any(|rsc| selection.takes(rsc))
+            && !nodes
+                .values()
+                .flat_map(|state| state.resources.keys())
+                .any(|rsc| selection.matches_history(rsc))
         {
             let resource = name.clone();
             self.answer(origin, Response::Error(CoreError::UnknownResource { resource }));
@@ -85,13 +89,14 @@ impl Context<'_> {
         // To rename a running resource, the user refreshes its old name in maintenance mode, which releases it.
         let cib = self.cib();
         let in_maintenance = self.options().maintenance_mode();
-        let lets_go =
-            wanted.all && in_maintenance && selection.as_ref().is_some_and(|selection| !selection.configured);
-        let has_it = |state: &NodeState| {
-            state.resources.iter().any(|(rsc, history)| takes(rsc) && history.shows_active())
+        let releases = request.all
+            && in_maintenance
+            && selection.as_ref().is_some_and(|selection| !selection.configured);
+        let runs_selected = |state: &NodeState| {
+            state.resources.iter().any(|(rsc, history)| selects(rsc) && history.shows_active())
         };
-        let mut absent = nodes.iter().filter(|(id, _)| only.is_none() && !here.contains(id));
-        if let Some((id, _)) = absent.find(|(_, state)| lets_go && has_it(state)) {
+        let mut absent = nodes.iter().filter(|(id, _)| only.is_none() && !online.contains(id));
+        if let Some((id, _)) = absent.find(|(_, state)| releases && runs_selected(state)) {
             let text = format!(
                 "it runs on {}, which is not online and would stop it; try again when that is back",
                 self.name(*id)
@@ -99,13 +104,13 @@ impl Context<'_> {
             return self.answer(origin, Response::Error(CoreError::Refused { text }));
         }
         // A deleted, active resource keeps its history unless it was renamed, so that the user can still name it.
-        let is_left = |rsc: &str, history: &History| {
+        let is_orphan = |rsc: &str, history: &History| {
             in_maintenance && selection.is_none() && history.shows_active() && !is_configured(cib, rsc)
         };
-        let operation = wanted.operation.as_deref();
+        let operation = request.operation.as_deref();
         let mut forget = Vec::new();
         for (id, state) in nodes.iter().filter(|(id, _)| is_selected(id)) {
-            for (rsc, history) in state.resources.iter().filter(|(rsc, _)| takes(rsc)) {
+            for (rsc, history) in state.resources.iter().filter(|(rsc, _)| selects(rsc)) {
                 let failed = history.ops.values().any(|op| {
                     let this = operation.is_none_or(|o| o == format!("{}_{}", op.task, op.interval_ms));
                     this && op.has_failed()
@@ -117,24 +122,26 @@ impl Context<'_> {
                     RefreshSparesMigrationTarget,
                     self.is_migrating_to(*id, rsc, |source| !is_selected(&source))
                 );
-                let is_safe = here.contains(id) || history.shutdown_lock.is_some();
-                let is_left = is_left(rsc, history);
-                let is_renamed = wanted.all && is_left && is_found_by_another_name(cib, state, history);
-                if (failed || is_renamed || (wanted.all && !is_left))
+                let is_safe = online.contains(id) || history.shutdown_lock.is_some();
+                let is_orphan = is_orphan(rsc, history);
+                let is_renamed = request.all && is_orphan && is_found_by_another_name(cib, state, history);
+                if (failed || is_renamed || (request.all && !is_orphan))
                     && is_safe
                     && !self.is_migrating_to(*id, rsc, |source| !is_selected(&source))
                 {
-                    forget.push((*id, rsc.clone(), lets_go || is_renamed));
+                    forget.push((*id, rsc.clone(), releases || is_renamed));
                 }
             }
         }
-        // Fail counts may bear the name without the number of the instance.
-        let one = selection.is_some_and(|selection| !selection.instances.is_empty());
-        for (node, rsc, lets_go) in forget {
-            for entry in self.clear_failures(node, if one { &rsc } else { base(&rsc) }, operation) {
+        // The names of fail counts may lack the instance number.
+        let is_single_instance = selection.is_some_and(|selection| !selection.instances.is_empty());
+        for (node, rsc, releases) in forget {
+            for entry in
+                self.clear_failures(node, if is_single_instance { &rsc } else { base(&rsc) }, operation)
+            {
                 self.sequence(entry);
             }
-            if lets_go {
+            if releases {
                 let (resource, slot) = (rsc.clone(), Some(started::SLOT.to_owned()));
                 self.sequence(Entry::Forget { node, resource, slot, transition_key: None });
             }

@@ -43,39 +43,39 @@ impl Controller {
     /// Commits if enough disks have the change, and rolls back if that can no longer happen.
     pub(super) fn decide_change(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let asked = self.changes.preparing().and_then(|p| p.origin);
-        cover!(ChangeAwaitsRace, asked.is_some() && now < cx.fence_race_until());
-        if (asked.is_some() && now < cx.fence_race_until()) || !cx.counts_by_the_view() {
+        let requester = self.changes.preparing().and_then(|p| p.origin);
+        cover!(ChangeAwaitsRace, requester.is_some() && now < cx.fence_race_until());
+        if (requester.is_some() && now < cx.fence_race_until()) || !cx.counts_by_the_view() {
             return;
         }
         let Some(view) = cx.view() else { return };
-        let pair = cx.has_both_nodes();
+        let is_two_node = cx.has_both_nodes();
         let votes = crate::quorum::votes(&cx.config);
         let sum = |nodes: &BTreeSet<NodeId>| -> u32 { nodes.iter().filter_map(|n| votes.get(n)).sum() };
         let Some(p) = self.changes.preparing() else { return };
         let late = now >= cx.slow_disks_at(p);
-        // Disks that are still worth waiting for.
+        // The members whose disks are still awaited.
         let awaited: BTreeSet<NodeId> = view
             .ids()
             .into_iter()
             .filter(|n| !p.stored.contains(n) && !p.refused.contains(n))
-            .filter(|n| pair || !view.cannot_persist.contains(n))
+            .filter(|n| is_two_node || !view.cannot_persist.contains(n))
             .collect();
         let majority = view.quorum.expected / 2 + 1;
         let present = sum(&view.ids());
-        // A quorum of votes; in a two-node cluster, both nodes while both disks work.
-        let wanted = if pair { present } else { majority.max(view.quorum.quorum).min(present) };
-        let mine = p.stored.contains(&view.dc);
-        let enough = sum(&p.stored) >= wanted && mine;
-        let all_that_can = awaited.is_empty() || late;
+        // The change needs a quorum of votes. In a two-node cluster it needs both nodes, as long as both disks work.
+        let wanted = if is_two_node { present } else { majority.max(view.quorum.quorum).min(present) };
+        let dc_has_stored = p.stored.contains(&view.dc);
+        let enough = sum(&p.stored) >= wanted && dc_has_stored;
+        let is_wait_over = awaited.is_empty() || late;
         let least = if p.force { 1 } else { view.quorum.quorum };
         // A DC whose own disk fails rolls the change back before it hands over.
-        let hopeless = p.refused.contains(&view.dc)
-            || (all_that_can && sum(&(&view.ids() - &p.refused)) + cx.device_votes() < least);
+        let has_failed = p.refused.contains(&view.dc)
+            || (is_wait_over && sum(&(&view.ids() - &p.refused)) + cx.device_votes() < least);
         let disks = sum(&p.stored);
         if enough
             || p.recording_until.is_some()
-            || (all_that_can && mine && disks + cx.device_votes() >= least)
+            || (is_wait_over && dc_has_stored && disks + cx.device_votes() >= least)
         {
             let needs_witness = view.witness.is_some() && view.quorum.quorate && disks < view.quorum.quorum;
             let Some(is_safe) = (if needs_witness { self.record_change(cx) } else { Some(true) }) else {
@@ -96,7 +96,7 @@ impl Controller {
                 }
             }
             cx.emit(Effect::ChangeDecided);
-        } else if hopeless || (late && now >= p.since + STALL_MS) {
+        } else if has_failed || (late && now >= p.since + STALL_MS) {
             let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage) else { return };
             if !p.committed {
                 cx.emit(Effect::RolledBack(p.stamp.clone()));
@@ -112,14 +112,14 @@ impl Controller {
                 cx.sequence(Entry::Withdraw { stamp: p.stamp.clone() });
             }
             let is_disk = !p.refused.is_empty() || !view.cannot_persist.is_empty();
-            let look =
+            let hint =
                 if is_disk { "check their disks" } else { "they do not answer: is this node cut off?" };
-            let where_not = format!("not on disk on {}; {look}", refused.join(", "));
+            let missing_on = format!("not on disk on {}; {hint}", refused.join(", "));
             // A change that a view has adopted cannot be rolled back.
             let error = if p.committed {
-                CoreError::NotReady { text: format!("the change is in force, but {where_not}") }
+                CoreError::NotReady { text: format!("the change is in force, but {missing_on}") }
             } else {
-                CoreError::NotDurable { text: format!("the change is {where_not}") }
+                CoreError::NotDurable { text: format!("the change is {missing_on}") }
             };
             if let Some(origin) = p.origin {
                 cx.answer(origin, Response::Error(error));
@@ -128,8 +128,8 @@ impl Controller {
         }
     }
 
-    /// Nodes without the change could form a quorum with the witness, so it has to know. Returns `None` while it may
-    /// still confirm, and then whether the change can be acknowledged.
+    /// Records the change at the witness, because nodes without it could form a quorum with the witness's vote. Returns
+    /// `None` while the confirmation is awaited, and then whether the change can be acknowledged.
     fn record_change(&mut self, cx: &mut Context) -> Option<bool> {
         let Stage::Preparing(p) = &mut self.changes.stage else { return None };
         let cannot_record = cx.witness().grant().is_some_and(|grant| grant.views.is_none());
@@ -145,7 +145,7 @@ impl Controller {
 
     /// Continues with a change that an earlier view prepared, if the new view has adopted it.
     pub(super) fn resume_change(&mut self, cx: &mut Context, installed: &ViewInstalled) {
-        let held = cx.replica.committed().stamp.clone();
+        let in_force = cx.replica.committed().stamp.clone();
         let now = cx.now.mono_ms;
         let (view, quorate) = (cx.view_id().unwrap_or_default(), cx.quorate());
         // Between two votes, a quorate view may have existed that no member knows.
@@ -155,7 +155,7 @@ impl Controller {
             let is_same_vote = !needs_vote || p.view.counter >= votes_from;
             // In a quorate view between the two another change may have been prepared, and would win.
             let is_next = installed.follows <= std::mem::replace(&mut p.view, view);
-            if p.stamp == held && is_next && is_same_vote && (quorate || p.force) {
+            if p.stamp == in_force && is_next && is_same_vote && (quorate || p.force) {
                 p.committed = true;
                 p.stored.clone_from(&installed.stored);
                 if planted!(cx.config, ForgetsStoredCopies) {

@@ -55,65 +55,65 @@ mod tests {
     use crate::testing::SingleNode;
     use rhapsody_protocol::{Request, Response};
 
-    fn set(one: &mut SingleNode, value: Option<&str>, dampen_ms: Option<u64>) {
+    fn set(single: &mut SingleNode, value: Option<&str>, dampen_ms: Option<u64>) {
         let (name, value) = ("pingd".to_owned(), value.map(str::to_owned));
-        one.give(Input::Request {
+        single.handle(Input::Request {
             id: 1,
             request: Request::SetAttribute { node: None, name, value, dampen_ms },
         });
     }
 
-    /// What the CIB has, and what `attrd_updater --query` says.
-    fn known(one: &mut SingleNode) -> String {
-        let cib = one.node.cib();
+    /// Returns `VALUE IN THE CIB/VALUE THAT attrd_updater --query REPORTS`.
+    fn values_of(single: &mut SingleNode) -> String {
+        let cib = single.node.cib();
         let pairs =
             cib.descendants(cib.root()).filter(|e| cib.attr(*e, "name").is_some_and(|n| n.contains("pingd")));
         let written: String = pairs.filter_map(|e| cib.attr(e, "value")).collect();
-        one.give(Input::Request {
+        single.handle(Input::Request {
             id: 2,
             request: Request::GetAttribute { name: "pingd".to_owned(), node: None },
         });
-        let Some(Response::Attributes { values }) = one.replies.pop() else { panic!("no answer") };
+        let Some(Response::Attributes { values }) = single.replies.pop() else { panic!("no answer") };
         format!("{written}/{}", values.into_iter().filter_map(|v| v.value).collect::<String>())
     }
 
     #[test]
     fn a_value_that_does_not_last_never_gets_into_the_cib() {
-        let mut one = SingleNode::new("");
-        set(&mut one, Some("1"), None);
-        one.asked = None;
-        set(&mut one, Some("0"), Some(5000));
-        one.pass(4000);
-        assert_eq!(known(&mut one), "1/0");
-        set(&mut one, Some("1"), Some(5000));
-        one.pass(6000);
-        assert_eq!(known(&mut one), "1/1");
-        assert!(one.asked.is_none(), "nothing is planned");
+        let mut single = SingleNode::new("");
+        set(&mut single, Some("1"), None);
+        single.schedule_request = None;
+        set(&mut single, Some("0"), Some(5000));
+        single.advance(4000);
+        assert_eq!(values_of(&mut single), "1/0");
+        set(&mut single, Some("1"), Some(5000));
+        single.advance(6000);
+        assert_eq!(values_of(&mut single), "1/1");
+        assert!(single.schedule_request.is_none(), "the scheduler is not called");
     }
 
     #[test]
     fn dampened_value_survives_a_crash() {
-        let mut one = SingleNode::new("");
+        let mut single = SingleNode::new("");
         for value in [Some("0"), None] {
-            set(&mut one, value, Some(5000));
-            one = one.crash(&[]);
-            one.pass(3000);
-            // The same again does not begin the time again.
-            set(&mut one, value, Some(5000));
-            assert_eq!(known(&mut one), if value.is_some() { "/0" } else { "0/" });
-            one.pass(2000);
-            assert_eq!(known(&mut one), if value.is_some() { "0/0" } else { "/" });
+            set(&mut single, value, Some(5000));
+            single = single.crash(&[]);
+            single.advance(3000);
+            // Setting the same value again does not restart the timer.
+            set(&mut single, value, Some(5000));
+            assert_eq!(values_of(&mut single), if value.is_some() { "/0" } else { "0/" });
+            single.advance(2000);
+            assert_eq!(values_of(&mut single), if value.is_some() { "0/0" } else { "/" });
         }
     }
 
     #[test]
-    fn a_private_one_stays_out_of_it() {
-        let mut one = SingleNode::new("");
-        set(&mut one, Some("1"), Some(PRIVATE));
-        set(&mut one, Some("2"), None);
-        one.pass(60_000);
-        assert_eq!(known(&mut one), "/2");
-        set(&mut one, None, None);
-        assert_eq!(known(&mut one), "/");
+    fn a_private_attribute_never_reaches_the_cib() {
+        let mut single = SingleNode::new("");
+        set(&mut single, Some("1"), Some(PRIVATE));
+        set(&mut single, Some("2"), None);
+        single.advance(60_000);
+        assert_eq!(values_of(&mut single), "/2");
+        set(&mut single, None, None);
+        assert_eq!(values_of(&mut single), "/");
     }
 }

@@ -23,14 +23,14 @@ impl Controller {
         cx.sequence(Entry::Away { node, incarnation, detached: true });
     }
 
-    /// The transition is current, and has no operation in flight and no probe or stop waiting on the node.
+    /// Whether the transition is current, and the node has no operation in flight and no probe or stop waiting.
     fn is_fully_known(&self, cx: &Reads, node: NodeId) -> bool {
-        let finds_out = |action: &Action| {
+        let determines_state = |action: &Action| {
             (action.is_probe() || matches!(Task::of(action), Task::MigrateFrom | Task::Stop))
                 && cx.action_node(action) == Some(node)
         };
         let is_planned = match self.phase.runner() {
-            Some(runner) => runner.aborted.is_none() && !runner.waiting().any(finds_out),
+            Some(runner) => runner.aborted.is_none() && !runner.waiting().any(determines_state),
             None => self.term.dirty_since.is_none() && matches!(self.phase, Phase::Idle),
         };
         is_planned && cx.log.is_applied() && !self.is_busy(cx, node)

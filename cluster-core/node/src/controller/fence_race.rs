@@ -15,14 +15,14 @@ impl Reads<'_> {
     fn open_race(&self) -> Option<String> {
         let name = self.name(self.lost_peer().filter(|peer| self.quorum_memory().met.contains(peer))?);
         let in_maintenance = self.options().maintenance_mode();
-        let way = if in_maintenance {
+        let remedy = if in_maintenance {
             "End maintenance-mode, in which no node is fenced"
         } else {
             "Repair the fencing"
         };
         Some(format!(
             "{name} is lost and not fenced: it may be taking changes too, and those of one of the two would be \
-             lost. {way} (changes of that are taken), or if it is down for certain say so with \
+             lost. {remedy} (changes of that are taken), or if it is down for certain say so with \
              'rhapsody stonith confirm {name}'"
         ))
     }
@@ -38,7 +38,7 @@ impl Reads<'_> {
     }
 }
 
-/// All that a configuration says about fencing: devices, where they may be used, levels and options.
+/// The configuration's fencing settings: devices, their constraints, levels and cluster properties.
 fn fencing_of(cib: &Cib) -> Vec<String> {
     let all = || cib.descendants(cib.root());
     let is_device = |e| cib.attr(devices::kind(cib, e), "class") == Some("stonith");

@@ -25,8 +25,8 @@ pub(super) const MESSAGES_PER_STEP: usize = 256;
 
 impl Controller {
     pub(super) fn fire_ready(&mut self, cx: &mut Context) {
-        self.runner_do(|r| r.resume(cx.now.mono_ms));
-        // Each confirmation may free others; a graph is finite.
+        self.with_runner(|r| r.resume(cx.now.mono_ms));
+        // Each confirmed action may make others ready. The graph is finite, so the bound is only a safeguard.
         for _ in 0..100_000 {
             if !cx.may_act() || cx.is_message_budget_spent() {
                 return;
@@ -49,13 +49,13 @@ impl Controller {
         }
     }
 
-    fn runner_do(&mut self, what: impl FnOnce(&mut Runner)) {
+    fn with_runner(&mut self, what: impl FnOnce(&mut Runner)) {
         if let Some(runner) = self.phase.runner_mut() {
             what(runner);
         }
     }
 
-    /// Fires one action; false if it has to wait for a time.
+    /// Initiates one action. Returns false if it has to wait.
     fn fire(&mut self, cx: &mut Context, action: &Action) -> bool {
         let id = action.id;
         let node = cx.action_node(action);
@@ -65,7 +65,7 @@ impl Controller {
                 if node.is_some_and(|node| self.is_busy(cx, node)) || self.others_are_busy(cx) {
                     return false;
                 }
-                self.runner_do(|r| r.confirm(id));
+                self.with_runner(|r| r.confirm(id));
                 if let Some(node) = node {
                     let text = format!("{} may leave", cx.name(node));
                     cx.event(text, EventData::Shutdown { node: cx.name(node) });
@@ -73,7 +73,7 @@ impl Controller {
                 }
             }
             (_, Task::ClearFailcount) => {
-                self.runner_do(|r| r.confirm(id));
+                self.with_runner(|r| r.confirm(id));
                 if let (Some(node), Some(resource)) = (node, &action.resource) {
                     for entry in cx.clear_failures(node, &resource.id, None) {
                         cx.emit(Effect::SequencePlanned(entry));
@@ -94,7 +94,7 @@ impl Controller {
                 }
             }
             (_, Task::LrmDelete | Task::Delete) => {
-                self.runner_do(|r| r.confirm(id));
+                self.with_runner(|r| r.confirm(id));
                 if let (Some(node), Some(resource)) = (node, &action.resource) {
                     let resource = resource.id.clone();
                     cx.emit(Effect::SequencePlanned(Entry::Forget {
@@ -123,12 +123,14 @@ impl Controller {
                     let is_urgent = !cx.may_decide() && matches!(Task::of(action), Task::Stop | Task::Demote);
                     let retry_at = self.term.backoff.retry_at(node, &resource.id, &action.key);
                     match retry_at.max(cx.full_wait_for(action)) {
-                        Some(at) if cx.now.mono_ms < at && !is_urgent => self.runner_do(|r| r.defer(id, at)),
+                        Some(at) if cx.now.mono_ms < at && !is_urgent => {
+                            self.with_runner(|r| r.defer(id, at))
+                        }
                         _ => self.fire_operation(cx, action, node),
                     }
                 }
                 _ => {
-                    self.runner_do(|r| r.fail(id));
+                    self.with_runner(|r| r.fail(id));
                     self.abort_transition(cx, &format!("no member can perform {}", action.key));
                 }
             },
@@ -138,13 +140,13 @@ impl Controller {
                     format!("{} is not known here", Task::of(action)),
                     EventData::UnknownAction { key: action.key.to_string() },
                 );
-                self.runner_do(|r| r.fail(id));
+                self.with_runner(|r| r.fail(id));
             }
         }
         true
     }
 
-    /// Whether the resource is to start on a node that is being fenced. It stays put until that is decided.
+    /// Whether the resource is to start on a node that is being fenced. It is not moved until that fencing has ended.
     fn moves_to_fencing_target(&self, cx: &Reads, resource: &str) -> bool {
         let waiting = || self.phase.runner().into_iter().flat_map(|runner| runner.waiting());
         cx.fencer.members_being_fenced(cx).any(|node| {
@@ -200,7 +202,7 @@ impl Controller {
         let now = cx.now.mono_ms;
         if cx.state_of(node).is_some_and(|state| state.detached) {
             // Nothing runs on a detached node; the action can only be the cancellation of a monitor.
-            self.runner_do(|r| r.confirm(id));
+            self.with_runner(|r| r.confirm(id));
             return;
         }
         let watched = action
@@ -210,7 +212,7 @@ impl Controller {
         if watched.is_some_and(|resource| cx.is_between_halves(node, &resource.id)) {
             cover!(MonitorSkippedDuringMigration);
             // A monitor in the middle of a migration would report a failure on both nodes.
-            self.runner_do(|r| r.confirm(id));
+            self.with_runner(|r| r.confirm(id));
             return;
         }
         let incarnation = cx.view().and_then(|v| v.members.get(&node).copied());
@@ -218,7 +220,7 @@ impl Controller {
         let Some(mut intent) =
             incarnation.and_then(|incarnation| Intent::of(cx, number, action, node, incarnation))
         else {
-            self.runner_do(|r| r.fail(id));
+            self.with_runner(|r| r.fail(id));
             self.abort_transition(cx, &format!("{} is not a member", cx.name(node)));
             return;
         };
@@ -227,11 +229,11 @@ impl Controller {
             && matches!(&self.phase, Phase::Running { frozen, .. } if frozen.contains(&intent.resource.id))
         {
             cover!(FrozenStartRefused);
-            self.runner_do(|r| r.fail(id));
+            self.with_runner(|r| r.fail(id));
             return;
         }
         let op_key = (node, op_key(&Task::of(action), &action.key));
-        // The scheduler names no operation where none is configured.
+        // The scheduler sets no `name` for an operation that is not configured, as for a deleted resource.
         if Task::of(action) == Task::Stop && action.meta("name").is_none() {
             intent.timeout_ms =
                 intent.timeout_ms.max(cx.replica.deleted().stop_timeout_ms(&intent.resource.id));
@@ -243,11 +245,11 @@ impl Controller {
             task: intent.task.clone(),
             adopted: false,
         };
-        self.runner_do(|r| r.mark_in_flight(id));
+        self.with_runner(|r| r.mark_in_flight(id));
         // An aborted transition or an earlier DC has started the same operation; its result is used.
         if self.term.in_flight.contains_key(&op_key) {
             if Task::of(action).is_reload() {
-                // It may have older parameters, which the scheduler will see.
+                // The running reload may have older parameters, which the scheduler will then notice.
                 self.schedule_again(cx);
             }
             return;
@@ -261,9 +263,9 @@ impl Controller {
         {
             return false;
         }
-        self.runner_do(|r| r.mark_in_flight(action.id));
+        self.with_runner(|r| r.mark_in_flight(action.id));
         if planted!(cx.config, StartsBeforeFenced) {
-            self.runner_do(|r| r.confirm(action.id));
+            self.with_runner(|r| r.confirm(action.id));
         }
         cx.emit(Effect::Fence(Box::new(action.clone())));
         true
@@ -283,7 +285,7 @@ impl Context<'_> {
 }
 
 impl Reads<'_> {
-    /// Such a member is not in the next view, which gets a new transition.
+    /// Whether a member is fenced or dismissed. It will not be in the next view, which gets a new transition.
     fn is_fenced_or_dismissed(&self, node: NodeId) -> bool {
         let Some(incarnation) = self.view().and_then(|view| view.members.get(&node)) else { return false };
         let is_over = self.fencer.has_fenced(node, *incarnation);
@@ -300,8 +302,8 @@ impl Reads<'_> {
 }
 
 impl Reads<'_> {
-    /// Only a fencing shows that the power check was right. A resource that does not wait for one is activated no sooner
-    /// than without the check.
+    /// The earliest time for an action that the power check would otherwise bring forward. Only a fencing shows that
+    /// the check was right, so a resource that does not require fencing is activated no sooner than without it.
     fn full_wait_for(&self, action: &Action) -> Option<u64> {
         let is_unclean =
             |node: &&NodeId| self.state_of(**node).is_some_and(|s| s.expected && !s.member && !s.fenced);

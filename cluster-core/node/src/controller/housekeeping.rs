@@ -7,12 +7,12 @@ use crate::coverage::cover;
 use crate::{Cib, NodeId};
 use rhapsody_cib::{Element, ids, nvpair, patch};
 
-/// A change may be refused, as by full disks.
+/// The retry interval, since the change may be refused, for example by full disks.
 const RETRY_MS: u64 = 5_000;
 
 impl Reads<'_> {
-    /// The bans of `move` commands whose node is gone. They would otherwise stay forever.
-    fn left_by_commands(&self) -> Vec<Element> {
+    /// The temporary bans of `move` commands that ran on a node which is gone. They would otherwise stay forever.
+    fn orphaned_bans(&self) -> Vec<Element> {
         let cib = self.cib();
         let gone = || self.config.corosync.nodes.iter().filter(|peer| !self.is_member(peer.id));
         let is_gone = |by: &str| gone().any(|peer| ids::sanitized_part(&peer.name) == by);
@@ -28,7 +28,8 @@ impl Reads<'_> {
         }
     }
 
-    /// A new cluster lists its nodes only when it has quorum. Clients see them earlier, and their changes build on that.
+    /// Lists all nodes in a new cluster's CIB. The DC adds them only when it has quorum, but clients see them earlier,
+    /// and their changes build on that.
     pub(crate) fn list_first_nodes(&self, cib: &mut Cib) {
         if is_without_nodes(cib) {
             self.list(cib, |_| true);
@@ -67,7 +68,8 @@ impl Reads<'_> {
         }
     }
 
-    /// An added node is listed only when it joins, because the scheduler fences a listed node that was never seen.
+    /// Adds missing nodes and properties. An added node is listed only when it joins, because the scheduler fences a
+    /// listed node that was never seen.
     pub fn complete(&self, cib: &mut Cib) {
         let is_new = is_without_nodes(cib);
         self.list(cib, |id| is_new || self.is_member(id));
@@ -80,21 +82,21 @@ impl Reads<'_> {
             cib.set_attr(e, "id", "cib-bootstrap-options");
             e
         });
-        let here = self.view().map_or(0, |view| view.members.len());
-        let all = here == self.config.corosync.nodes.len();
+        let member_count = self.view().map_or(0, |view| view.members.len());
+        let all = member_count == self.config.corosync.nodes.len();
         let watchdog = if self.has_watchdog() { "true" } else { "false" };
         let name = self.config.cluster_name.as_str();
         for (key, value) in [
             ("have-watchdog", watchdog),
             ("dc-version", self.config.version.as_str()),
             ("cluster-infrastructure", "corosync"),
-            // Also after 'cluster rename'.
+            // The name is also updated after `cluster rename`.
             ("cluster-name", name),
         ] {
-            let there = nvpair::get(cib, set, key).map(str::to_owned);
+            let current = nvpair::get(cib, set, key).map(str::to_owned);
             // A partial cluster changes as little as possible, since its version would win over that of the others.
-            let may = all || there.is_none();
-            if there.as_deref() != Some(value) && !value.is_empty() && may {
+            let may_change = all || current.is_none();
+            if current.as_deref() != Some(value) && !value.is_empty() && may_change {
                 nvpair::set(cib, set, key, value);
             }
         }
@@ -107,7 +109,8 @@ fn is_without_nodes(cib: &Cib) -> bool {
 }
 
 impl Controller {
-    /// In a quorate view: adds what is missing, as an ordinary change, until it is there.
+    /// In a quorate view, submits the missing nodes and properties as an ordinary change, and retries until the CIB has
+    /// them.
     pub(super) fn housekeeping(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let due = self.term.housekeeping_at.is_some_and(|at| now >= at) && self.changes.is_idle();
@@ -120,7 +123,7 @@ impl Controller {
             held.clear(section);
         }
         let mut next = held.clone();
-        for constraint in cx.left_by_commands() {
+        for constraint in cx.orphaned_bans() {
             cover!(OrphanedBanRemoved);
             let section = held.constraints_mut();
             held.copy_from(section, usize::MAX, cx.cib(), constraint);

@@ -49,10 +49,10 @@ pub(crate) struct Controller {
     term: Term,
     changes: Changes,
     removals: Removals,
-    /// As the scheduler evaluated it for the last transition.
+    /// `start-failure-is-fatal`, as the scheduler evaluated it for the last transition.
     start_failure_is_fatal: Option<bool>,
     recheck_at: Option<u64>,
-    /// When the scheduler was called within the last second.
+    /// The times of the scheduler calls within the last second.
     recent: Vec<u64>,
     /// When each dampened attribute is written, by name.
     dampened: BTreeMap<String, u64>,
@@ -99,12 +99,12 @@ impl Phase {
 struct Term {
     /// Since when the CIB differs from the input of the last transition.
     dirty_since: Option<u64>,
-    /// By node and operation key.
+    /// The operations in flight, by node and operation key.
     in_flight: BTreeMap<(NodeId, String), InFlightOp>,
     backoff: backoff::Backoff,
     /// The numbers of entries that the transition caused, and that therefore do not abort it.
     planned: BTreeSet<u64>,
-    /// A node that may shut down waits for the other members' operations until then.
+    /// Until when a node that is ready to shut down waits for the other members' operations.
     leave_at: Option<u64>,
     /// Nodes that have asked to detach.
     detaching: BTreeMap<NodeId, Incarnation>,
@@ -147,9 +147,9 @@ extends!(Reads, below: crate::fencer::Reads<'a>);
 pub(crate) enum Effect {
     /// Gives the entry the next number of the view, and sends it to all members.
     Sequence(Entry),
-    /// Likewise, for an entry that the running transition causes.
+    /// Like `Sequence`, for an entry that the running transition causes.
     SequencePlanned(Entry),
-    /// Likewise, and has all members confirm it.
+    /// Like `Sequence`, and requests a receipt from all members.
     SequenceConfirmed(Entry, Awaiting),
     Answer(Origin, Response),
     /// This configuration is about to be sequenced.
@@ -169,7 +169,7 @@ pub(crate) enum Effect {
     },
 }
 
-/// What waits for all members to confirm an entry.
+/// The work that waits for all members to confirm an entry.
 #[derive(Debug)]
 pub(crate) enum Awaiting {
     Ticket(Origin),
@@ -221,12 +221,12 @@ impl Controller {
         self.start_failure_is_fatal
     }
 
-    /// The entry with this number is caused by the running transition.
+    /// Notes that the running transition causes the entry with this number.
     pub fn expect_entry(&mut self, number: u64) {
         self.term.planned.insert(number);
     }
 
-    /// An entry that a member has submitted.
+    /// Handles an entry that a member has submitted.
     pub fn handle_submitted(&mut self, cx: &mut Context, entry: Entry) {
         match entry {
             Entry::Away { node, incarnation, detached: true } => {
@@ -240,7 +240,7 @@ impl Controller {
         }
     }
 
-    /// The timers that run only while this partition has not lost its quorum.
+    /// Runs the timers that apply only while this partition has not lost its quorum.
     pub fn tick_duties(&mut self, cx: &mut Context) {
         self.tick_tickets(cx);
         self.housekeeping(cx);
@@ -258,7 +258,7 @@ impl Controller {
         }
     }
 
-    /// No transition runs, and nothing is left to do.
+    /// Whether no transition runs, and nothing is left to do.
     pub fn is_idle(&self, cx: &Reads) -> bool {
         matches!(self.phase, Phase::Idle)
             && self.term.dirty_since.is_none()
@@ -276,10 +276,10 @@ impl Controller {
         let waiters = self.waiters.iter().map(|w| w.1).min();
         let leave = self.term.leave_at.filter(|at| *at > cx.now.mono_ms);
         let removals = self.removals.deadline();
-        let house = self.term.housekeeping_at.filter(|at| *at > cx.now.mono_ms);
+        let housekeeping = self.term.housekeeping_at.filter(|at| *at > cx.now.mono_ms);
         [
             (cx.messages_sent >= MESSAGES_PER_STEP).then_some(cx.now.mono_ms),
-            house,
+            housekeeping,
             self.detached_deadlines(cx).map(|(_, at)| at).min(),
             in_flight,
             waiters,

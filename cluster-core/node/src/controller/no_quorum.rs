@@ -1,4 +1,4 @@
-//! The DC's share of `no-quorum-policy=freeze` and `fence`.
+//! The DC's part in `no-quorum-policy=freeze` and `fence`.
 //!
 //! A frozen partition keeps and recovers its resources, but starts no others. The scheduler would also recover a
 //! resource whose probe failed; that is prevented, because it may run in the other partition.
@@ -17,32 +17,32 @@ impl Reads<'_> {
     /// Shows members that never had quorum in this incarnation as in standby. The other partition considers them down,
     /// and would take over without fencing them.
     pub(super) fn standby_newcomers(&self, status: &mut Status) {
-        let works = NodeState::has_active_service;
-        if !self.is_frozen() || !status.nodes.values().any(|state| state.member && works(state)) {
+        let is_active = NodeState::has_active_service;
+        if !self.is_frozen() || !status.nodes.values().any(|state| state.member && is_active(state)) {
             return;
         }
-        for (id, state) in status.nodes.iter_mut().filter(|(_, state)| state.member && !works(state)) {
+        for (id, state) in status.nodes.iter_mut().filter(|(_, state)| state.member && !is_active(state)) {
             if !self.net().rows.get(id).is_some_and(|row| row.beacon.counted) {
                 state.set_attribute("standby", Some("on"));
             }
         }
     }
 
-    /// Resources that no member is known to have had.
+    /// The resources that a frozen partition must not start, because no member is known to have run them.
     pub(super) fn frozen_resources(&self) -> BTreeSet<String> {
         let Some(view) = self.view().filter(|_| self.is_frozen()) else {
             return BTreeSet::new();
         };
         let nodes = self.status().nodes.iter().filter(|(id, _)| view.members.contains_key(id));
         let histories: Vec<_> = nodes.flat_map(|(_, state)| &state.resources).collect();
-        // A resource that migrated to the other partition belongs to that.
+        // A resource that has migrated to the other partition belongs to that partition.
         let has_left = |history: &History| {
             let target = history.departure().and_then(|to| self.id_of(&to.migration.as_ref()?.1));
             target.is_some_and(|target| !view.members.contains_key(&target))
         };
-        let had: BTreeSet<&String> =
+        let were_active: BTreeSet<&String> =
             histories.iter().filter(|(_, h)| h.shows_active() && !has_left(h)).map(|(id, _)| *id).collect();
-        histories.iter().map(|(id, _)| *id).filter(|id| !had.contains(id)).cloned().collect()
+        histories.iter().map(|(id, _)| *id).filter(|id| !were_active.contains(id)).cloned().collect()
     }
 
     /// Lets the scheduler apply `no-quorum-policy=fence`; otherwise it applies `stop`. As with Pacemaker, quorum must

@@ -111,7 +111,7 @@ impl Controller {
                 self.term.in_flight.remove(&key);
                 awaited = true;
             } else {
-                // The result was resent from the history, where a reload has another name.
+                // The result was resent from the history, where a reload is recorded under another key.
                 self.term
                     .in_flight
                     .retain(|key, op| key.0 != outcome.node || op.transition_key != record.transition_key);
@@ -126,7 +126,7 @@ impl Controller {
             })
         });
         // A migrated resource keeps its old parameters, and the following monitor would use the new ones.
-        let is_other = matches!(record.task, Task::Start | Task::MigrateFrom)
+        let has_old_params = matches!(record.task, Task::Start | Task::MigrateFrom)
             && in_flight
                 .and_then(|id| self.phase.runner()?.action(id))
                 .is_some_and(|action| digest_of(&action.params, 0) != record.digest);
@@ -140,7 +140,7 @@ impl Controller {
         if failed {
             self.count_failure(cx, outcome);
             self.abort_transition(cx, &format!("{} failed on {}", record.key, cx.name(outcome.node)));
-        } else if is_other {
+        } else if has_old_params {
             cover!(StaleParametersAbort);
             self.abort_transition(cx, &format!("{} runs with earlier parameters", outcome.resource.id));
         } else if in_flight.is_none() {
@@ -183,7 +183,7 @@ impl Controller {
         self.invalidate_schedule();
     }
 
-    /// With nothing left to do, each [provisional](crate::replica::provisional) recovery is complete.
+    /// Ends each [provisional](crate::replica::provisional) recovery once the DC is idle.
     pub(super) fn end_provisional(&self, cx: &mut Context) {
         if !self.is_idle(cx) {
             return;
@@ -199,8 +199,8 @@ impl Controller {
         }
     }
 
-    /// Gives up on overdue operations, unless their node still has them. It enforces the timeout itself and replaces a
-    /// stalled executor, so a second request would only run the operation twice.
+    /// Declares overdue operations lost, unless they are still pending on their node. A node enforces the timeout
+    /// itself and replaces a stalled executor, so a second request would only run the operation twice.
     pub(super) fn expire_operations(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let overdue: Vec<_> =
@@ -221,12 +221,12 @@ impl Controller {
     }
 
     fn fencing_confirmed(&mut self, cx: &mut Context, node: NodeId, incarnation: Incarnation) {
-        // A late report of an earlier incarnation says nothing about this one.
+        // A late report about an earlier incarnation does not apply to the current one.
         if cx.state_of(node).is_some_and(|state| state.incarnation > incarnation) {
             return;
         }
         let name = cx.name(node);
-        // Operations there ended with the node.
+        // The node's operations have ended with it.
         self.term.in_flight.retain(|key, _| key.0 != node);
         let waits = matches!(&self.phase, Phase::Running { unplanned, .. } if !unplanned.is_empty());
         let id = self.phase.runner().and_then(|r| {

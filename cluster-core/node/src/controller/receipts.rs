@@ -8,7 +8,7 @@ use crate::replica::entry::Entry;
 use crate::wire::Message;
 
 impl Controller {
-    /// `entry` has just been sequenced.
+    /// Asks all other members to confirm `entry`, which has just been sequenced.
     pub fn request_receipts(&mut self, cx: &mut Context, entry: Entry, awaiting: Awaiting) {
         let (Some(view), number) = (cx.view_id(), cx.log.last()) else { return };
         for member in cx.other_members() {

@@ -17,11 +17,12 @@ type OpKey = (NodeId, String);
 
 #[derive(Default)]
 pub(super) struct Related {
-    /// By id; the same number for those that are related.
+    /// The family of each resource id. Related resources have the same number.
     families: BTreeMap<String, usize>,
-    /// What was under way when the transition began, with its transition key, by family.
+    /// The operations that were in flight when the transition began, with their transition keys, by family.
     earlier: BTreeMap<usize, Vec<(OpKey, String)>>,
-    /// Likewise, for deleted resources. One may have been renamed, and a probe would miss it while it starts.
+    /// The same for deleted resources. One may have been renamed, and a probe of the new name would miss it while it
+    /// starts.
     removed: Vec<(OpKey, String)>,
 }
 
@@ -91,46 +92,46 @@ mod tests {
         let [a, b, c, d, e] =
             ["a", "b", "c", "d", "e"].map(|id| format!("<primitive id='{id}' class='lsb' type='x'/>"));
         for (id, waits) in [("b", true), ("c", true), ("d", true), ("e", false)] {
-            let mut one = SingleNode::new(&format!(
+            let mut single = SingleNode::new(&format!(
                 "<resources><group id='g'>{a}{b}</group>{c}{d}{e}</resources><constraints>\
                  <rsc_order id='o' first='d' then='c'/><rsc_order id='p' first='c' then='g' kind='Serialize'/></constraints>"
             ));
-            one.plan(vec![action(1, "start", "a", "")]);
-            let slow = one.executes.pop().unwrap();
-            one.plan(vec![action(1, "start", "a", ""), action(2, "start", id, "")]);
-            assert_eq!(one.executes.is_empty(), waits, "{id}");
-            one.ended(slow.id, OpStatus::Done, 0);
-            assert_eq!(one.ends(0).resource.id, id);
+            single.run_transition(vec![action(1, "start", "a", "")]);
+            let slow = single.executing.pop().unwrap();
+            single.run_transition(vec![action(1, "start", "a", ""), action(2, "start", id, "")]);
+            assert_eq!(single.executing.is_empty(), waits, "{id}");
+            single.finish(slow.id, OpStatus::Done, 0);
+            assert_eq!(single.finish_last(0).resource.id, id);
         }
     }
 
     #[test]
-    fn a_new_view_keeps_apart_what_the_scheduler_does_not() {
+    fn serialized_operations_and_reloads_are_awaited_across_views() {
         for (kind, task, waits) in
             [("Serialize", "start", true), ("Optional", "reload-agent", true), ("Optional", "start", false)]
         {
-            let mut one = SingleNode::new(&format!(
+            let mut single = SingleNode::new(&format!(
                 "<resources><primitive id='a'/><primitive id='b'/></resources>\
                  <constraints><rsc_order id='o' first='b' then='a' kind='{kind}'/></constraints>"
             ));
-            one.plan(vec![action(1, task, "a", "")]);
-            let slow = one.executes.pop().unwrap();
-            let mut one = one.crash(&[slow.id]);
-            one.pass(100_000);
-            one.plan(vec![action(1, "start", "b", "")]);
-            assert_eq!(one.executes.is_empty(), waits, "{kind} {task}");
+            single.run_transition(vec![action(1, task, "a", "")]);
+            let slow = single.executing.pop().unwrap();
+            let mut single = single.crash(&[slow.id]);
+            single.advance(100_000);
+            single.run_transition(vec![action(1, "start", "b", "")]);
+            assert_eq!(single.executing.is_empty(), waits, "{kind} {task}");
         }
     }
 
     #[test]
     fn resource_renamed_during_start_is_probed_afterwards() {
-        let mut one = SingleNode::new("<resources><primitive id='new' class='lsb' type='x'/></resources>");
-        one.plan(vec![action(1, "start", "old", "")]);
-        let slow = one.executes.pop().unwrap();
-        one.plan(vec![action(1, "monitor", "new", "")]);
-        assert!(one.executes.is_empty());
-        one.ended(slow.id, OpStatus::Done, 0);
-        one.plan(vec![action(1, "monitor", "new", "")]);
-        assert_eq!(one.ends(0).resource.id, "new");
+        let mut single = SingleNode::new("<resources><primitive id='new' class='lsb' type='x'/></resources>");
+        single.run_transition(vec![action(1, "start", "old", "")]);
+        let slow = single.executing.pop().unwrap();
+        single.run_transition(vec![action(1, "monitor", "new", "")]);
+        assert!(single.executing.is_empty());
+        single.finish(slow.id, OpStatus::Done, 0);
+        single.run_transition(vec![action(1, "monitor", "new", "")]);
+        assert_eq!(single.finish_last(0).resource.id, "new");
     }
 }

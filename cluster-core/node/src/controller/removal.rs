@@ -7,7 +7,7 @@ use crate::coverage::cover;
 use rhapsody_cib::nvpair;
 use std::collections::BTreeMap;
 
-/// Until when each of them is kept stopped by each holder, by the monotonic clock.
+/// The end of each lease on the monotonic clock, by resource and holder.
 #[derive(Default)]
 pub(crate) struct Removals(BTreeMap<(String, u64), u64>);
 
@@ -16,13 +16,13 @@ impl Removals {
         self.0.values().min().copied()
     }
 
-    fn have(&self, id: &str) -> bool {
+    fn contains(&self, id: &str) -> bool {
         self.0.range((id.to_owned(), 0)..=(id.to_owned(), u64::MAX)).next().is_some()
     }
 }
 
 impl Controller {
-    /// The command renews the lease for as long as it runs.
+    /// Creates or renews the leases. The command repeats the request for as long as it runs.
     pub(super) fn keep_stopped(
         &mut self,
         cx: &mut Context,
@@ -63,14 +63,15 @@ impl Controller {
         }
     }
 
-    /// For the scheduler: a role that overrules all others.
+    /// Gives the leased resources a `target-role=Stopped` that overrides all others, in the scheduler's copy of the
+    /// CIB.
     pub(super) fn stop_removals(&self, cib: &mut Cib) {
         if self.removals.0.is_empty() {
             return;
         }
         let all: Vec<_> = cib.resources().into_iter().flat_map(|all| cib.descendants(all)).collect();
         for resource in all {
-            let Some(id) = cib.attr(resource, "id").filter(|id| self.removals.have(id)) else {
+            let Some(id) = cib.attr(resource, "id").filter(|id| self.removals.contains(id)) else {
                 continue;
             };
             cover!(StoppedBeforeRemoval);

@@ -81,7 +81,7 @@ impl Controller {
             }
             Request::Wait { timeout_ms } => self.waiters.push((origin, cx.now.mono_ms + timeout_ms)),
             Request::ExpectedVotes { votes } => {
-                // Idempotent, so it can be resent to the next DC.
+                // The request is idempotent, so it can be resent to the next DC.
                 cx.sequence(Entry::ExpectedVotes { votes });
                 cx.answer(origin, Response::Done);
             }

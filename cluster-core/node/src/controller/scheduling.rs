@@ -1,4 +1,4 @@
-//! When the scheduler is called, and whether its result is still valid.
+//! Decides when the scheduler is called, and whether its result is still valid.
 
 use super::{Context, Controller, Effect, Phase, Reads};
 use crate::Output;
@@ -12,10 +12,10 @@ use rhapsody_protocol::EventData;
 
 /// How long an aborted transition's operations are awaited before the scheduler is called anyway.
 const DRAIN_MS: u64 = 1000;
-/// Likewise, if agents have had a pre-notification and are owed the post-notification.
+/// Replaces [`DRAIN_MS`] if agents have received a pre-notification and still need the post-notification.
 const NOTIFY_DRAIN_MS: u64 = 20_000;
 const SCHEDULES_PER_SECOND: usize = 20;
-/// A scheduler that does not answer for so long is asked again.
+/// After this time without a result, the scheduler is called again.
 const SCHEDULER_TIMEOUT_MS: u64 = 120_000;
 
 impl Controller {
@@ -55,9 +55,9 @@ impl Controller {
             return;
         }
         if let Some(runner) = self.phase.runner() {
-            let landed = runner.in_flight() == 0;
-            let timeout = if runner.owes() { NOTIFY_DRAIN_MS } else { DRAIN_MS };
-            if runner.aborted.is_none() || !(landed || now >= since + timeout) {
+            let is_drained = runner.in_flight() == 0;
+            let timeout = if runner.awaits_post_notification() { NOTIFY_DRAIN_MS } else { DRAIN_MS };
+            if runner.aborted.is_none() || !(is_drained || now >= since + timeout) {
                 return;
             }
         } else if !self.term.in_flight.is_empty() && now < since + DRAIN_MS {
@@ -170,7 +170,7 @@ impl Controller {
         }
     }
 
-    /// Outdates a transition that is being computed, but not one that runs.
+    /// Marks a transition that is being computed as stale. A running transition is not affected.
     pub(super) fn invalidate_schedule(&mut self) {
         if let Phase::Scheduling { stale, .. } = &mut self.phase {
             *stale = true;
@@ -199,16 +199,16 @@ impl Controller {
 impl Reads<'_> {
     /// The CIB with the adjustments that only the scheduler sees.
     pub fn scheduler_input(&self, controller: Option<&Controller>) -> CibSnapshot {
-        let mut picture = self.snapshot_for(Reader::Scheduler);
-        self.show_members(&mut picture.configuration);
+        let mut snapshot = self.snapshot_for(Reader::Scheduler);
+        self.show_members(&mut snapshot.configuration);
         if let Some(controller) = controller {
-            controller.stop_removals(&mut picture.configuration);
+            controller.stop_removals(&mut snapshot.configuration);
         }
-        self.allow_panic(&mut picture.configuration);
-        self.standby_newcomers(&mut picture.status);
-        self.standby_for_watchdogs(&mut picture.status);
-        self.standby_if_unfencing_failed(&mut picture.status);
-        picture
+        self.allow_panic(&mut snapshot.configuration);
+        self.standby_newcomers(&mut snapshot.status);
+        self.standby_for_watchdogs(&mut snapshot.status);
+        self.standby_if_unfencing_failed(&mut snapshot.status);
+        snapshot
     }
 
     fn transition_delay_ms(&self) -> u64 {

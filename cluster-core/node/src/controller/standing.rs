@@ -13,7 +13,7 @@ use crate::replica::entry::Entry;
 use std::collections::BTreeSet;
 
 impl Controller {
-    /// `None`: no change is due, or it waits for members.
+    /// `None` if no change is due, or if it waits for the members' receipts or disks.
     pub(super) fn standing_deadline(&self, cx: &Reads) -> Option<u64> {
         self.next_standing(cx).map(|(at, _)| at)
     }

@@ -1,3 +1,5 @@
+//! Tests of the DC: transitions, configuration changes, shutdowns and cleanups.
+
 use super::{Controller, Effect};
 use crate::Input;
 use crate::fixture::{Fixture, effects};
@@ -6,96 +8,96 @@ use crate::testing::{SingleNode, action};
 use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
 
 #[test]
-fn a_refresh_counts_also_while_a_deleted_resource_is_cleaned_up() {
-    let mut one = SingleNode::new("<resources><primitive id='a'/></resources>");
-    one.plan(vec![action(1, "start", "a", ""), action(2, "start", "b", "")]);
-    one.ends(0);
-    one.ends(0);
+fn refresh_during_history_deletion_triggers_the_scheduler() {
+    let mut single = SingleNode::new("<resources><primitive id='a'/></resources>");
+    single.run_transition(vec![action(1, "start", "a", ""), action(2, "start", "b", "")]);
+    single.finish_last(0);
+    single.finish_last(0);
     let mut forget = action(2, "lrm_delete", "b", "");
     forget.inputs = vec![rhapsody_transition::ActionId(1)];
-    one.plan(vec![action(1, "stop", "b", ""), forget]);
+    single.run_transition(vec![action(1, "stop", "b", ""), forget]);
     let request = Request::Refresh { resource: Some("a".into()), node: None, strict: false };
-    one.give(Input::Request { id: 1, request });
-    one.ends(0);
-    one.pass(100);
-    assert!(one.asked.is_some(), "what runs must be looked for");
+    single.handle(Input::Request { id: 1, request });
+    single.finish_last(0);
+    single.advance(100);
+    assert!(single.schedule_request.is_some(), "the refreshed resource must be probed");
 }
 
-/// A clone that was unique is an ordinary one again.
+/// The clone was globally unique when the instance started, and has been made anonymous since.
 #[test]
 fn an_instance_is_stopped_under_the_name_it_was_started_with() {
-    let mut one = SingleNode::new("<resources/>");
+    let mut single = SingleNode::new("<resources/>");
     let of_clone = |id, task: &str, name: &str| {
         let mut action = action(id, task, name, "");
         action.resource.as_mut().unwrap().long_id = Some("cx:0".into());
         action
     };
-    one.plan(vec![action(1, "start", "cx:2", "")]);
-    one.ends(0);
-    one.plan(vec![of_clone(1, "reload-agent", "cx")]);
-    assert_eq!(one.ends(0).resource.id, "cx:2");
+    single.run_transition(vec![action(1, "start", "cx:2", "")]);
+    single.finish_last(0);
+    single.run_transition(vec![of_clone(1, "reload-agent", "cx")]);
+    assert_eq!(single.finish_last(0).resource.id, "cx:2");
     let mut start = of_clone(2, "start", "cx");
     start.inputs = vec![rhapsody_transition::ActionId(1)];
     let mut monitor = of_clone(3, "monitor 10000", "cx");
     monitor.inputs = vec![rhapsody_transition::ActionId(2)];
-    one.plan(vec![of_clone(1, "stop", "cx"), start, monitor]);
+    single.run_transition(vec![of_clone(1, "stop", "cx"), start, monitor]);
     for (task, name) in [("stop", "cx:2"), ("start", "cx"), ("monitor", "cx")] {
-        let operation = one.ends(0);
+        let operation = single.finish_last(0);
         assert_eq!((operation.task.as_str(), operation.resource.id.as_str()), (task, name));
     }
-    assert_eq!(one.history("cx:2_last_0").unwrap()["operation"], "stop");
+    assert_eq!(single.history("cx:2_last_0").unwrap()["operation"], "stop");
 }
 
-/// What was colocated with it, or had no room beside it, can run now.
+/// Resources that were colocated with the deleted one, or lacked capacity beside it, may be able to run afterwards.
 #[test]
 fn planned_history_deletion_reschedules_without_abort() {
-    let mut one = SingleNode::new("<resources/>");
-    one.plan(vec![action(1, "start", "b", "")]);
-    one.ends(0);
-    one.plan(vec![action(1, "stop", "b", "")]);
-    one.ends(0);
+    let mut single = SingleNode::new("<resources/>");
+    single.run_transition(vec![action(1, "start", "b", "")]);
+    single.finish_last(0);
+    single.run_transition(vec![action(1, "stop", "b", "")]);
+    single.finish_last(0);
     let mut next = action(3, "start", "c", "");
     next.inputs = vec![rhapsody_transition::ActionId(2)];
-    one.plan(vec![action(1, "lrm_delete", "b", ""), action(2, "start", "a", ""), next]);
-    one.ends(0);
-    one.pass(100);
-    assert!(one.asked.is_none());
-    assert_eq!(one.ends(0).resource.id, "c");
-    one.pass(100);
-    assert!(one.asked.is_some());
+    single.run_transition(vec![action(1, "lrm_delete", "b", ""), action(2, "start", "a", ""), next]);
+    single.finish_last(0);
+    single.advance(100);
+    assert!(single.schedule_request.is_none());
+    assert_eq!(single.finish_last(0).resource.id, "c");
+    single.advance(100);
+    assert!(single.schedule_request.is_some());
 }
 
-/// With its parameters corrected it may start where it could not.
+/// With corrected parameters, the resource may start on the node where it failed.
 #[test]
 fn cleared_failure_triggers_the_scheduler() {
-    let mut one = SingleNode::new("<resources/>");
-    one.plan(vec![action(1, "start", "a", "")]);
-    one.ends(6);
-    one.pass(100);
-    one.plan(vec![action(1, "clear_failcount", "a", "")]);
-    one.pass(100);
-    assert!(one.asked.is_some());
-    one.plan(vec![action(1, "clear_failcount", "a", "")]);
-    one.pass(100);
-    assert!(one.asked.is_none(), "nothing was left to forget");
+    let mut single = SingleNode::new("<resources/>");
+    single.run_transition(vec![action(1, "start", "a", "")]);
+    single.finish_last(6);
+    single.advance(100);
+    single.run_transition(vec![action(1, "clear_failcount", "a", "")]);
+    single.advance(100);
+    assert!(single.schedule_request.is_some());
+    single.run_transition(vec![action(1, "clear_failcount", "a", "")]);
+    single.advance(100);
+    assert!(single.schedule_request.is_none(), "no failure was left to clear");
 }
 
-fn change(one: &mut SingleNode, patch: impl Fn(&mut crate::Cib)) -> Response {
-    let old = one.node.configuration().clone();
+fn change(single: &mut SingleNode, patch: impl Fn(&mut crate::Cib)) -> Response {
+    let old = single.node.configuration().clone();
     let mut new = old.clone();
     patch(&mut new);
     let version = old.version();
     let base = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
     let patch = rhapsody_cib::patch::diff(&old, &new).unwrap();
     let request = Request::Apply { patch, base, force: false, user: None, groups: Vec::new() };
-    one.give(Input::Request { id: 77, request });
-    one.pass(5);
-    one.replies.pop().expect("it answers")
+    single.handle(Input::Request { id: 77, request });
+    single.advance(5);
+    single.replies.pop().expect("the request is answered")
 }
 
 #[test]
 fn invalid_change_is_refused() {
-    let mut one = SingleNode::new("<resources><primitive id='a' class='lsb' type='x'/></resources>");
+    let mut single = SingleNode::new("<resources><primitive id='a' class='lsb' type='x'/></resources>");
     let add = |id: &'static str, name: &'static str| {
         move |cib: &mut crate::Cib| {
             let resources = cib.resources().unwrap();
@@ -104,56 +106,56 @@ fn invalid_change_is_refused() {
         }
     };
     for (id, name) in [("a", "primitive"), ("b", "primitiv")] {
-        let answer = change(&mut one, add(id, name));
+        let answer = change(&mut single, add(id, name));
         assert!(matches!(answer, Response::Error(CoreError::Invalid { .. })), "{answer:?}");
     }
-    let answer = change(&mut one, add("b", "primitive"));
+    let answer = change(&mut single, add("b", "primitive"));
     assert!(matches!(answer, Response::Applied { .. }), "{answer:?}");
 }
 
 #[test]
-fn a_member_stays_listed() {
-    let mut one =
+fn a_change_cannot_remove_a_member_from_the_node_list() {
+    let mut single =
         SingleNode::new("<nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources/>");
-    let answer = change(&mut one, |cib| {
+    let answer = change(&mut single, |cib| {
         let nodes = cib.nodes().unwrap();
         for node in cib.children(nodes).collect::<Vec<_>>() {
             cib.remove(node);
         }
     });
     assert!(matches!(answer, Response::Applied { .. }), "{answer:?}");
-    let xml = one.node.configuration().to_xml();
+    let xml = single.node.configuration().to_xml();
     assert!(xml.contains("uname=\"n1\"") && !xml.contains("uname=\"n2\""), "{xml}");
 }
 
 #[test]
 fn shutdown_waits_briefly_for_other_operations() {
-    for (ends, passes) in [(true, 10), (false, 6000)] {
-        let mut one = SingleNode::new("<resources/>");
+    for (notify_ends, wait_ms) in [(true, 10), (false, 6000)] {
+        let mut single = SingleNode::new("<resources/>");
         let mut leave = action(2, "do_shutdown", "a", "");
         (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
-        one.give(Input::Request { id: 1, request: Request::Stop });
-        one.plan(vec![leave, action(1, "notify", "a", "")]);
-        let dismissed = |one: &SingleNode| !one.cluster().status().nodes[&1].expected;
-        one.pass(100);
-        assert!(!dismissed(&one));
-        if ends {
-            one.ends(0);
+        single.handle(Input::Request { id: 1, request: Request::Stop });
+        single.run_transition(vec![leave, action(1, "notify", "a", "")]);
+        let dismissed = |single: &SingleNode| !single.cluster().status().nodes[&1].expected;
+        single.advance(100);
+        assert!(!dismissed(&single));
+        if notify_ends {
+            single.finish_last(0);
         }
-        one.pass(passes);
-        assert!(dismissed(&one), "the notification ended: {ends}");
+        single.advance(wait_ms);
+        assert!(dismissed(&single), "the notification ended: {notify_ends}");
     }
 }
 
 #[test]
 fn shutdown_waits_for_a_pending_stop_despite_refresh() {
-    let mut one = SingleNode::new(
+    let mut single = SingleNode::new(
         "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
     );
-    one.plan(vec![action(1, "start", "a", "")]);
-    one.ends(0);
-    one.plan(vec![action(1, "stop", "a", "")]);
-    one.give(Input::Request {
+    single.run_transition(vec![action(1, "start", "a", "")]);
+    single.finish_last(0);
+    single.run_transition(vec![action(1, "stop", "a", "")]);
+    single.handle(Input::Request {
         id: 1,
         request: Request::Refresh { resource: None, node: None, strict: false },
     });
@@ -162,17 +164,17 @@ fn shutdown_waits_for_a_pending_stop_despite_refresh() {
         (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
         vec![leave]
     };
-    let dismissed = |one: &SingleNode| !one.cluster().status().nodes[&1].expected;
-    one.pass(2000);
-    one.plan(leave());
-    one.pass(15_000);
-    assert!(!dismissed(&one), "the stop is under way");
-    assert_eq!(one.history("a_last_0").unwrap()["operation"], "stop");
-    one.ends(0);
-    one.give(Input::Request { id: 2, request: Request::Stop });
-    one.plan(leave());
-    one.pass(100);
-    assert!(dismissed(&one));
+    let dismissed = |single: &SingleNode| !single.cluster().status().nodes[&1].expected;
+    single.advance(2000);
+    single.run_transition(leave());
+    single.advance(15_000);
+    assert!(!dismissed(&single), "the stop is under way");
+    assert_eq!(single.history("a_last_0").unwrap()["operation"], "stop");
+    single.finish_last(0);
+    single.handle(Input::Request { id: 2, request: Request::Stop });
+    single.run_transition(leave());
+    single.advance(100);
+    assert!(dismissed(&single));
 }
 
 #[test]
@@ -192,129 +194,135 @@ fn shutdown_waits_for_probes_unless_they_need_unfencing() {
     }
 }
 
-/// An operator who stops it and thinks better of it.
+/// An administrator disables the resource, and enables it again while it is stopping.
 #[test]
 fn stopping_resource_is_not_monitored() {
-    let mut one = SingleNode::new(
+    let mut single = SingleNode::new(
         "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
     );
-    one.plan(vec![action(1, "start", "a", "")]);
-    one.ends(0);
-    one.plan(vec![action(1, "stop", "a", "")]);
-    // As long as the stop has not ended the scheduler takes it for running.
-    one.plan(vec![action(1, "monitor 10000", "a", "")]);
-    one.ends(0);
-    assert!(one.executes.is_empty(), "{:?}", one.executes);
-    one.pass(10);
-    assert!(one.asked.is_some(), "the stop has ended");
+    single.run_transition(vec![action(1, "start", "a", "")]);
+    single.finish_last(0);
+    single.run_transition(vec![action(1, "stop", "a", "")]);
+    // The scheduler considers the resource running until the stop has ended.
+    single.run_transition(vec![action(1, "monitor 10000", "a", "")]);
+    single.finish_last(0);
+    assert!(single.executing.is_empty(), "{:?}", single.executing);
+    single.advance(10);
+    assert!(single.schedule_request.is_some(), "the stop has ended");
 }
 
-/// Without quorum its configuration stays empty.
+/// Without quorum, the node cannot add itself to the configuration.
 #[test]
 fn scheduler_sees_a_member_that_never_had_quorum() {
     let fixture = Fixture::new("", &[1]);
     let input = fixture.controller_reads().scheduler_input(None).write().to_xml();
     assert!(input.contains(r#"<node id="1" uname="n1"/>"#), "{input}");
-    assert!(!fixture.cluster().cib().to_xml().contains("<node "), "it is not written");
+    assert!(!fixture.cluster().cib().to_xml().contains("<node "), "the CIB itself is unchanged");
 }
 
 #[test]
 fn a_node_keeps_its_name_when_it_has_another_number() {
     let remote = r#"<node id="r" uname="r" type="remote"/>"#;
-    let one = SingleNode::new(&format!(r#"<nodes><node id="7" uname="n1"/>{remote}</nodes>"#));
-    let xml = one.node.configuration().to_xml();
+    let single = SingleNode::new(&format!(r#"<nodes><node id="7" uname="n1"/>{remote}</nodes>"#));
+    let xml = single.node.configuration().to_xml();
     let nodes = format!(r#"<nodes><node id="1" uname="n1"/>{remote}</nodes>"#);
     assert!(xml.contains(&nodes), "{xml}");
 }
 
 #[test]
 fn failure_expiry_triggers_the_scheduler() {
-    let mut one = SingleNode::new("<resources/>");
-    one.plan_until(vec![], Some(one.wall_ms as i64 / 1000 + 7));
-    one.pass(5000);
-    assert!(one.asked.is_none());
-    one.pass(3000);
-    let now = one.asked.as_ref().map(|(_, _, now)| *now);
+    let mut single = SingleNode::new("<resources/>");
+    single.run_transition_until(vec![], Some(single.wall_ms as i64 / 1000 + 7));
+    single.advance(5000);
+    assert!(single.schedule_request.is_none());
+    single.advance(3000);
+    let now = single.schedule_request.as_ref().map(|(_, _, now)| *now);
     assert!(now.is_some_and(|now| now >= 1_700_000_007), "{now:?}");
 }
 
 #[test]
 fn deleted_resource_is_probed_after_cleanup() {
-    let mut one = SingleNode::new("<resources/>");
-    one.plan(vec![action(1, "start", "gone", "address=1")]);
-    one.ends(0);
-    one.plan(vec![action(1, "stop", "gone", "")]);
-    one.ends(1);
+    let mut single = SingleNode::new("<resources/>");
+    single.run_transition(vec![action(1, "start", "gone", "address=1")]);
+    single.finish_last(0);
+    single.run_transition(vec![action(1, "stop", "gone", "")]);
+    single.finish_last(1);
     let cleanup =
         Request::Cleanup { resource: None, node: None, operation: None, interval_ms: None, strict: false };
-    one.give(Input::Request { id: 1, request: cleanup });
-    let probe = one.ends(0);
+    single.handle(Input::Request { id: 1, request: cleanup });
+    let probe = single.finish_last(0);
     assert_eq!((probe.task.as_str(), probe.params["address"].as_str()), ("monitor", "1"));
-    assert!(one.history("gone_last_0").is_some_and(|op| op["rc-code"] == "0"), "the scheduler stops it");
+    assert!(single.history("gone_last_0").is_some_and(|op| op["rc-code"] == "0"), "the scheduler stops it");
 }
 
 #[test]
 fn keep_stopped_is_visible_only_to_the_scheduler() {
-    let mut one = SingleNode::new("<resources><group id='g'><primitive id='a'/></group></resources>");
+    let mut single = SingleNode::new("<resources><group id='g'><primitive id='a'/></group></resources>");
     let stopped =
         |cib: &crate::Cib| cib.to_xml().contains("id=\"g-removal-target-role\" name=\"target-role\"");
     let keep = Request::KeepStopped { resources: vec!["g".into()], for_ms: 1000, holder: 1 };
-    one.give(Input::Request { id: 1, request: keep });
-    one.pass(10);
-    assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| stopped(cib)));
-    assert!(!stopped(&one.node.cib()));
+    single.handle(Input::Request { id: 1, request: keep });
+    single.advance(10);
+    assert!(single.schedule_request.as_ref().is_some_and(|(_, cib, _)| stopped(cib)));
+    assert!(!stopped(&single.node.cib()));
     let another_ends = Request::KeepStopped { resources: vec!["g".into()], for_ms: 0, holder: 2 };
-    one.give(Input::Request { id: 2, request: another_ends });
-    let cib = one.node.to_plan_for().write();
-    assert!(stopped(&cib), "this one says it yet");
-    one.plan(vec![]);
-    one.pass(1000);
-    assert!(one.asked.as_ref().is_some_and(|(_, cib, _)| !stopped(cib)), "nobody says it any more");
+    single.handle(Input::Request { id: 2, request: another_ends });
+    let cib = single.node.to_plan_for().write();
+    assert!(stopped(&cib), "the first holder's lease is still valid");
+    single.run_transition(vec![]);
+    single.advance(1000);
+    assert!(
+        single.schedule_request.as_ref().is_some_and(|(_, cib, _)| !stopped(cib)),
+        "all leases have expired"
+    );
 }
 
 #[test]
 fn detach_waits_for_running_operations() {
-    let mut one = SingleNode::new("<resources/>");
-    one.plan(vec![action(1, "start", "a", "")]);
-    one.give(Input::Request { id: 1, request: Request::Detach });
-    one.pass(100);
-    assert!(one.replies.is_empty(), "a start is under way");
-    let a = one.history("a_last_0").unwrap();
-    assert_eq!(a["operation"], "start", "it is not forgotten: {a:?}");
-    let cib = one.node.cib().to_xml();
-    assert!(!cib.contains("#away"), "nobody knows yet what runs there: {cib}");
-    one.ends(0);
-    one.pass(10);
-    assert!(matches!(one.replies[..], [Response::Done]) && one.node.deadline().is_none(), "it has gone");
+    let mut single = SingleNode::new("<resources/>");
+    single.run_transition(vec![action(1, "start", "a", "")]);
+    single.handle(Input::Request { id: 1, request: Request::Detach });
+    single.advance(100);
+    assert!(single.replies.is_empty(), "a start is under way");
+    let a = single.history("a_last_0").unwrap();
+    assert_eq!(a["operation"], "start", "the history is kept: {a:?}");
+    let cib = single.node.cib().to_xml();
+    assert!(!cib.contains("#away"), "the node's state is not known yet: {cib}");
+    single.finish_last(0);
+    single.advance(10);
+    assert!(
+        matches!(single.replies[..], [Response::Done]) && single.node.deadline().is_none(),
+        "the node has exited"
+    );
 }
 
 #[test]
 fn refresh_keeps_the_history_of_an_absent_node() {
-    let mut one = SingleNode::new("<resources/>");
-    one.plan(vec![action(1, "start", "a", "")]);
-    one.ends(0);
+    let mut single = SingleNode::new("<resources/>");
+    single.run_transition(vec![action(1, "start", "a", "")]);
+    single.finish_last(0);
     let detached =
-        crate::replica::status::NodeState { member: false, ..one.cluster().status().nodes[&1].clone() };
-    one.status_mut().nodes.insert(2, detached);
+        crate::replica::status::NodeState { member: false, ..single.cluster().status().nodes[&1].clone() };
+    single.status_mut().nodes.insert(2, detached);
     let request = Request::Refresh { resource: None, node: None, strict: false };
-    one.give(Input::Request { id: 1, request });
-    let knows = |id: u32| one.cluster().status().nodes[&id].resources.contains_key("a");
-    assert!(knows(2) && !knows(1));
+    single.handle(Input::Request { id: 1, request });
+    let has_history = |id: u32| single.cluster().status().nodes[&id].resources.contains_key("a");
+    assert!(has_history(2) && !has_history(1));
 }
 
-/// An address follows a database whose start takes long, and the operator changes something meanwhile.
+/// An address depends on a database that is slow to start, and the configuration is changed meanwhile.
 #[test]
 fn dependent_stop_waits_for_a_slow_start() {
-    let mut one = SingleNode::new("<resources/>");
-    one.plan(vec![action(1, "start", "address", "")]);
-    one.ends(0);
-    one.plan(vec![action(1, "start", "database", "")]);
-    let slow = one.executes.pop().unwrap();
+    let mut single = SingleNode::new("<resources/>");
+    single.run_transition(vec![action(1, "start", "address", "")]);
+    single.finish_last(0);
+    single.run_transition(vec![action(1, "start", "database", "")]);
+    let slow = single.executing.pop().unwrap();
     let after = |mut action: rhapsody_transition::Action, inputs: &[u32]| {
         action.inputs = inputs.iter().copied().map(rhapsody_transition::ActionId).collect();
         action
     };
-    let plan = || {
+    let actions = || {
         vec![
             action(1, "start", "database", ""),
             action(2, "stop", "address", ""),
@@ -322,26 +330,29 @@ fn dependent_stop_waits_for_a_slow_start() {
             action(4, "start", "another", ""),
         ]
     };
-    one.plan(plan());
-    assert_eq!(one.ends(0).resource.id, "another");
-    one.pass(5000);
-    assert!(one.executes.is_empty(), "{:?}", one.executes);
-    one.ended(slow.id, crate::OpStatus::Done, 0);
-    assert_eq!((one.executes[0].resource.id.as_str(), one.executes[0].task.as_str()), ("address", "stop"));
+    single.run_transition(actions());
+    assert_eq!(single.finish_last(0).resource.id, "another");
+    single.advance(5000);
+    assert!(single.executing.is_empty(), "{:?}", single.executing);
+    single.finish(slow.id, crate::OpStatus::Done, 0);
+    assert_eq!(
+        (single.executing[0].resource.id.as_str(), single.executing[0].task.as_str()),
+        ("address", "stop")
+    );
 }
 
-/// The one node is the target. That it is the source as well does not matter to it.
+/// The single node is both source and target of the migration. Only its role as the target matters here.
 #[test]
 fn migrated_resource_keeps_its_start_parameters() {
-    let mut one = SingleNode::new("<resources/>");
-    let way = "CRM_meta_migrate_source=n1 CRM_meta_migrate_target=n1";
-    one.plan(vec![action(1, "migrate_to", "vm", &format!("config=old {way}"))]);
-    one.ends(0);
-    assert_eq!(one.node.own_attribute("#arriving-vm"), Some("n1"));
+    let mut single = SingleNode::new("<resources/>");
+    let endpoints = "CRM_meta_migrate_source=n1 CRM_meta_migrate_target=n1";
+    single.run_transition(vec![action(1, "migrate_to", "vm", &format!("config=old {endpoints}"))]);
+    single.finish_last(0);
+    assert_eq!(single.node.own_attribute("#arriving-vm"), Some("n1"));
     for task in ["migrate_from", "stop"] {
-        one.plan(vec![action(1, task, "vm", &format!("config=new {way}"))]);
-        assert_eq!(one.ends(0).params["config"], "old", "{task}");
-        assert_eq!(one.node.own_attribute("#arriving-vm"), None);
+        single.run_transition(vec![action(1, task, "vm", &format!("config=new {endpoints}"))]);
+        assert_eq!(single.finish_last(0).params["config"], "old", "{task}");
+        assert_eq!(single.node.own_attribute("#arriving-vm"), None);
     }
 }
 
@@ -349,18 +360,21 @@ fn migrated_resource_keeps_its_start_parameters() {
 #[test]
 fn unplanned_operation_blocks_the_transition() {
     for (under_way, planned) in [("stop", ("start", "second")), ("migrate_from", ("notify", "first"))] {
-        let mut one = SingleNode::new("<resources/>");
-        one.plan(vec![action(1, under_way, "first", "")]);
-        one.plan(vec![action(1, planned.0, planned.1, "")]);
-        assert_eq!(one.ends(0).task, under_way);
-        assert!(one.executes.is_empty() && one.asked.is_some(), "{under_way}: it plans anew");
+        let mut single = SingleNode::new("<resources/>");
+        single.run_transition(vec![action(1, under_way, "first", "")]);
+        single.run_transition(vec![action(1, planned.0, planned.1, "")]);
+        assert_eq!(single.finish_last(0).task, under_way);
+        assert!(
+            single.executing.is_empty() && single.schedule_request.is_some(),
+            "{under_way}: the scheduler is called again"
+        );
     }
 }
 
-/// Every client's change comes this way.
+/// The changes of all clients pass through this check.
 #[test]
 fn a_change_may_keep_or_remove_an_unsafe_property_but_not_add_one() {
-    let mut one = SingleNode::new(
+    let mut single = SingleNode::new(
         "<crm_config><cluster_property_set id='cib-bootstrap-options'>\
          <nvpair id='w' name='stonith-watchdog-timeout' value='10s'/></cluster_property_set></crm_config><resources/>",
     );
@@ -371,16 +385,16 @@ fn a_change_may_keep_or_remove_an_unsafe_property_but_not_add_one() {
         ("stonith-watchdog-timeout", "", true),
         ("stonith-watchdog-timeout", "10s", false),
     ] {
-        let before = one.node.configuration().clone();
+        let before = single.node.configuration().clone();
         let mut next = before.clone();
         let set = next.child(next.crm_config().unwrap(), "cluster_property_set").unwrap();
         rhapsody_cib::nvpair::set_or_remove(&mut next, set, name, value);
         let patch = rhapsody_cib::patch::diff(&before, &next).unwrap();
         let base = ConfigVersion { admin_epoch: 0, epoch: before.version().epoch };
         let request = Request::Apply { patch, base, force: true, user: None, groups: Vec::new() };
-        one.give(Input::Request { id: 1, request });
-        one.pass(100);
-        match one.replies.pop() {
+        single.handle(Input::Request { id: 1, request });
+        single.advance(100);
+        match single.replies.pop() {
             Some(Response::Applied { .. }) => assert!(is_accepted, "{name}={value}"),
             Some(Response::Error(CoreError::Refused { text })) => {
                 assert!(!is_accepted && text.contains(name), "{text}")
@@ -393,12 +407,12 @@ fn a_change_may_keep_or_remove_an_unsafe_property_but_not_add_one() {
 #[test]
 fn the_node_applies_the_rules_of_cluster_properties() {
     for (end, is_in_effect) in [("2001-01-01", false), ("2999-01-01", true)] {
-        let one = SingleNode::new(&format!(
+        let single = SingleNode::new(&format!(
             "<crm_config><cluster_property_set id='s'><rule id='r' score='0'>\
              <date_expression id='d' operation='lt' end='{end}'/></rule>\
              <nvpair id='q' name='no-quorum-policy' value='ignore'/></cluster_property_set></crm_config><resources/>"
         ));
-        assert_eq!(one.cluster().ignores_quorum(), is_in_effect);
+        assert_eq!(single.cluster().ignores_quorum(), is_in_effect);
     }
 }
 
@@ -425,93 +439,97 @@ fn ticket_change_is_acknowledged_once_all_members_confirm_it() {
     assert_eq!(controller.check_invariants(cx), Ok(()));
 }
 
-fn delete(one: &mut SingleNode, id: &str) {
-    let response = change(one, |cib| {
+fn delete(single: &mut SingleNode, id: &str) {
+    let response = change(single, |cib| {
         let found = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(id));
         cib.remove(found.unwrap());
     });
     assert!(!matches!(response, Response::Error(_)), "{response:?}");
 }
 
-/// A node that has started the group of `a`, `b` and `c`.
+/// A node that has started a group of the resources `a`, `b` and `c`.
 fn with_group(settings: &str) -> SingleNode {
     let members = ["a", "b", "c"].map(|id| format!("<primitive id='{id}' class='lsb' type='x'/>")).concat();
-    let mut one = SingleNode::new(&format!(
+    let mut single = SingleNode::new(&format!(
         "<crm_config/><nodes/><resources><group id='g'>{settings}{members}</group></resources><constraints/>"
     ));
     for id in ["a", "b", "c"] {
-        one.plan(vec![action(1, "start", id, "")]);
-        one.ends(0);
+        single.run_transition(vec![action(1, "start", id, "")]);
+        single.finish_last(0);
     }
-    one
+    single
 }
 
-fn run_one_by_one(one: &mut SingleNode, ids: &[&str]) {
+fn run_one_by_one(single: &mut SingleNode, ids: &[&str]) {
     for id in ids {
-        assert_eq!(one.executes.len(), 1, "{id}");
-        assert_eq!(one.ends(0).resource.id, *id);
+        assert_eq!(single.executing.len(), 1, "{id}");
+        assert_eq!(single.finish_last(0).resource.id, *id);
     }
 }
 
 #[test]
 fn deleted_group_stops_in_order_and_not_past_a_failed_stop() {
-    let mut one = with_group("");
-    delete(&mut one, "g");
-    let mut one = one.crash(&[]);
-    one.plan(vec![action(1, "stop", "a", ""), action(2, "stop", "b", ""), action(3, "stop", "c", "")]);
-    run_one_by_one(&mut one, &["c"]);
-    assert_eq!(one.ends(1).resource.id, "b");
-    one.plan(vec![action(1, "stop", "a", "")]);
-    assert!(one.executes.is_empty());
+    let mut single = with_group("");
+    delete(&mut single, "g");
+    let mut single = single.crash(&[]);
+    single.run_transition(vec![
+        action(1, "stop", "a", ""),
+        action(2, "stop", "b", ""),
+        action(3, "stop", "c", ""),
+    ]);
+    run_one_by_one(&mut single, &["c"]);
+    assert_eq!(single.finish_last(1).resource.id, "b");
+    single.run_transition(vec![action(1, "stop", "a", "")]);
+    assert!(single.executing.is_empty());
 }
 
 #[test]
 fn renamed_resource_stops_after_its_dependents_and_before_its_probe() {
-    let mut one = with_group("");
-    delete(&mut one, "b");
+    let mut single = with_group("");
+    delete(&mut single, "b");
     let (probe, mut dependent) = (action(1, "monitor", "new", ""), action(2, "stop", "c", ""));
     dependent.inputs.push(probe.id);
-    one.plan(vec![probe, dependent, action(3, "stop", "b", "")]);
-    run_one_by_one(&mut one, &["c", "b", "new"]);
+    single.run_transition(vec![probe, dependent, action(3, "stop", "b", "")]);
+    run_one_by_one(&mut single, &["c", "b", "new"]);
 }
 
 #[test]
 fn stopped_resources_are_probed_when_maintenance_ends() {
-    let mut one = with_group(
+    let mut single = with_group(
         "<meta_attributes id='m'><nvpair id='n' name='maintenance' value='true'/></meta_attributes>",
     );
     for (task, id, rc) in [("monitor 10000", "c", 7), ("stop", "c", 0), ("stop", "b", 0)] {
-        one.plan(vec![action(1, task, id, "")]);
-        one.ends(rc);
+        single.run_transition(vec![action(1, task, id, "")]);
+        single.finish_last(rc);
     }
-    delete(&mut one, "m");
-    assert!(one.history("a_last_0").is_some() && one.history("b_last_0").is_none());
-    assert_eq!(one.ends(7).resource.id, "c");
-    assert!(one.history("c_last_failure_0").is_some());
+    delete(&mut single, "m");
+    assert!(single.history("a_last_0").is_some() && single.history("b_last_0").is_none());
+    assert_eq!(single.finish_last(7).resource.id, "c");
+    assert!(single.history("c_last_failure_0").is_some());
 }
 
 #[test]
 fn an_overdue_operation_runs_once() {
     for task in ["stop", "notify"] {
-        let mut one = with_group("");
+        let mut single = with_group("");
         let (late, mut next) = (action(1, task, "c", ""), action(2, "stop", "b", ""));
         next.inputs.push(late.id);
-        one.plan(vec![late.clone()]);
-        one.pass(60_000);
-        one.plan(vec![late, next]);
-        run_one_by_one(&mut one, &["c", "b"]);
+        single.run_transition(vec![late.clone()]);
+        single.advance(60_000);
+        single.run_transition(vec![late, next]);
+        run_one_by_one(&mut single, &["c", "b"]);
     }
 }
 
 #[test]
 fn a_stop_behind_a_blocking_failure_is_not_run() {
     for (on_fail, stops) in [("block", 0), ("restart", 1)] {
-        let mut one = with_group("");
-        one.plan(vec![action(1, "monitor 10000", "c", &format!("CRM_meta_on_fail={on_fail}"))]);
-        one.ends(0);
-        one.pass(10_000);
-        one.plan(vec![action(1, "stop", "c", "")]);
-        assert_eq!(one.ends(1).task, "monitor");
-        assert_eq!(one.executes.len(), stops);
+        let mut single = with_group("");
+        single.run_transition(vec![action(1, "monitor 10000", "c", &format!("CRM_meta_on_fail={on_fail}"))]);
+        single.finish_last(0);
+        single.advance(10_000);
+        single.run_transition(vec![action(1, "stop", "c", "")]);
+        assert_eq!(single.finish_last(1).task, "monitor");
+        assert_eq!(single.executing.len(), stops);
     }
 }

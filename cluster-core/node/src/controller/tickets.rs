@@ -11,7 +11,7 @@ pub(super) struct PendingTicket {
     pub origin: Origin,
     pub entry: Entry,
     pub number: u64,
-    /// If the view is intact until then, members of a version without receipts have the entry too.
+    /// Members of an older version send no receipts. If the view is intact until this time, they have the entry too.
     pub until: u64,
 }
 
@@ -47,7 +47,7 @@ impl Controller {
         cx.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
     }
 
-    /// The entries may have been lost with the last view.
+    /// Sequences the unanswered changes again, because their entries may have been lost with the last view.
     pub fn resequence_tickets(&mut self, cx: &mut Context) {
         for unanswered in std::mem::take(&mut self.tickets) {
             self.set_ticket(cx, unanswered.origin, unanswered.entry);
@@ -55,18 +55,20 @@ impl Controller {
     }
 
     pub(super) fn tick_tickets(&mut self, cx: &mut Context) {
-        let (now, stands) = (cx.now.mono_ms, !cx.view_is_broken());
+        let (now, is_view_intact) = (cx.now.mono_ms, !cx.view_is_broken());
         let tickets = std::mem::take(&mut self.tickets);
-        let is_known = |one: &PendingTicket| self.all_have(cx, one.number) || (stands && now >= one.until);
-        let (known, open): (Vec<PendingTicket>, _) = tickets.into_iter().partition(is_known);
+        let is_confirmed = |pending: &PendingTicket| {
+            self.all_have(cx, pending.number) || (is_view_intact && now >= pending.until)
+        };
+        let (confirmed, open): (Vec<PendingTicket>, _) = tickets.into_iter().partition(is_confirmed);
         cover!(TicketAwaitsReceipts, !open.is_empty());
         self.tickets = open;
-        for known in known {
-            cx.answer(known.origin, Response::Done);
+        for ticket in confirmed {
+            cx.answer(ticket.origin, Response::Done);
         }
     }
 
     pub(super) fn tickets_deadline(&self, cx: &Reads) -> Option<u64> {
-        self.tickets.iter().map(|one| one.until).find(|at| *at > cx.now.mono_ms)
+        self.tickets.iter().map(|pending| pending.until).find(|at| *at > cx.now.mono_ms)
     }
 }

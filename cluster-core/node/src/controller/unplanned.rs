@@ -19,7 +19,7 @@ impl Controller {
         };
         let in_flight = self.term.in_flight.iter().filter(|(key, op)| match op.task {
             Task::Stop | Task::Demote | Task::Promote | Task::MigrateFrom => !is_planned(key),
-            // The same key does not say that a migration has the same target.
+            // A migration with the same key may have another target.
             Task::MigrateTo => true,
             _ => false,
         });

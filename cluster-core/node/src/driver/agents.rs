@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The key of the started fence devices.
 pub(super) const DEVICES: &str = "stonith";
-/// Between two calls of a fence device's monitor. Some devices take one connection at a time.
+/// The pause between two calls of a fence device's monitor. Some devices take one connection at a time.
 const DEVICE_RETRY_MS: u64 = 1_000;
-/// Between two attempts to start an agent, while the system lacks descriptors or memory.
+/// The pause between two attempts to start an agent, while the system lacks descriptors or memory.
 const SPAWN_RETRY_MS: u64 = 200;
 const RC_ERROR: i32 = 1;
 const RC_NOT_RUNNING: i32 = 7;
@@ -21,13 +21,13 @@ const RC_NOT_RUNNING: i32 = 7;
 #[non_exhaustive]
 pub struct Call {
     pub operation: Operation,
-    /// The executor keeps it, for [`Driver::adopt`] in the next incarnation.
+    /// The executor stores it with the call, for [`Driver::adopt`] in the next incarnation.
     pub purpose: Purpose,
     /// On the monotonic clock. The executor refuses a later start, because the view may be gone by then.
     pub start_before_ms: Option<u64>,
 }
 
-/// What follows from the result of a call. Its fields change only as stored state does.
+/// The data that is needed to handle the result of a call. It is stored, so its fields must stay compatible.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Purpose {
     asked_mono_ms: u64,
@@ -65,7 +65,7 @@ struct Running {
 
 struct Retry {
     call: Call,
-    /// A device that fails is asked again, as on Pacemaker, unless most of the timeout is used up.
+    /// The attempts that are left. As in Pacemaker, a failed device is retried unless most of the timeout is used up.
     attempts: u32,
     fail_before_ms: u64,
     /// An agent that could not be started is retried until then.
@@ -129,7 +129,7 @@ impl Driver {
         self.effects.push_back(Effect::Cancel(id));
     }
 
-    /// `never_started`: the system lacked the means to start the agent, so nothing has happened.
+    /// Handles the result of a call. `never_started` means that the system lacked the resources to start the agent.
     pub fn on_executed(&mut self, now: Now, mut executed: Executed, never_started: bool) {
         self.now = now;
         let Some(mut running) = self.agents.running.remove(&executed.id) else { return };
@@ -155,7 +155,7 @@ impl Driver {
         }
     }
 
-    /// An agent that has not answered is asked again with its next operation.
+    /// Handles an agent's metadata. An agent that has not answered is asked again with its next operation.
     pub fn on_description(&mut self, now: Now, agent: Agent, has_answered: bool) {
         let waiting = self.agents.describing.remove(&agent.name).unwrap_or_default();
         if has_answered {
@@ -221,7 +221,7 @@ impl Retry {
             self.attempts -= 1;
             let timeout_ms = &mut self.call.operation.timeout_ms;
             *timeout_ms = timeout_ms.saturating_sub(executed.exec_ms + DEVICE_RETRY_MS).max(1);
-            // Asking a device does no harm, however late.
+            // A late query of a device does no harm, so the retry has no deadline.
             self.call.start_before_ms = None;
             self.due_ms = Some(now_ms + DEVICE_RETRY_MS);
         }

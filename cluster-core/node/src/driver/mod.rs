@@ -21,13 +21,13 @@ use rhapsody_protocol::{Event, Request, Response};
 use rhapsody_transition::ActionResource;
 use std::collections::VecDeque;
 
-/// The driver's keys in the executor begin with this. Their values are text, and the node's keys never do.
+/// The prefix of the driver's keys in the executor. Their values are text. No key of the node has this prefix.
 pub const OWN_KEYS: &str = "shell.";
 
 /// The number of the driver's own requests, whose responses are dropped.
 const OWN_REQUEST: u64 = u64::MAX;
 
-/// What the daemon or the simulation has to do. [`Output`] describes those that are passed on unchanged.
+/// An action that the daemon or the simulation has to perform. [`Output`] describes those that are passed on unchanged.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Effect {
@@ -38,7 +38,7 @@ pub enum Effect {
     Schedule(u64, Box<CibSnapshot>, Box<Basis>, i64),
     Spent(Box<Runner>),
     Persist(u64, Document),
-    /// With a description of its origin.
+    /// A configuration that lost a merge, with a description of its origin.
     KeepLoser(String, Document),
     /// Run a resource's agent once, and pass the result to [`Driver::on_executed`].
     Execute(Box<Call>),
@@ -51,7 +51,7 @@ pub enum Effect {
     Cancel(u64),
     /// The executor has not reported this run in time. Kill it, so that its successor takes over.
     ReplaceExecutor(u64),
-    /// The successor has not reported it either. Report its result as lost.
+    /// The executor's successor has not reported the run either. Report its result as lost.
     GiveUp(u64),
     LeftAlone(Box<ActionResource>),
     Watchdog(rhapsody_watchdog::feeder::Lease),
@@ -65,7 +65,8 @@ pub enum Effect {
     Warning(Event),
     /// Configure the links by this file, which is in force now.
     ApplyCorosyncConf(Box<CorosyncConf>),
-    /// Write it off the event loop, unless the disk has one as new. Then call [`Driver::on_corosync_conf_stored`].
+    /// Write this file off the event loop, unless the disk has one that is at least as new. Then call
+    /// [`Driver::on_corosync_conf_stored`].
     StoreCorosyncConf(Box<CorosyncConf>),
     /// End the process and the executor, because no resource runs here any more.
     Leave,
@@ -113,7 +114,7 @@ impl Driver {
         &self.node
     }
 
-    /// For the inputs that have no method of their own.
+    /// Queues an input that has no method of its own.
     pub fn on_input(&mut self, now: Now, mut input: Input) {
         self.now = now;
         if let Input::Request { request: Request::Apply { force, .. }, .. } = &mut input {
@@ -160,7 +161,7 @@ impl Driver {
         }
     }
 
-    /// On the monotonic clock.
+    /// When to call [`on_timer`](Self::on_timer) at the latest, on the monotonic clock.
     pub fn deadline(&self) -> Option<u64> {
         let deadlines =
             [self.node.deadline(), self.agents.deadline(), self.runs.deadline(), self.storing.retry_at];

@@ -8,7 +8,7 @@ use crate::coverage::cover;
 use std::collections::BTreeMap;
 
 const GRACE_MS: u64 = 10_000;
-/// This process may have stalled as well, and the result may be on its way.
+/// A second wait, because this process may have stalled as well, and the result may be on its way.
 const RECHECK_MS: u64 = 2_000;
 
 #[derive(Default)]
@@ -24,8 +24,8 @@ struct Run {
 enum Stage {
     Awaited,
     Late,
-    /// The executor was replaced because of it.
-    HandedOn,
+    /// The executor was replaced because of this run.
+    ExecutorReplaced,
 }
 
 impl Runs {
@@ -49,19 +49,19 @@ impl Runs {
                 for run in self.0.values_mut() {
                     run.due_ms = run.due_ms.max(now_ms.saturating_add(run.limit_ms));
                     if run.stage == Stage::Late {
-                        run.stage = Stage::HandedOn;
+                        run.stage = Stage::ExecutorReplaced;
                     }
                 }
                 cover!(StalledExecutorReplaced);
                 Some(Effect::ReplaceExecutor(id))
             }
-            Stage::HandedOn => self.0.remove(&id).map(|_| Effect::GiveUp(id)),
+            Stage::ExecutorReplaced => self.0.remove(&id).map(|_| Effect::GiveUp(id)),
         }
     }
 }
 
 impl Driver {
-    /// The executor was given a run, which it kills after `limit_ms` at the latest.
+    /// Notes that the executor was given a run, which it kills after `limit_ms` at the latest.
     pub fn on_run_sent(&mut self, now_ms: u64, id: u64, limit_ms: u64) {
         self.runs.add(now_ms, id, limit_ms);
     }
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_silent_executor_is_replaced_once_and_then_the_run_is_given_up() {
+    fn a_silent_executor_is_replaced_once_and_then_the_run_is_lost() {
         let mut runs = Runs::default();
         runs.add(0, 1, 7000);
         runs.add(0, 2, 92_000);

@@ -11,7 +11,7 @@ const RETRY_MS: u64 = 5000;
 #[derive(Default)]
 pub(super) struct Storing {
     pub retry_at: Option<u64>,
-    /// The writes that have not ended.
+    /// The number of unfinished writes.
     pending: usize,
     has_failed: bool,
 }
@@ -19,8 +19,8 @@ pub(super) struct Storing {
 impl Driver {
     /// The `config_version` with which a file is reloaded.
     ///
-    /// Members order files by it, but pcs, crmsh and templates leave it out or leave it alone. Such a file gets the next
-    /// version if it changes a setting. One that names an earlier version is stale, and stays so.
+    /// Members order files by it, but pcs, crmsh and templates omit it or do not raise it. Such a file gets the next
+    /// version if it changes a setting. A file with an earlier version keeps it, and so is stale.
     pub fn version_of_reload(&self, written: u64, changes_a_setting: bool) -> u64 {
         let in_force = self.node.corosync().version;
         if ![0, in_force].contains(&written) {
@@ -30,8 +30,8 @@ impl Driver {
         in_force + u64::from(changes_a_setting)
     }
 
-    /// A client wants this file to be in force. For each peer, `links` returns those that are up, and those whose
-    /// addresses and port the file leaves as they are.
+    /// Handles a request to put this file in force. For each peer, `links` returns two bit sets: the links that are up,
+    /// and those whose addresses and port the file leaves unchanged.
     pub fn on_reload(
         &mut self,
         now: Now,
@@ -64,7 +64,7 @@ impl Driver {
         self.effects.push_back(Effect::StoreCorosyncConf(corosync));
     }
 
-    /// Writes end in the order in which they were asked for.
+    /// Handles the result of a write. Writes end in the order in which they were requested.
     pub fn on_corosync_conf_stored(&mut self, now: Now, result: Result<(), String>) {
         self.now = now;
         let storing = &mut self.storing;
@@ -78,7 +78,7 @@ impl Driver {
         }
     }
 
-    /// A process that ends should give such a write a moment.
+    /// Whether a write is unfinished. An exiting process should wait briefly for it.
     pub fn is_storing_corosync_conf(&self) -> bool {
         self.storing.pending > 0
     }

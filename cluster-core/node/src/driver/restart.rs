@@ -1,4 +1,4 @@
-//! What passes from one incarnation to the next: its number, the numbers of operations, and the stand-in.
+//! The state that passes from one incarnation to the next: its number, the numbers of operations, and the stand-in.
 
 use super::{Driver, Effect, OWN_KEYS, OWN_REQUEST, agents};
 use crate::coverage::cover;
@@ -7,12 +7,12 @@ use rhapsody_protocol::{EventData, Request};
 
 const INCARNATION: &str = "incarnation";
 const NEXT_OPERATION: &str = "next_operation";
-/// Numbers of operations are reserved in steps, so that not each one is remembered.
+/// Operation numbers are reserved in blocks of this size, so that not each one has to be saved.
 const OPERATION_STEP: u64 = 1000;
 /// The first protocol version whose nodes recognise a stand-in.
 const STAND_IN_VERSION: u16 = 3;
 
-/// What a new node process takes from the executor and the disk.
+/// The state that a new node process restores from the executor and the disk.
 #[derive(Debug)]
 pub struct Resumed {
     incarnation: Incarnation,
@@ -43,7 +43,7 @@ impl Resumed {
         }
     }
 
-    /// Store it for the next process.
+    /// The new incarnation. The caller must store it for the next process.
     pub fn incarnation(&self) -> Incarnation {
         self.incarnation
     }
@@ -92,7 +92,7 @@ impl Driver {
         self.effects.push_back(effect);
     }
 
-    /// Its incarnation lies between this one and the next.
+    /// The stand-in for this node, if all members support one. Its incarnation lies between this one and the next.
     fn stand_in(&mut self) -> Option<Box<StandIn>> {
         let view = self.node.belief().view.filter(|view| view.version >= STAND_IN_VERSION)?;
         let (incarnation, corosync) = (self.config.incarnation + 1, self.node.corosync().clone());
@@ -101,7 +101,8 @@ impl Driver {
         Some(Box::new(StandIn { config, members: view.members.into_keys().collect() }))
     }
 
-    /// What a quorum has not brought back is gone, and may have been acknowledged.
+    /// Reports a configuration that this disk has lost and that the first quorate view has not restored. It may have
+    /// been acknowledged.
     pub(super) fn report_lost_configuration(&mut self) {
         let Some(missed) = self.resumed.missed.take_if(|_| self.node.is_quorate()) else { return };
         if self.node.belief().config >= missed {

@@ -8,17 +8,17 @@ use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
 use crate::{Incarnation, NodeId};
 
-/// A device may act this long after its report. A node that was heard later still has failed for another reason.
+/// A device may act this long after its report. A node whose heartbeats lasted longer has failed for another reason.
 const LATE_ACTION_MS: u64 = 2_000;
 
-/// The last incarnation of a node that a transition wanted fenced.
+/// The last incarnation of a node that a transition was to fence.
 #[derive(Default)]
 pub(super) struct Round {
     incarnation: Incarnation,
     /// How many incarnations in a row were lost while the one before was being rebooted.
     count: u32,
     not_before: u64,
-    /// The last reboot that a device has reported: of which incarnation, when, and how long it took.
+    /// The last reboot that a device has reported: the incarnation, the time of the report, and the duration.
     reported: Option<(Incarnation, u64, u64)>,
 }
 
@@ -34,23 +34,23 @@ impl Fencer {
         let (now, token_ms) = (cx.now.mono_ms, cx.token_ms());
         let mut operations =
             self.operations.iter().filter(|op| op.target == target && op.incarnation < incarnation);
-        let at_work = operations
+        let running_since = operations
             .find(|op| op.delegation().is_some() && op.action == FenceAction::Reboot)
             .map(|op| op.since);
         // The survivors of a loss may have to wait for a witness before they can fence.
         let vote_ms = cx.config.corosync.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
         let round = self.rounds.entry(node).or_default();
         if round.incarnation != incarnation {
-            let just_done = round.reported.filter(|(of, at, _)| {
-                *of < incarnation && now < at + 3 * token_ms + cx.net().consensus_ms + vote_ms
+            let just_done = round.reported.filter(|(rebooted, at, _)| {
+                *rebooted < incarnation && now < at + 3 * token_ms + cx.net().consensus_ms + vote_ms
             });
             let last_heard = cx.net().last_heard.get(&node).copied().unwrap_or(0);
             let just_done = just_done.filter(|(_, at, _)| last_heard <= at + LATE_ACTION_MS);
-            let took_ms = just_done.map(|(_, _, took_ms)| took_ms).or(at_work.map(|since| now - since));
+            let took_ms = just_done.map(|(_, _, took_ms)| took_ms).or(running_since.map(|since| now - since));
             (round.incarnation, round.count) = (incarnation, took_ms.map_or(0, |_| round.count + 1));
-            let times = round.count.checked_sub(2).map_or(0, |more| 1 << more.min(5));
-            cover!(RebootLoopBacksOff, times > 0);
-            round.not_before = now + times * (took_ms.unwrap_or(0) + token_ms);
+            let factor = round.count.checked_sub(2).map_or(0, |more| 1 << more.min(5));
+            cover!(RebootLoopBacksOff, factor > 0);
+            round.not_before = now + factor * (took_ms.unwrap_or(0) + token_ms);
         }
         round.not_before.saturating_sub(now)
     }

@@ -10,16 +10,16 @@ use crate::{Incarnation, NodeId};
 use rhapsody_protocol::{CoreError, EventData, Response};
 
 /// The interval and the number of retries for a delegate that has not installed the view yet.
-const NOT_NOW_MS: u64 = 50;
-const NOT_NOW_TIMES: u32 = 40;
+const DEFERRAL_MS: u64 = 50;
+const DEFERRALS_MAX: u32 = 40;
 
 impl Fencer {
     pub fn handle_fence_end(&mut self, cx: &mut Context, from: NodeId, id: u64, end: End) {
         let now = cx.now.mono_ms;
-        let is_it = |a: &FenceOperation| {
+        let awaits_call = |a: &FenceOperation| {
             a.delegation().is_some_and(|delegation| delegation.call.id == id && delegation.member == from)
         };
-        let Some(i) = self.operations.iter().position(is_it) else { return };
+        let Some(i) = self.operations.iter().position(awaits_call) else { return };
         let op = &mut self.operations[i];
         let State::Delegated(delegation) = std::mem::replace(&mut op.state, State::Waiting { until: now })
         else {
@@ -29,7 +29,7 @@ impl Fencer {
             op.last_member = Some(from);
         }
         if let End::Failed(why) = &end {
-            // Logged now, because the success of another device would hide it.
+            // The failure is logged at once, because the success of another device would hide it.
             let (target, device) = (op.target.clone(), &delegation.call.device);
             let text = format!("fence device {device} has failed for {target}: {why}");
             let data =
@@ -56,15 +56,15 @@ impl Fencer {
             }
             End::NotNow => {
                 op.deferrals += 1;
-                op.state = State::Waiting { until: now + NOT_NOW_MS };
-                if op.deferrals > NOT_NOW_TIMES {
+                op.state = State::Waiting { until: now + DEFERRAL_MS };
+                if op.deferrals > DEFERRALS_MAX {
                     op.escalation.cannot(from, "a member is in another view".to_owned());
                 }
             }
         }
     }
 
-    /// Powering the target on again may still follow.
+    /// Reports the success. The operation may continue afterwards, to power the target on again.
     fn operation_succeeded(&mut self, cx: &mut Context, i: usize, device: &str) {
         let op = &mut self.operations[i];
         let took = cx.now.mono_ms.saturating_sub(op.since);
@@ -126,13 +126,13 @@ impl Fencer {
         let (why, target) = (&op.escalation.error, &op.target);
         let mut attempt = 1;
         if op.planned {
-            let most = cx.options().score("fencing-max-attempts");
+            let max_attempts = cx.options().score("fencing-max-attempts");
             let failures = self.failures.entry((target.clone(), op.action.is_off_or_reboot())).or_default();
             failures.count += 1;
             attempt = failures.count;
             let wait = (500 << attempt.min(5)).min(10_000);
-            let given_up = i64::from(attempt) >= i64::from(most.0);
-            failures.not_before = cx.now.mono_ms + if given_up { SLOW_RETRY_MS } else { wait };
+            let is_exhausted = i64::from(attempt) >= i64::from(max_attempts.0);
+            failures.not_before = cx.now.mono_ms + if is_exhausted { SLOW_RETRY_MS } else { wait };
         }
         cx.event(
             format!("{target} could not be {} (attempt {attempt}): {why}", op.action.done()),
@@ -150,7 +150,7 @@ impl Fencer {
         cx.emit(Effect::Finished { target: op.target, action: op.action, ok: false });
     }
 
-    /// This incarnation is fenced, so operations on it are obsolete.
+    /// Marks the operations on this incarnation as obsolete, because it is fenced.
     pub(super) fn cancel_operations_on(&mut self, target: &str, incarnation: Incarnation) {
         for op in self.operations.iter_mut().filter(|op| op.target == target && op.incarnation <= incarnation)
         {

@@ -15,22 +15,22 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// How long the result of `list` is cached.
 const LIST_MS: u64 = 60_000;
-/// Between two tries: some devices take one connection at a time.
+/// The pause between two attempts. Some devices take one connection at a time.
 const RETRY_MS: u64 = 1_000;
-/// The shell kills an agent at its timeout; its answer is awaited a little longer.
+/// The daemon kills an agent at its timeout. The result is awaited this much longer.
 const GRACE_MS: u64 = 5_000;
 /// A fencing kills the queries of its device. It waits this long at most until their sessions have ended.
 const QUERY_END_MS: u64 = 200;
 const METADATA_TIMEOUT_MS: u64 = 5_000;
-/// For the second request, which no fencing waits for.
+/// The timeout of the second request for metadata, which no fencing waits for.
 const METADATA_RETRY_TIMEOUT_MS: u64 = 120_000;
 /// How many results are kept for owners that repeat a call.
-const ANSWERS: usize = 200;
+const RESULTS_MAX: usize = 200;
 
 #[derive(Default)]
 pub(crate) struct Calls {
-    uses: Vec<DeviceCall>,
-    /// By name; `None` while it is asked.
+    active: Vec<DeviceCall>,
+    /// The metadata by agent name; `None` while the request is running.
     agents: BTreeMap<String, Option<Agent>>,
     /// By device: when `list` ran, and its targets in lower case (`None`: it failed).
     lists: BTreeMap<String, (u64, Option<BTreeSet<String>>)>,
@@ -41,32 +41,32 @@ pub(crate) struct Calls {
 
 impl Calls {
     pub fn has_calls(&self) -> bool {
-        !self.uses.is_empty()
+        !self.active.is_empty()
     }
 
     pub fn is_idle(&self) -> bool {
-        self.uses.is_empty() && self.describing.is_empty()
+        self.active.is_empty() && self.describing.is_empty()
     }
 }
 
 struct DeviceCall {
     call: Call,
     /// The owners that have made this call, with their ids for it.
-    askers: Vec<(NodeId, u64)>,
+    owners: Vec<(NodeId, u64)>,
     running: Option<Run>,
     /// No agent is left to run, and the target has yet to reset itself.
     reset: Option<ResetWait>,
     /// `status` has shown that the device knows the target.
     status: bool,
-    /// The device was asked whether this node is fabric-fenced.
+    /// The device was already queried for whether this node is fabric-fenced.
     own_status: bool,
-    /// Failed tries of the `list` or `status` that is being asked, and when the first began.
+    /// The failed attempts at the current `list` or `status`, and when the first began.
     query_tries: u32,
     query_began: u64,
-    /// It has waited for a monitor of the device, and may have missed its time slot in a fence race.
+    /// The call has waited for a monitor of the device, and may have missed its time slot in a fence race.
     delayed: bool,
     tries: u32,
-    /// Until when it waits for the queries that it has ended.
+    /// Until when the call waits for the queries that it has cancelled to end.
     queries_end_by: u64,
     began: u64,
     not_before: u64,
@@ -91,7 +91,7 @@ enum Query {
 
 enum Next {
     Ask(Query, Box<Device>, Agent),
-    /// The agent's metadata, or a device that is busy.
+    /// The agent's metadata has not arrived, or the device is busy.
     Wait,
     /// A monitor uses the device.
     Monitored,
@@ -108,8 +108,8 @@ impl Fencer {
             self.send_result(cx, from, id, end);
             return;
         }
-        let asker = (from, call.id);
-        if calls.uses.iter().any(|u| u.askers.contains(&asker)) {
+        let owner = (from, call.id);
+        if calls.active.iter().any(|c| c.owners.contains(&owner)) {
             return;
         }
         if cx.view().map(|v| v.id) != Some(call.view) {
@@ -117,20 +117,20 @@ impl Fencer {
             return;
         }
         self.power.yield_to_fencing(cx);
-        let same = |u: &&mut DeviceCall| {
-            let c = &u.call;
+        let same = |other: &&mut DeviceCall| {
+            let c = &other.call;
             (&c.device, &c.target, c.incarnation, c.action)
                 == (&call.device, &call.target, call.incarnation, call.action)
         };
-        match self.calls.uses.iter_mut().find(same) {
-            Some(same) => same.askers.push(asker),
+        match self.calls.active.iter_mut().find(same) {
+            Some(same) => same.owners.push(owner),
             None => {
                 let (running, not_before) = (None, cx.now.mono_ms);
                 let (status, own_status, tries, began) = (false, false, 0, 0);
-                let askers = vec![asker];
-                self.calls.uses.push(DeviceCall {
+                let owners = vec![owner];
+                self.calls.active.push(DeviceCall {
                     call,
-                    askers,
+                    owners,
                     running,
                     reset: None,
                     status,
@@ -151,31 +151,31 @@ impl Fencer {
     pub(super) fn advance_calls(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let mut i = 0;
-        while let Some(one) = self.calls.uses.get_mut(i) {
-            if let Some(reset) = &mut one.reset {
-                match reset.advance(cx, &one.call) {
+        while let Some(entry) = self.calls.active.get_mut(i) {
+            if let Some(reset) = &mut entry.reset {
+                match reset.advance(cx, &entry.call) {
                     Some(end) => self.end_call(cx, i, end),
                     None => i += 1,
                 }
                 continue;
             }
-            let one = &self.calls.uses[i];
-            let awaits_query = now < one.queries_end_by && self.is_queried(cx, &one.call.device);
-            if one.running.is_some() || now < one.not_before || awaits_query {
+            let entry = &self.calls.active[i];
+            let awaits_query = now < entry.queries_end_by && self.is_queried(cx, &entry.call.device);
+            if entry.running.is_some() || now < entry.not_before || awaits_query {
                 i += 1;
                 continue;
             }
-            match self.next_of_call(cx, one) {
+            match self.next_of_call(cx, entry) {
                 Next::Wait => i += 1,
-                Next::AwaitReset(reset) => self.calls.uses[i].reset = Some(reset),
+                Next::AwaitReset(reset) => self.calls.active[i].reset = Some(reset),
                 Next::Monitored => {
-                    self.calls.uses[i].delayed = true;
+                    self.calls.active[i].delayed = true;
                     i += 1;
                 }
-                Next::Ask(Query::Action, ..) if one.delayed && one.call.action.is_off_or_reboot() => {
-                    let slot = self.next_race_slot(cx, &one.call.target);
-                    let one = &mut self.calls.uses[i];
-                    (one.delayed, one.not_before) = (false, slot);
+                Next::Ask(Query::Action, ..) if entry.delayed && entry.call.action.is_off_or_reboot() => {
+                    let slot = self.next_race_slot(cx, &entry.call.target);
+                    let entry = &mut self.calls.active[i];
+                    (entry.delayed, entry.not_before) = (false, slot);
                 }
                 Next::Ask(query, device, agent) => {
                     self.run_agent(cx, i, query, &device, agent);
@@ -192,8 +192,8 @@ impl Fencer {
             || cx.local.is_lent(device, cx.me())
     }
 
-    fn next_of_call(&self, cx: &Reads, one: &DeviceCall) -> Next {
-        let call = &one.call;
+    fn next_of_call(&self, cx: &Reads, entry: &DeviceCall) -> Next {
+        let call = &entry.call;
         let cannot = |why: String| Next::End(End::Cannot(why));
         let Some(device) = cx.own_device(&call.device) else {
             return cannot(format!("{} is disabled or does not exist", call.device));
@@ -217,7 +217,7 @@ impl Fencer {
         match device.check(&call.target, &agent) {
             Check::Yes => {}
             Check::No => return Next::End(End::Foreign),
-            _ if one.status => {}
+            _ if entry.status => {}
             Check::Status => return ask(Query::Status),
             Check::List => match calls.lists.get(&device.id) {
                 Some((at, Some(list))) if cx.now.mono_ms < at + LIST_MS => {
@@ -236,9 +236,9 @@ impl Fencer {
         }
         // Checked while waiting too: by the time the device is free, the target may have shut down cleanly.
         if call.unless_back && cx.has_rejoined(&call.target, call.incarnation) {
-            // A try that has failed may have done something.
+            // A failed attempt may still have had an effect.
             let failed = || End::Failed(format!("{} failed, and is not tried again", device.id));
-            return Next::End(if one.tries == 0 { End::NotNow } else { failed() });
+            return Next::End(if entry.tries == 0 { End::NotNow } else { failed() });
         }
         if let Some(wait) = self.wait_for(cx, &device) {
             return wait;
@@ -246,16 +246,16 @@ impl Fencer {
         if call.action.is_off_or_reboot() && cx.local.is_declared_fenced() {
             return cannot("this node is fenced itself".to_owned());
         }
-        if agent.has_status && !one.own_status && cx.may_be_fabric_fenced(&device, &call.target) {
+        if agent.has_status && !entry.own_status && cx.may_be_fabric_fenced(&device, &call.target) {
             return Next::Ask(Query::OwnStatus, Box::new(device), agent);
         }
         Next::Ask(Query::Action, Box::new(device), agent)
     }
 
-    /// `pcmk_action_limit` counts queries and monitors too. `None`: the device is free.
+    /// The reason to wait for the device, or `None` if it is free. `pcmk_action_limit` counts queries and monitors too.
     fn wait_for(&self, cx: &Reads, device: &Device) -> Option<Next> {
-        let uses = self.calls.uses.iter();
-        let fencing = uses.filter(|u| u.running.is_some() && u.call.device == device.id).count();
+        let active = self.calls.active.iter();
+        let fencing = active.filter(|c| c.running.is_some() && c.call.device == device.id).count();
         if fencing >= device.limit() {
             return Some(Next::Wait);
         }
@@ -268,31 +268,31 @@ impl Fencer {
         let default = cx.fencing_timeout_ms();
         let exec_before_ms = now + cx.token_ms();
         let me = cx.name(cx.me());
-        let Some(one) = self.calls.uses.get_mut(i) else { return };
+        let Some(entry) = self.calls.active.get_mut(i) else { return };
         let action = match query {
             Query::List => "list",
             Query::Status | Query::OwnStatus => "status",
-            Query::Action => devices::agent_action(one.call.action, &agent),
+            Query::Action => devices::agent_action(entry.call.action, &agent),
         };
         let target = match query {
             Query::List => None,
             Query::OwnStatus => Some(me),
-            Query::Status | Query::Action => Some(one.call.target.clone()),
+            Query::Status | Query::Action => Some(entry.call.target.clone()),
         };
         let mut timeout_ms = device.timeout_ms(action, default);
         if query == Query::Action {
-            if one.tries == 0 {
-                one.began = now;
+            if entry.tries == 0 {
+                entry.began = now;
             }
-            one.tries += 1;
-            timeout_ms = timeout_ms.saturating_sub(now - one.began).max(1);
+            entry.tries += 1;
+            timeout_ms = timeout_ms.saturating_sub(now - entry.began).max(1);
         } else {
-            if one.query_tries == 0 {
-                one.query_began = now;
+            if entry.query_tries == 0 {
+                entry.query_began = now;
             }
-            timeout_ms = timeout_ms.saturating_sub(now - one.query_began).max(1);
+            timeout_ms = timeout_ms.saturating_sub(now - entry.query_began).max(1);
         }
-        one.running = Some(Run {
+        entry.running = Some(Run {
             id,
             query,
             agent: device.agent.clone(),
@@ -318,8 +318,8 @@ impl Fencer {
             return;
         }
         self.power.handle_result(cx, id, &result);
-        let mine = |u: &DeviceCall| u.running.as_ref().is_some_and(|run| run.id == id);
-        if let Some(i) = self.calls.uses.iter().position(mine) {
+        let mine = |c: &DeviceCall| c.running.as_ref().is_some_and(|run| run.id == id);
+        if let Some(i) = self.calls.active.iter().position(mine) {
             self.handle_device_answer(cx, i, result);
         }
     }
@@ -327,32 +327,32 @@ impl Fencer {
     fn handle_device_answer(&mut self, cx: &mut Context, i: usize, result: FenceResult) {
         let now = cx.now.mono_ms;
         let default = cx.fencing_timeout_ms();
-        let device = self.calls.uses.get(i).map(|u| u.call.device.clone()).unwrap_or_default();
+        let device = self.calls.active.get(i).map(|c| c.call.device.clone()).unwrap_or_default();
         let known = cx.own_device(&device);
-        let again =
-            self.calls.uses.get(i).map_or(now, |u| self.race_slot(cx, &u.call.target, now + RETRY_MS));
+        let retry_at =
+            self.calls.active.get(i).map_or(now, |c| self.race_slot(cx, &c.call.target, now + RETRY_MS));
         let calls = &mut self.calls;
-        let Some(one) = calls.uses.get_mut(i) else { return };
-        let Some(run) = one.running.take() else { return };
+        let Some(entry) = calls.active.get_mut(i) else { return };
+        let Some(run) = entry.running.take() else { return };
         let query = match (run.query, &result) {
             (Query::List, FenceResult::Failed { .. }) => Some("list"),
-            // 2 is an answer: the machine is off.
+            // Exit code 2 is not a failure: it means that the machine is off.
             (Query::Status, FenceResult::Failed { rc, .. }) if *rc != 2 => Some("status"),
             _ => None,
         };
         if let Some((action, device)) = query.zip(known.as_ref()) {
-            one.query_tries += 1;
+            entry.query_tries += 1;
             if may_retry(
-                one.query_tries,
+                entry.query_tries,
                 device.tries(action),
-                now - one.query_began,
+                now - entry.query_began,
                 device.timeout_ms(action, default),
             ) {
-                one.not_before = now + RETRY_MS;
+                entry.not_before = now + RETRY_MS;
                 return;
             }
         }
-        one.query_tries = 0;
+        entry.query_tries = 0;
         let end = match (run.query, result) {
             (Query::List, FenceResult::Ok { stdout }) => {
                 calls.lists.insert(device, (now, Some(parse_list(&stdout))));
@@ -364,13 +364,13 @@ impl Fencer {
                 calls.lists.insert(device, (now, before));
                 return;
             }
-            // On, or off: either way the device knows it.
+            // Whether the target is on or off, the device knows it.
             (Query::Status, FenceResult::Ok { .. } | FenceResult::Failed { rc: 2, .. }) => {
-                one.status = true;
+                entry.status = true;
                 return;
             }
             (Query::OwnStatus, answer) => {
-                one.own_status = true;
+                entry.own_status = true;
                 if matches!(answer, FenceResult::Failed { rc: 2, .. }) {
                     cover!(FabricFencedNodeYieldsRace);
                     cx.emit(Effect::FabricFenced(device));
@@ -379,8 +379,8 @@ impl Fencer {
             }
             (Query::Status, _) => End::Cannot(format!("{device} cannot report the status")),
             (Query::Action, FenceResult::Ok { .. }) => {
-                one.reset = ResetWait::after_agent(cx, &one.call, &run.agent, now - run.since);
-                if one.reset.is_some() {
+                entry.reset = ResetWait::after_agent(cx, &entry.call, &run.agent, now - run.since);
+                if entry.reset.is_some() {
                     return;
                 }
                 End::Done
@@ -388,44 +388,45 @@ impl Fencer {
             (Query::Action, FenceResult::Timeout) => End::Failed(format!("{device} did not end in time")),
             (Query::Action, FenceResult::NotRun { reason }) => End::Cannot(reason),
             (Query::Action, FenceResult::Failed { rc, reason }) => {
-                let name = one.call.action.as_str();
+                let name = entry.call.action.as_str();
                 let params = known.as_ref().map(|d| d.params.clone()).unwrap_or_default();
                 let reason = rhapsody_cib::secrets::scrub_given(reason, &params);
-                let (tries, whole) =
+                let (tries, timeout_ms) =
                     known.map_or((1, default), |d| (d.tries(name), d.timeout_ms(name, default)));
-                if may_retry(one.tries, tries, now - one.began, whole) {
-                    one.not_before = again;
+                if may_retry(entry.tries, tries, now - entry.began, timeout_ms) {
+                    entry.not_before = retry_at;
                     return;
                 }
-                let said = if reason.is_empty() { reason } else { format!(": {reason}") };
-                End::Failed(format!("{device} failed (rc {rc}){said}"))
+                let detail = if reason.is_empty() { reason } else { format!(": {reason}") };
+                End::Failed(format!("{device} failed (rc {rc}){detail}"))
             }
         };
         self.end_call(cx, i, end);
     }
 
     fn end_call(&mut self, cx: &mut Context, i: usize, end: End) {
-        let one = self.calls.uses.remove(i);
-        let call = &one.call;
-        let owners = cx.view().map(|v| v.ids()).unwrap_or_default();
+        let entry = self.calls.active.remove(i);
+        let call = &entry.call;
+        let members = cx.view().map(|v| v.ids()).unwrap_or_default();
         // If the owner is gone, the delegate reports the fencing.
-        let heard = one.askers.iter().any(|(node, _)| owners.contains(node) && cx.name(*node) != call.target);
-        if end == End::Done && call.decides && !heard {
-            self.record_for_owner(cx, call, cx.now.mono_ms.saturating_sub(one.began));
+        let has_owner =
+            entry.owners.iter().any(|(node, _)| members.contains(node) && cx.name(*node) != call.target);
+        if end == End::Done && call.decides && !has_owner {
+            self.record_for_owner(cx, call, cx.now.mono_ms.saturating_sub(entry.began));
             if let Some(node) = cx.id_of(&call.target) {
                 self.confirm_fenced(cx, node, call.incarnation);
             }
             self.switch_on_again(cx, call);
         }
-        for (node, id) in one.askers {
+        for (node, id) in entry.owners {
             if end != End::NotNow {
                 let answers = &mut self.calls.answers;
-                answers.truncate(ANSWERS - 1);
+                answers.truncate(RESULTS_MAX - 1);
                 answers.push_front((node, id, end.clone()));
             }
             self.send_result(cx, node, id, end.clone());
         }
-        cx.emit(Effect::DeviceFree(one.call.device));
+        cx.emit(Effect::DeviceFree(entry.call.device));
     }
 
     fn send_result(&mut self, cx: &mut Context, to: NodeId, id: u64, end: End) {
@@ -436,7 +437,7 @@ impl Fencer {
         }
     }
 
-    /// Every agent is asked once, before it is needed.
+    /// Requests the metadata of each agent once, before it is needed.
     pub(super) fn request_metadata(&mut self, cx: &mut Context) {
         let devices = cx.own_devices();
         for device in devices {
@@ -490,7 +491,7 @@ impl Fencer {
         let calls = &self.calls;
         let late = |run: &&Run| now >= run.deadline;
         let mut overdue: Vec<u64> =
-            calls.uses.iter().filter_map(|u| u.running.as_ref()).filter(late).map(|run| run.id).collect();
+            calls.active.iter().filter_map(|c| c.running.as_ref()).filter(late).map(|run| run.id).collect();
         overdue.extend(calls.describing.iter().filter(|(_, (_, at))| now >= *at).map(|(id, _)| *id));
         for id in overdue {
             self.handle_fence_result(cx, id, FenceResult::Timeout);
@@ -500,19 +501,20 @@ impl Fencer {
     pub(super) fn calls_deadline(&self, cx: &Reads) -> Option<u64> {
         let now = cx.now.mono_ms;
         let calls = &self.calls;
-        let uses = calls.uses.iter().map(|u| u.running.as_ref().map_or(u.not_before, |run| run.deadline));
-        let uses = uses.chain(calls.uses.iter().filter(|u| u.running.is_none()).map(|u| u.queries_end_by));
+        let active = calls.active.iter().map(|c| c.running.as_ref().map_or(c.not_before, |run| run.deadline));
+        let active =
+            active.chain(calls.active.iter().filter(|c| c.running.is_none()).map(|c| c.queries_end_by));
         // A call that waits for a device needs no timer.
-        uses.chain(calls.describing.values().map(|(_, at)| *at)).filter(|at| *at > now).min()
+        active.chain(calls.describing.values().map(|(_, at)| *at)).filter(|at| *at > now).min()
     }
 
     /// The device of each call that runs or waits here.
     pub fn devices_in_use(&self) -> Vec<&str> {
-        self.calls.uses.iter().filter(|u| u.reset.is_none()).map(|u| u.call.device.as_str()).collect()
+        self.calls.active.iter().filter(|c| c.reset.is_none()).map(|c| c.call.device.as_str()).collect()
     }
 }
 
-/// As with Pacemaker there is no retry when most of the timeout is used up.
+/// As in Pacemaker, there is no retry when most of the timeout is used up.
 fn may_retry(tries: u32, tries_max: u32, elapsed_ms: u64, timeout_ms: u64) -> bool {
     tries < tries_max && elapsed_ms < timeout_ms * 7 / 10
 }

@@ -11,7 +11,7 @@ use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::wire::Message;
 use crate::{Incarnation, NodeId};
 
-/// The call that is awaited.
+/// The call whose result an operation is waiting for.
 pub(crate) struct Delegation {
     pub call: Call,
     pub member: NodeId,
@@ -55,7 +55,7 @@ impl Fencer {
                 && op.escalation.is_last(),
             then_on: op.escalation.power_ons(),
         };
-        // One timeout each for `list`, for waiting at the device, and for the action.
+        // The deadline allows one timeout each for `list`, for waiting at the device, and for the action.
         let deadline = cx.now.mono_ms + 3 * timeout + 30_000;
         op.state = State::Delegated(Delegation { call: call.clone(), member, incarnation, deadline });
         self.send_call(cx, member, call);
@@ -74,21 +74,21 @@ impl Fencer {
     /// lost.
     pub(super) fn redelegate(&mut self, cx: &mut Context) {
         let Some(view) = cx.view().cloned() else { return };
-        let (mut lost, mut again) = (Vec::new(), Vec::new());
+        let (mut lost, mut resend) = (Vec::new(), Vec::new());
         for op in &mut self.operations {
             let State::Delegated(delegation) = &mut op.state else { continue };
             delegation.call.view = view.id;
             if view.members.get(&delegation.member) != Some(&delegation.incarnation) {
                 lost.push((delegation.member, delegation.call.id));
             } else if delegation.member != cx.config.id {
-                again.push((delegation.member, delegation.call.clone()));
+                resend.push((delegation.member, delegation.call.clone()));
             }
         }
         for (member, id) in lost {
             let why = format!("{} was lost while it used the device", cx.name(member));
             self.handle_fence_end(cx, member, id, End::Failed(why));
         }
-        for (member, call) in again {
+        for (member, call) in resend {
             self.send_call(cx, member, call);
         }
     }
@@ -129,15 +129,15 @@ impl Reads<'_> {
             there.is_some_and(|device| device.excludes(&op.target))
         };
         let own_first = step.action == FenceAction::On && device.unfences;
-        // A stalled target could power itself on between the two `off` of a later fencing.
-        let not_itself = step.is_power_on
+        // A stalled target could power itself on between the two `off` calls of a later fencing.
+        let excludes_target = step.is_power_on
             || (step.action == FenceAction::On && !device.unfences && op.escalation.has_several_devices());
         view.members
             .keys()
             .copied()
             .filter(|id| op.escalation.may_ask(&step.device, *id))
             .filter(|id| !bans::is_banned(cib, &step.device, &self.name(*id), self.wall_s()))
-            .filter(|id| !(not_itself && Some(*id) == target))
+            .filter(|id| !(excludes_target && Some(*id) == target))
             .min_by_key(|id| {
                 let own = Some(*id) == target;
                 (

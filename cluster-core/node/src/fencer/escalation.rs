@@ -21,7 +21,7 @@ pub(crate) struct Step {
 pub(crate) struct Escalation {
     levels: Vec<Level>,
     action: Option<FenceAction>,
-    /// Levels that have not been tried in this round, then the steps of the one that is.
+    /// The levels that have not been tried in this round. `steps` has the rest of the current level.
     ahead: VecDeque<Level>,
     steps: VecDeque<Step>,
     /// Devices and the delegates that failed with them. The next round uses other delegates.
@@ -29,7 +29,7 @@ pub(crate) struct Escalation {
     failed_in_round: bool,
     progress: Progress,
     pub error: String,
-    /// An earlier operation's `on` may arrive between two `off`, so all but the last `off` are repeated.
+    /// An earlier operation's `on` may arrive between two `off` calls, so all but the last `off` are repeated.
     pub repeats: bool,
 }
 
@@ -38,9 +38,9 @@ enum Progress {
     /// No device of the current level has acted.
     #[default]
     Untouched,
-    /// Some have. Cancelling now would leave the target with one power supply.
+    /// Some devices have acted. Cancelling at this point would leave the target with one power supply.
     Partial,
-    /// All have; only powering on may remain.
+    /// All devices have acted. Only powering on may remain.
     Succeeded,
 }
 
@@ -51,7 +51,7 @@ impl Escalation {
         Escalation { levels, action: Some(action), ahead, error, ..Escalation::default() }
     }
 
-    /// The rest of a reboot that has succeeded.
+    /// An escalation that only powers the target on again, after a successful reboot.
     pub fn power_on_only(devices: &[String]) -> Escalation {
         let on =
             |device: &String| Step { device: device.clone(), action: FenceAction::On, is_power_on: true };
@@ -70,7 +70,7 @@ impl Escalation {
         self.progress == Progress::Partial
     }
 
-    /// One of its levels has more than one device.
+    /// Whether any level has more than one device.
     pub fn has_several_devices(&self) -> bool {
         self.levels.iter().any(|level| level.len() > 1)
     }
@@ -79,7 +79,7 @@ impl Escalation {
         self.steps.iter().filter(|step| step.is_power_on).map(|step| step.device.clone()).collect()
     }
 
-    /// `None`: nothing is left to try, or everything is done.
+    /// The current step; `None` if the operation is complete, or nothing is left to try.
     pub fn next(&mut self) -> Option<Step> {
         while self.steps.is_empty() && !self.has_succeeded() {
             self.progress = Progress::Untouched;
@@ -99,21 +99,22 @@ impl Escalation {
 
     fn repeat_offs(&mut self, devices: usize) {
         let first = self.steps.iter().take(devices.saturating_sub(1));
-        let again: Vec<Step> = first.filter(|step| step.action == FenceAction::Off).cloned().collect();
-        cover!(PowerOffRepeated, !again.is_empty());
+        let repeated: Vec<Step> = first.filter(|step| step.action == FenceAction::Off).cloned().collect();
+        cover!(PowerOffRepeated, !repeated.is_empty());
         let power_ons = self.steps.split_off(devices);
-        self.steps.extend(again.into_iter().chain(power_ons));
+        self.steps.extend(repeated.into_iter().chain(power_ons));
     }
 
-    /// The current step has succeeded. Returns true if the operation has too.
+    /// Records that the current step has succeeded. Returns true if the operation has succeeded with it.
     pub fn done(&mut self) -> bool {
         self.steps.pop_front();
-        let now = !self.has_succeeded() && self.steps.iter().all(|step| step.is_power_on);
-        self.progress = if now || self.has_succeeded() { Progress::Succeeded } else { Progress::Partial };
-        now
+        let succeeds = !self.has_succeeded() && self.steps.iter().all(|step| step.is_power_on);
+        self.progress =
+            if succeeds || self.has_succeeded() { Progress::Succeeded } else { Progress::Partial };
+        succeeds
     }
 
-    /// This member failed with the device of the present step: the next level, then perhaps others.
+    /// Records that the current device has failed on this member. The next level follows, and later other members.
     pub fn failed(&mut self, member: NodeId, why: String) {
         let Some(step) = self.steps.front() else { return };
         if step.is_power_on {
@@ -125,7 +126,7 @@ impl Escalation {
         self.steps.clear();
     }
 
-    /// This member cannot use the device of the present step: another one may at once.
+    /// Records that this member cannot use the current device. Another member may try it at once.
     pub fn cannot(&mut self, member: NodeId, why: String) {
         let Some(step) = self.steps.front() else { return };
         // An error from the device itself is more useful.
@@ -135,7 +136,7 @@ impl Escalation {
         self.failed.insert((step.device.clone(), member));
     }
 
-    /// No delegate is left for the current device, or it does not cover the target.
+    /// Skips the level, because no delegate is left for the current device, or it does not cover the target.
     pub fn skip_level(&mut self, why: Option<String>) {
         let is_power_on = self.steps.pop_front().is_some_and(|step| step.is_power_on);
         if !is_power_on {
@@ -171,7 +172,8 @@ fn steps(level: &Level, action: FenceAction) -> VecDeque<Step> {
 mod tests {
     use super::*;
 
-    /// `a+b c`: two levels. A device in capitals does not switch on again, `gone` is not there.
+    /// Parses levels: `a+b c` is a level of two devices and one of a single device. A device in capitals does not
+    /// switch on again, and `gone` does not exist.
     fn escalation(text: &str, action: FenceAction) -> Escalation {
         let member = |id: &str| Member { device: id.to_owned(), comes_on: id.to_uppercase() != id };
         Escalation::new(
@@ -181,7 +183,7 @@ mod tests {
     }
 
     /// `fails` lists the calls that fail, as `device action@member`. The delegates are members 1 and 2.
-    fn play(mut escalation: Escalation, fails: &[&str]) -> String {
+    fn run(mut escalation: Escalation, fails: &[&str]) -> String {
         let mut calls = Vec::new();
         for _ in 0..50 {
             let Some(step) = escalation.next() else { break };
@@ -213,34 +215,28 @@ mod tests {
     }
 
     #[test]
-    fn two_power_supplies_are_off_at_once() {
-        let two = |fails: &[&str]| play(escalation("a+b", FenceAction::Reboot), fails);
+    fn both_power_supplies_are_switched_off_before_either_is_on() {
+        let two = |fails: &[&str]| run(escalation("a+b", FenceAction::Reboot), fails);
         assert_eq!(two(&[]), "a off@1, b off@1, fenced, a on@1, b on@1, end");
-        // It is off: that it does not come on again is no failure of the fencing.
+        // The target is off, so a failure to power it on does not fail the fencing.
         assert_eq!(two(&["a on@1"]), "a off@1, b off@1, fenced, (a on@1), b on@1, end");
         assert_eq!(two(&["b off@1", "b off@2"]), "a off@1, (b off@1), a off@1, (b off@2), a off@1, lost: no");
-        assert_eq!(
-            play(escalation("a+B", FenceAction::Reboot), &[]),
-            "a off@1, B off@1, fenced, a on@1, end"
-        );
-        assert_eq!(play(escalation("a+b", FenceAction::Off), &[]), "a off@1, b off@1, fenced, end");
-        assert_eq!(play(escalation("a", FenceAction::Reboot), &[]), "a reboot@1, fenced, end");
+        assert_eq!(run(escalation("a+B", FenceAction::Reboot), &[]), "a off@1, B off@1, fenced, a on@1, end");
+        assert_eq!(run(escalation("a+b", FenceAction::Off), &[]), "a off@1, b off@1, fenced, end");
+        assert_eq!(run(escalation("a", FenceAction::Reboot), &[]), "a reboot@1, fenced, end");
     }
 
     #[test]
-    fn the_next_level_follows_then_other_members() {
+    fn a_failure_tries_the_next_level_and_then_other_members() {
         let (one, both) = (["a reboot@1"], ["a reboot@1", "b reboot@1"]);
         assert_eq!(
-            play(escalation("a b", FenceAction::Reboot), &one),
+            run(escalation("a b", FenceAction::Reboot), &one),
             "(a reboot@1), b reboot@1, fenced, end"
         );
         let want = "(a reboot@1), (b reboot@1), a reboot@2, fenced, end";
-        assert_eq!(play(escalation("a b", FenceAction::Reboot), &both), want);
-        assert_eq!(play(escalation("a+gone", FenceAction::Reboot), &[]), "a off@1, lost: gone");
-        assert_eq!(
-            play(escalation("a+gone b", FenceAction::Reboot), &[]),
-            "a off@1, b reboot@1, fenced, end"
-        );
-        assert_eq!(play(escalation("", FenceAction::Reboot), &[]), "lost: no device can fence it");
+        assert_eq!(run(escalation("a b", FenceAction::Reboot), &both), want);
+        assert_eq!(run(escalation("a+gone", FenceAction::Reboot), &[]), "a off@1, lost: gone");
+        assert_eq!(run(escalation("a+gone b", FenceAction::Reboot), &[]), "a off@1, b reboot@1, fenced, end");
+        assert_eq!(run(escalation("", FenceAction::Reboot), &[]), "lost: no device can fence it");
     }
 }

@@ -8,13 +8,13 @@ use crate::replica::entry::Entry;
 use crate::replica::fencings::Key;
 use rhapsody_protocol::{EventData, FenceEvent, FenceState};
 
-/// The client, as Pacemaker's history shows it.
+/// The names of clients and delegates, as Pacemaker's history shows them.
 const CLUSTER: &str = "rhapsody-core";
 const PERSON: &str = "stonith_admin";
 const MANUAL: &str = "a human";
 
 impl Fencer {
-    /// Returns the operation's number.
+    /// Records a pending operation, and returns its number.
     pub(super) fn record_start(
         &mut self,
         cx: &mut Context,
@@ -34,9 +34,9 @@ impl Fencer {
         number
     }
 
-    pub(super) fn record_success(&mut self, cx: &mut Context, act_number: u64, delegate: NodeId) {
+    pub(super) fn record_success(&mut self, cx: &mut Context, number: u64, delegate: NodeId) {
         let delegate = Some(cx.name(delegate));
-        self.record_end(cx, act_number, |event| FenceEvent { state: FenceState::Success, delegate, ..event });
+        self.record_end(cx, number, |event| FenceEvent { state: FenceState::Success, delegate, ..event });
     }
 
     pub(super) fn log_success(
@@ -108,7 +108,7 @@ impl Fencer {
         }
     }
 
-    /// Entries of the last view may have been lost.
+    /// Publishes all open entries again, because they may have been lost with the last view.
     pub(super) fn republish_history(&mut self, cx: &mut Context) {
         for (number, event) in self.history.clone() {
             self.publish(cx, number, event);

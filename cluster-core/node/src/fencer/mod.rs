@@ -1,7 +1,7 @@
 //! Carries out fencing operations.
 //!
 //! The DC *owns* an [`operation`] and steps through its levels ([`escalation`]). For each device it chooses a member
-//! ([`dispatch`]), which runs the agent ([`delegate`]). A device that only one member reaches can so fence for all.
+//! ([`dispatch`]), which runs the agent ([`delegate`]). So a device that only one member reaches can fence for all.
 //!
 //! An operation is about one incarnation of its target. Only an `off` or `reboot` that a device or an administrator has
 //! confirmed counts as fencing (S6), and is submitted until a view has sequenced it.
@@ -51,13 +51,14 @@ pub(crate) struct Fencer {
     power: power::PowerCheck,
     /// This node's history entries, until their final state is sequenced. `None`: cancelled.
     history: BTreeMap<u64, Option<FenceEvent>>,
-    /// Calls to this node itself that have ended.
+    /// The results of calls for which this node was both owner and delegate.
     ended: Vec<(u64, End)>,
     /// Fenced incarnations that the status does not show yet.
     confirmed: BTreeMap<NodeId, Incarnation>,
-    /// By target and by whether it was `off` or `reboot`, so that failed unfencing does not delay fencing.
+    /// Recent failures, by target and by whether the action was `off` or `reboot`, so that failed unfencing does not
+    /// delay fencing.
     failures: BTreeMap<(String, bool), Failures>,
-    /// By target: devices that have switched off for a level that did not come to its end.
+    /// For each target, the devices that have switched it off for a level that was not completed.
     partly_off: BTreeMap<String, BTreeSet<String>>,
     rounds: BTreeMap<NodeId, backoff::Round>,
     /// The length of a time slot, fixed while a two-node cluster is split.
@@ -89,7 +90,7 @@ pub(crate) enum Effect {
     AbortTransition(String),
     /// A call of this device has ended.
     DeviceFree(String),
-    /// To the node that has the resource's queue, which may be this one.
+    /// Requests a permit from the node that has the resource's queue, which may be this one.
     AskPermit {
         grantor: NodeId,
         id: u64,
@@ -138,7 +139,7 @@ impl Fencer {
         self.failures.get(&(target.to_owned(), action.is_off_or_reboot())).is_some_and(|f| now < f.not_before)
     }
 
-    /// Unique across incarnations, so that a late result cannot match a newer call.
+    /// Returns a new id. It is unique across incarnations, so that a late result cannot match a newer call.
     fn number(&mut self, incarnation: Incarnation) -> u64 {
         self.last_number += 1;
         (incarnation << 16) + self.last_number
@@ -223,9 +224,9 @@ impl Fencer {
 
     pub fn deadline(&self, cx: &Reads) -> Option<u64> {
         let now = cx.now.mono_ms;
-        let again = self.failures.values().map(|f| f.not_before).filter(|at| *at > now).min();
+        let retry = self.failures.values().map(|f| f.not_before).filter(|at| *at > now).min();
         [
-            again,
+            retry,
             self.operations_deadline(cx),
             self.unfencing_deadline(cx),
             self.calls_deadline(cx),
@@ -273,7 +274,7 @@ impl Fencer {
         is_due
     }
 
-    /// A device has confirmed the fencing of this incarnation, but the status does not show it yet.
+    /// Whether a device has confirmed the fencing of this incarnation, which the status does not show yet.
     pub fn has_fenced(&self, node: NodeId, incarnation: Incarnation) -> bool {
         self.confirmed.get(&node).is_some_and(|fenced| *fenced >= incarnation)
     }
@@ -289,9 +290,10 @@ impl Fencer {
     pub fn check_invariants(&self) -> Checked {
         ensure(self.ended.is_empty(), "the results of local calls are handled within the step")?;
         for op in &self.operations {
-            let is_for_it = |call: &Call| call.target == op.target && call.incarnation == op.incarnation;
+            let matches_operation =
+                |call: &Call| call.target == op.target && call.incarnation == op.incarnation;
             ensure(
-                op.delegation().is_none_or(|delegation| is_for_it(&delegation.call)),
+                op.delegation().is_none_or(|delegation| matches_operation(&delegation.call)),
                 "a call is about its operation's incarnation",
             )?;
             ensure(

@@ -19,9 +19,9 @@ pub(super) struct Order {
     pub planned: bool,
     pub origin: Option<Origin>,
     pub wait_ms: u64,
-    /// For the log.
+    /// The reason, for the log.
     pub reason: String,
-    /// Set on the target after unfencing.
+    /// The attributes to set on the target after unfencing.
     pub attributes: Vec<(String, Option<String>)>,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct FenceOperation {
     pub number: u64,
     pub target: String,
     pub(super) action: FenceAction,
-    /// The incarnation that this is about; 0 where none was ever seen.
+    /// The target's incarnation; 0 if none was ever seen.
     pub incarnation: Incarnation,
     pub escalation: Escalation,
     pub state: State,
@@ -48,16 +48,16 @@ pub(super) struct FenceOperation {
     pub(super) attributes: Vec<(String, Option<String>)>,
     /// The target was not a member at the start, so the operation is cancelled if it rejoins.
     pub lost: bool,
-    /// No longer needed; only a running call is awaited.
+    /// The operation is not needed any more. Only a running call is still awaited.
     pub(super) obsolete: bool,
-    /// Devices whose delays were counted.
+    /// The devices whose delays have been applied.
     delayed: BTreeSet<String>,
     pub(super) deferrals: u32,
     pub(super) since: u64,
 }
 
 pub(super) enum State {
-    /// For a delay, a time slot, a view or an earlier operation.
+    /// The operation waits for a delay, a time slot, a view or an earlier operation.
     Waiting { until: u64 },
     /// A member is running a device.
     Delegated(Delegation),
@@ -95,8 +95,8 @@ impl FenceOperation {
         }
     }
 
-    /// An `on` between the two `off` of a level would leave a node running that counts as fenced. So would the one
-    /// with which an earlier reboot ends.
+    /// Whether this operation must wait for an earlier one on the same target. An `on` between the two `off` calls of a
+    /// level would leave a node running that counts as fenced. That includes the `on` that ends an earlier reboot.
     fn must_await(&self, earlier: &FenceOperation) -> bool {
         let has_several_devices =
             |op: &FenceOperation| op.action.is_off_or_reboot() && op.escalation.has_several_devices();
@@ -111,12 +111,12 @@ impl FenceOperation {
         self.obsolete && self.origins.is_empty()
     }
 
-    /// No client waits for it.
+    /// Whether only a transition waits for the operation, and no client.
     pub fn only_planned(&self) -> bool {
         self.planned && self.origins.is_empty()
     }
 
-    /// No client waits for it, and no device has acted.
+    /// Whether no client waits for the operation, and no device has acted.
     pub(super) fn may_be_dropped(&self) -> bool {
         self.only_planned()
             && self.delegation().is_none()
@@ -260,7 +260,7 @@ impl Fencer {
                 return true;
             }
         }
-        // Every round takes a device away or returns.
+        // Each iteration either removes a device from the escalation or returns.
         for _ in 0..1000 {
             let Some(step) = self.operations[i].escalation.next() else { return false };
             if cx.own_device(&step.device).is_none() {
@@ -328,8 +328,8 @@ impl Fencer {
     fn device_delay_ms(&self, cx: &Reads, device: &str, i: usize) -> u64 {
         let device = cx.own_device(device);
         // Two nodes that do this at the same time must not draw the same number.
-        let chance = spread(cx.config.incarnation ^ (u64::from(cx.me()) << 48) ^ cx.now.mono_ms);
-        device.map_or(0, |device| device.delay_ms(&self.operations[i].target, chance))
+        let jitter = mix(cx.config.incarnation ^ (u64::from(cx.me()) << 48) ^ cx.now.mono_ms);
+        device.map_or(0, |device| device.delay_ms(&self.operations[i].target, jitter))
     }
 
     pub(super) fn operations_deadline(&self, cx: &Reads) -> Option<u64> {
@@ -339,7 +339,7 @@ impl Fencer {
 }
 
 /// The finalizer of splitmix64, as a source of jitter.
-fn spread(mut x: u64) -> u64 {
+fn mix(mut x: u64) -> u64 {
     x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
     x ^ (x >> 31)
@@ -355,8 +355,8 @@ impl Reads<'_> {
         };
         let heals = self.is_healing() && !self.was_just_found_off(id);
         cover!(JoiningNodeAwaited, heals);
-        let is_heard = self.membership.connected_peers(self).contains(&id)
+        let is_connected = self.membership.connected_peers(self).contains(&id)
             && !self.membership.is_declared_fenced(self, id);
-        heals || (is_heard && (now < op.since + 2 * token_ms || self.is_catching_up(id)))
+        heals || (is_connected && (now < op.since + 2 * token_ms || self.is_catching_up(id)))
     }
 }

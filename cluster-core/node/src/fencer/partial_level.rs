@@ -6,11 +6,11 @@ use crate::fencing::UNFENCED;
 use crate::fencing::wire::{Call, End};
 use crate::replica::entry::Entry;
 
-/// An attribute: when powering the member on was last requested, in seconds since 1970.
+/// An attribute with the time at which powering the member on was last requested, in seconds since 1970.
 const SWITCHED_ON: &str = "#switched-on";
 
 impl Fencer {
-    /// A device has acted on a lost node, and the level is not complete.
+    /// Notes that a device has acted on a lost node, and that the level is not complete.
     pub(super) fn note_partial_level(&mut self, call: &Call) {
         if call.action.is_off_or_reboot() {
             self.partly_off.entry(call.target.clone()).or_default().insert(call.device.clone());
@@ -31,7 +31,7 @@ impl Fencer {
     }
 
     pub(super) fn undo_partial_levels(&mut self, cx: &mut Context) {
-        // Not while an operation on it runs, which may still complete the level.
+        // Wait while an operation on the target runs, because it may still complete the level.
         let has_rejoined = |target: &&String| {
             let is_free = cx.is_dc() || !cx.status().fencings.is_pending(target);
             cx.id_of(target).is_some_and(|id| cx.is_member(id)) && !self.has_operation_on(target) && is_free
@@ -64,7 +64,7 @@ impl Reads<'_> {
         let since = self.wall_s() - (2 * self.fencing_timeout_ms() / 1000) as i64;
         let status = self.status();
         let state = self.id_of(target).and_then(|id| status.nodes.get(&id));
-        let ordered = state.and_then(|state| state.attributes.get(SWITCHED_ON)?.parse().ok());
-        ordered >= Some(since) || status.fencings.has_ended_since(target, since)
+        let requested_at = state.and_then(|state| state.attributes.get(SWITCHED_ON)?.parse().ok());
+        requested_at >= Some(since) || status.fencings.has_ended_since(target, since)
     }
 }

@@ -19,7 +19,7 @@ pub(super) struct Permits {
 pub(super) enum Asker {
     Client,
     Verification,
-    /// The power check of a silent node. It does without the grant of a silent member.
+    /// The power check of a silent node. It does not need the grant of a silent member.
     Silence,
 }
 
@@ -30,7 +30,7 @@ struct Request {
     timeout_ms: u64,
     /// Until when it waits for its grants.
     deadline: Option<u64>,
-    /// Asked one at a time and in ascending order, so that two requests cannot wait for each other.
+    /// The grantors are asked one at a time and in ascending order, so that two requests cannot wait for each other.
     grantors: Vec<NodeId>,
     asked: usize,
     state: State,
@@ -41,12 +41,13 @@ pub(super) enum State {
     Unasked,
     Asking,
     Granted,
-    /// Its grants are kept until the holder has ended its agent.
+    /// Refused or revoked. The grants are kept until the holder has ended its agent.
     Denied,
     Released,
 }
 
-/// A device's monitor may take this long, and a validation is not worth waiting for a start.
+/// How long a request waits for its grants. A query must outlast the device's monitor, while a validation is not worth
+/// waiting for a start.
 fn wait_ms(kind: PermitKind, timeout_ms: u64) -> u64 {
     match kind {
         PermitKind::Probe => 3_000,
@@ -67,7 +68,7 @@ impl Permits {
         self.requests.get(&id).map_or(State::Released, |request| request.state)
     }
 
-    /// Whether it was granted although this node, on which the device is started, was not asked.
+    /// Whether the permit was granted without asking `node`, although the device is started there.
     pub fn bypasses(&self, cx: &Reads, id: u64, node: NodeId) -> bool {
         self.requests
             .get(&id)
@@ -97,7 +98,7 @@ impl Permits {
         }
     }
 
-    /// Requests that have asked nobody yet go on waiting.
+    /// Denies the matching queries. Requests that have not contacted a grantor yet keep waiting.
     fn deny_queries(&mut self, reason: &str, applies: impl Fn(&Request) -> bool) {
         let queries =
             self.requests.iter().filter(|(_, r)| r.kind == PermitKind::Query && r.state != State::Unasked);
@@ -205,7 +206,7 @@ impl Fencer {
 }
 
 impl Reads<'_> {
-    /// The members whose queues the call must join. `None`: it has to wait.
+    /// The members whose queues the call must join; `None` if it has to wait.
     fn grantors(&self, request: &Request, is_fencing: bool) -> Option<Vec<NodeId>> {
         if request.kind != PermitKind::Query {
             return Some(vec![self.me()]);

@@ -1,7 +1,8 @@
 //! The delegate's wait for a target that resets itself.
 //!
-//! It is the whole call of the watchdog device. It also follows a poison pill, because a target that has lost its disks
-//! lives on for as long as it has quorum or, where both sides of a split have that, as all nodes answer it.
+//! This wait is all that the watchdog device does. It also follows a poison pill, because a target that has lost its
+//! disks keeps running while it has quorum. Where both sides of a split have quorum, it keeps running while all nodes
+//! answer it.
 
 use super::{Context, Effect, Reads};
 use crate::NodeId;
@@ -22,7 +23,7 @@ pub(super) struct ResetWait {
     since: u64,
     /// From when a pill is certain to have been read; `None` if there is none.
     pill_read_at: Option<u64>,
-    /// The view in which the target was last told to reset itself.
+    /// The view in which the target was last sent the order to reset itself.
     ordered_in: Option<ViewId>,
 }
 
@@ -36,7 +37,7 @@ impl ResetWait {
         Ok(ResetWait { target, since: cx.now.mono_ms, pill_read_at: None, ordered_in: None })
     }
 
-    /// For an agent that has reported success after `took_ms`. `None` if that is enough.
+    /// The wait after an agent has reported success within `took_ms`; `None` if no wait is needed.
     pub fn after_agent(cx: &Reads, call: &Call, agent: &str, took_ms: u64) -> Option<ResetWait> {
         let target =
             cx.id_of(&call.target).filter(|_| sbd::is_sbd(agent) && call.action.is_off_or_reboot())?;
@@ -47,7 +48,7 @@ impl ResetWait {
         Some(ResetWait { target, since: now, pill_read_at, ordered_in: None })
     }
 
-    /// `None` while the wait goes on. The renewals of the lease are its timer.
+    /// Returns the result, or `None` while the wait continues. It needs no timer, because the lease renewals call it.
     pub fn advance(&mut self, cx: &mut Context, call: &Call) -> Option<End> {
         let (now, name) = (cx.now.mono_ms, &call.target);
         if self.pill_read_at.is_none() && call.unless_back && cx.has_rejoined(name, call.incarnation) {

@@ -1,4 +1,4 @@
-//! Keeps an sbd fence device from counting where nothing reads its disk; see [`rhapsody_cib::sbd`].
+//! Refuses sbd fence devices whose disk the target does not read; see [`rhapsody_cib::sbd`].
 
 use crate::membership::Cluster;
 use crate::{Cib, FenceRequest, NodeId, Start};
@@ -41,7 +41,7 @@ impl Cluster<'_> {
             request.target.as_deref().filter(|_| matches!(request.action.as_str(), "off" | "reboot"))?;
         let parameters = request.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let device = sbd::Device::new(&request.device, &request.agent, parameters)?;
-        // A node that has left or was never seen has no attributes; it is taken to be set up as this one is.
+        // A node that has left or was never seen has no attributes, so it is assumed to be set up like this one.
         let is_known = |id: &NodeId| self.state_of(*id).is_some_and(|state| !state.attributes.is_empty());
         let reader = self.id_of(target).filter(is_known).unwrap_or(self.me());
         let id = self.id_of(target).unwrap_or(reader);
@@ -62,7 +62,7 @@ impl Cluster<'_> {
         }
     }
 
-    /// `reader` is the node whose paths of the disks count.
+    /// Whether the target reads the pills that the device writes. The disk paths are taken from the node `reader`.
     fn receives_pills(&self, device: &sbd::Device, target: NodeId, reader: NodeId) -> bool {
         let paths = self.sbd_disks(reader);
         let Some(armed) = self.watchdog_of(target) else { return device.is_read_by(paths) };
@@ -95,14 +95,14 @@ mod tests {
         <nvpair id='p' name='devices' value='/dev/a'/></instance_attributes></primitive></resources>";
 
     fn reading(configuration: &str, disks: Option<&str>) -> SingleNode {
-        let mut one = SingleNode::new(configuration);
+        let mut single = SingleNode::new(configuration);
         let (name, value) = (DISKS_ATTRIBUTE.to_owned(), disks.map(str::to_owned));
-        one.give(Input::Request {
+        single.handle(Input::Request {
             id: 1,
             request: Request::SetAttribute { node: None, name, value, dampen_ms: None },
         });
-        one.pass(10);
-        one
+        single.advance(10);
+        single
     }
 
     #[test]
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_that_nothing_reads_is_no_fencing() {
+    fn a_pill_that_the_target_does_not_read_is_refused() {
         let request = |agent: &str, action: &str, target: &str| FenceRequest {
             id: 1,
             device: "pill".to_owned(),

@@ -1,4 +1,4 @@
-//! How a member uses a device: what it is asked first, when again, and how much at once.
+//! Tests of a delegate's use of a device: queries, retries and the action limit.
 
 use super::Fencer;
 use crate::context::Emitted;
@@ -13,172 +13,175 @@ use rhapsody_transition::{ActionId, ActionKind};
 
 /// A node with one device, whose agent offers `actions`.
 fn with_device(params: &[(&str, &str)], actions: &[&str]) -> SingleNode {
-    let mut one = awaiting_metadata(params);
-    describe(&mut one, actions);
-    one
+    let mut single = awaiting_metadata(params);
+    describe(&mut single, actions);
+    single
 }
 
 fn awaiting_metadata(params: &[(&str, &str)]) -> SingleNode {
-    let pair =
+    let nvpair =
         |(name, value): &(&str, &str)| format!("<nvpair id='f-{name}' name='{name}' value='{value}'/>");
-    let params: String = params.iter().map(pair).collect();
+    let params: String = params.iter().map(nvpair).collect();
     SingleNode::new(&format!(
         "<crm_config/><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='f' class='stonith' type='fence_x'>\
          <instance_attributes id='f-i'>{params}</instance_attributes></primitive></resources><constraints/>"
     ))
 }
 
-fn describe(one: &mut SingleNode, actions: &[&str]) {
+fn describe(single: &mut SingleNode, actions: &[&str]) {
     let actions: String = actions.iter().map(|name| format!("<action name='{name}'/>")).collect();
-    assert_eq!(calls(one), ["metadata"]);
-    answer(one, ok(&format!("<resource-agent><actions>{actions}</actions></resource-agent>")));
+    assert_eq!(calls(single), ["metadata"]);
+    answer(single, ok(&format!("<resource-agent><actions>{actions}</actions></resource-agent>")));
 }
 
-fn calls(one: &SingleNode) -> Vec<&str> {
-    one.fences.iter().map(|request| request.action.as_str()).collect()
+fn calls(single: &SingleNode) -> Vec<&str> {
+    single.fences.iter().map(|request| request.action.as_str()).collect()
 }
 
-/// The agent that was called first ends.
-fn answer(one: &mut SingleNode, result: FenceResult) {
-    let id = one.fences.remove(0).id;
-    one.give(Input::Fenced { id, result });
+/// Ends the oldest running agent with this result.
+fn answer(single: &mut SingleNode, result: FenceResult) {
+    let id = single.fences.remove(0).id;
+    single.handle(Input::Fenced { id, result });
 }
 
 fn ok(stdout: &str) -> FenceResult {
     FenceResult::Ok { stdout: stdout.to_owned() }
 }
 
-fn no() -> FenceResult {
+fn busy() -> FenceResult {
     FenceResult::Failed { rc: 1, reason: "busy".to_owned() }
 }
 
-fn fence(one: &mut SingleNode, action: FenceAction) {
-    one.give(Input::Request {
-        id: 900 + one.fences.len() as u64,
+fn fence(single: &mut SingleNode, action: FenceAction) {
+    single.handle(Input::Request {
+        id: 900 + single.fences.len() as u64,
         request: Request::Fence { node: "n1".into(), action },
     });
 }
 
 #[test]
 fn slow_metadata_is_requested_again_and_delays_no_call() {
-    let mut one = awaiting_metadata(&[("pcmk_host_check", "none")]);
-    let first_timeout_ms = one.fences[0].timeout_ms;
-    answer(&mut one, FenceResult::Timeout);
-    fence(&mut one, FenceAction::On);
-    assert_eq!(calls(&one), ["metadata", "on"]);
-    assert!(one.fences[0].timeout_ms > 10 * first_timeout_ms);
-    answer(&mut one, FenceResult::Timeout);
-    assert_eq!(calls(&one), ["on"]);
+    let mut single = awaiting_metadata(&[("pcmk_host_check", "none")]);
+    let first_timeout_ms = single.fences[0].timeout_ms;
+    answer(&mut single, FenceResult::Timeout);
+    fence(&mut single, FenceAction::On);
+    assert_eq!(calls(&single), ["metadata", "on"]);
+    assert!(single.fences[0].timeout_ms > 10 * first_timeout_ms);
+    answer(&mut single, FenceResult::Timeout);
+    assert_eq!(calls(&single), ["on"]);
 }
 
 #[test]
 fn busy_device_is_retried_after_a_second() {
-    let mut one = with_device(&[("pcmk_host_check", "none")], &["on", "off", "reboot"]);
-    fence(&mut one, FenceAction::On);
-    assert_eq!(calls(&one), ["on"]);
-    answer(&mut one, no());
-    assert!(calls(&one).is_empty(), "not at once");
-    one.pass(1000);
-    assert_eq!(calls(&one), ["on"]);
-    answer(&mut one, no());
-    one.pass(5000);
-    assert!(calls(&one).is_empty(), "twice, as with Pacemaker");
-    assert!(matches!(one.replies[..], [Response::Error(_)]), "{:?}", one.replies);
+    let mut single = with_device(&[("pcmk_host_check", "none")], &["on", "off", "reboot"]);
+    fence(&mut single, FenceAction::On);
+    assert_eq!(calls(&single), ["on"]);
+    answer(&mut single, busy());
+    assert!(calls(&single).is_empty(), "not at once");
+    single.advance(1000);
+    assert_eq!(calls(&single), ["on"]);
+    answer(&mut single, busy());
+    single.advance(5000);
+    assert!(calls(&single).is_empty(), "two attempts, as in Pacemaker");
+    assert!(matches!(single.replies[..], [Response::Error(_)]), "{:?}", single.replies);
 }
 
 #[test]
 fn a_slow_failure_is_not_tried_again() {
-    let mut one = with_device(&[("pcmk_host_check", "none"), ("pcmk_on_timeout", "10s")], &["on"]);
-    fence(&mut one, FenceAction::On);
-    assert_eq!(one.fences[0].timeout_ms, 10_000);
-    one.pass(7500);
-    answer(&mut one, no());
-    one.pass(3000);
-    assert!(calls(&one).is_empty() && one.replies.len() == 1);
+    let mut single = with_device(&[("pcmk_host_check", "none"), ("pcmk_on_timeout", "10s")], &["on"]);
+    fence(&mut single, FenceAction::On);
+    assert_eq!(single.fences[0].timeout_ms, 10_000);
+    single.advance(7500);
+    answer(&mut single, busy());
+    single.advance(3000);
+    assert!(calls(&single).is_empty() && single.replies.len() == 1);
 }
 
 #[test]
 fn device_obeys_its_action_limit() {
     for (limit, want) in [("1", &["on"][..]), ("2", &["on", "off"])] {
         let params = [("pcmk_host_check", "none"), ("pcmk_action_limit", limit)];
-        let mut one = with_device(&params, &["on", "off"]);
-        fence(&mut one, FenceAction::On);
-        fence(&mut one, FenceAction::Off);
-        assert_eq!(calls(&one), want);
-        answer(&mut one, ok(""));
-        assert_eq!(calls(&one), ["off"]);
+        let mut single = with_device(&params, &["on", "off"]);
+        fence(&mut single, FenceAction::On);
+        fence(&mut single, FenceAction::Off);
+        assert_eq!(calls(&single), want);
+        answer(&mut single, ok(""));
+        assert_eq!(calls(&single), ["off"]);
     }
 }
 
 #[test]
-fn the_device_is_asked_about_its_machines() {
+fn list_or_status_decides_whether_the_device_covers_the_target() {
     let actions = ["on", "list", "status"];
-    let mut one = with_device(&[], &actions);
-    fence(&mut one, FenceAction::On);
-    assert_eq!(calls(&one), ["list"]);
-    answer(&mut one, ok("n2,\nn3,\n"));
-    assert!(calls(&one).is_empty() && matches!(one.replies[..], [Response::Error(_)]), "it is none of them");
-    // Where there is no list its status tells, on or off.
-    let mut one = with_device(&[("pcmk_list_retries", "1")], &actions);
-    fence(&mut one, FenceAction::On);
-    answer(&mut one, no());
-    assert_eq!(calls(&one), ["status"]);
-    answer(&mut one, FenceResult::Failed { rc: 2, reason: String::new() });
-    assert_eq!(calls(&one), ["on"]);
-    answer(&mut one, ok(""));
-    assert!(matches!(one.replies[..], [Response::Done]));
+    let mut single = with_device(&[], &actions);
+    fence(&mut single, FenceAction::On);
+    assert_eq!(calls(&single), ["list"]);
+    answer(&mut single, ok("n2,\nn3,\n"));
+    assert!(
+        calls(&single).is_empty() && matches!(single.replies[..], [Response::Error(_)]),
+        "n1 is not in the list"
+    );
+    // If `list` fails, `status` decides. Both on and off show that the device knows the target.
+    let mut single = with_device(&[("pcmk_list_retries", "1")], &actions);
+    fence(&mut single, FenceAction::On);
+    answer(&mut single, busy());
+    assert_eq!(calls(&single), ["status"]);
+    answer(&mut single, FenceResult::Failed { rc: 2, reason: String::new() });
+    assert_eq!(calls(&single), ["on"]);
+    answer(&mut single, ok(""));
+    assert!(matches!(single.replies[..], [Response::Done]));
 }
 
 #[test]
 fn an_agent_without_reboot_switches_off() {
-    let mut one = with_device(&[("pcmk_host_check", "none")], &["on", "off"]);
-    fence(&mut one, FenceAction::Reboot);
-    assert_eq!(calls(&one), ["off"]);
+    let mut single = with_device(&[("pcmk_host_check", "none")], &["on", "off"]);
+    fence(&mut single, FenceAction::Reboot);
+    assert_eq!(calls(&single), ["off"]);
 }
 
-/// A remote node, or one that corosync.conf does not know: what waits for its fencing goes on.
+/// The target is a remote node, or is not in corosync.conf. The actions that depend on its fencing still run.
 #[test]
 fn node_outside_the_nodelist_can_be_fenced() {
-    let mut one = with_device(&[("pcmk_host_check", "none")], &["on", "off", "reboot"]);
+    let mut single = with_device(&[("pcmk_host_check", "none")], &["on", "off", "reboot"]);
     let mut stonith = action(1, "stonith", "r9", "CRM_meta_stonith_action=off");
     (stonith.kind, stonith.node, stonith.resource) = (ActionKind::Cluster, Some("r9".into()), None);
     let mut start = action(2, "start", "d", "");
     start.inputs = vec![ActionId(1)];
-    one.plan(vec![stonith, start]);
-    assert_eq!(calls(&one), ["off"]);
-    assert!(one.executes.is_empty());
-    answer(&mut one, ok(""));
-    assert_eq!(one.executes.len(), 1);
+    single.run_transition(vec![stonith, start]);
+    assert_eq!(calls(&single), ["off"]);
+    assert!(single.executing.is_empty());
+    answer(&mut single, ok(""));
+    assert_eq!(single.executing.len(), 1);
 }
 
 #[test]
 fn device_is_retried_as_configured() {
-    let mut one = with_device(&[("pcmk_host_check", "none"), ("pcmk_off_retries", "4")], &["off"]);
-    fence(&mut one, FenceAction::Off);
+    let mut single = with_device(&[("pcmk_host_check", "none"), ("pcmk_off_retries", "4")], &["off"]);
+    fence(&mut single, FenceAction::Off);
     for _ in 0..4 {
-        assert_eq!(calls(&one), ["off"]);
-        answer(&mut one, no());
-        one.pass(1000);
+        assert_eq!(calls(&single), ["off"]);
+        answer(&mut single, busy());
+        single.advance(1000);
     }
-    assert!(calls(&one).is_empty() && one.replies.len() == 1);
+    assert!(calls(&single).is_empty() && single.replies.len() == 1);
 }
 
 #[test]
 fn password_in_a_device_error_is_scrubbed() {
     let params = [("pcmk_host_check", "none"), ("pcmk_off_retries", "1"), ("passwd", "tiger")];
-    let mut one = with_device(&params, &["on", "off", "reboot"]);
-    fence(&mut one, FenceAction::Off);
-    answer(&mut one, FenceResult::Failed { rc: 1, reason: "no login with tiger".to_owned() });
-    let replies = format!("{:?}", one.replies);
+    let mut single = with_device(&params, &["on", "off", "reboot"]);
+    fence(&mut single, FenceAction::Off);
+    answer(&mut single, FenceResult::Failed { rc: 1, reason: "no login with tiger".to_owned() });
+    let replies = format!("{:?}", single.replies);
     assert!(replies.contains("no login with ****"), "{replies}");
 }
 
 #[test]
 fn names_in_a_list_match_in_any_case() {
-    let mut one = with_device(&[], &["on", "list"]);
-    fence(&mut one, FenceAction::On);
-    answer(&mut one, ok("other,\nN1,\n"));
-    assert_eq!(calls(&one), ["on"]);
+    let mut single = with_device(&[], &["on", "list"]);
+    fence(&mut single, FenceAction::On);
+    answer(&mut single, ok("other,\nN1,\n"));
+    assert_eq!(calls(&single), ["on"]);
 }
 
 #[test]
@@ -187,17 +190,21 @@ fn list_and_status_are_retried_as_configured() {
         [("dynamic-list", "pcmk_list_retries", "list"), ("status", "pcmk_status_retries", "status")]
     {
         for succeeds in [true, false] {
-            let mut one = with_device(&[("pcmk_host_check", check), (retries, "3")], &["on", action]);
-            fence(&mut one, FenceAction::On);
+            let mut single = with_device(&[("pcmk_host_check", check), (retries, "3")], &["on", action]);
+            fence(&mut single, FenceAction::On);
             for _ in 0..2 {
-                assert_eq!(calls(&one), [action]);
-                answer(&mut one, no());
-                assert!(calls(&one).is_empty() && one.replies.is_empty());
-                one.pass(1000);
+                assert_eq!(calls(&single), [action]);
+                answer(&mut single, busy());
+                assert!(calls(&single).is_empty() && single.replies.is_empty());
+                single.advance(1000);
             }
-            answer(&mut one, if succeeds { ok("n1,\n") } else { no() });
-            one.pass(1000);
-            assert_eq!((calls(&one) == ["on"], one.replies.is_empty()), (succeeds, succeeds), "{action}");
+            answer(&mut single, if succeeds { ok("n1,\n") } else { busy() });
+            single.advance(1000);
+            assert_eq!(
+                (calls(&single) == ["on"], single.replies.is_empty()),
+                (succeeds, succeeds),
+                "{action}"
+            );
         }
     }
 }
@@ -205,19 +212,19 @@ fn list_and_status_are_retried_as_configured() {
 #[test]
 fn monitors_count_in_the_action_limit() {
     for limit in ["1", "2"] {
-        let mut one = with_device(&[("pcmk_action_limit", limit)], &["on", "list"]);
+        let mut single = with_device(&[("pcmk_action_limit", limit)], &["on", "list"]);
         let mut monitor = action(1, "monitor 3000", "f", "");
         monitor.resource.as_mut().unwrap().class = "stonith".into();
-        one.plan(vec![monitor]);
-        fence(&mut one, FenceAction::On);
-        assert_eq!((one.executes.len(), calls(&one).is_empty()), (1, limit == "1"));
-        one.ends(0);
-        assert_eq!(calls(&one), ["list"]);
-        answer(&mut one, ok("n1,\n"));
-        one.pass(4000);
-        assert_eq!((calls(&one), one.executes.is_empty()), (vec!["on"], limit == "1"));
-        answer(&mut one, ok(""));
-        assert_eq!(one.executes.len(), 1);
+        single.run_transition(vec![monitor]);
+        fence(&mut single, FenceAction::On);
+        assert_eq!((single.executing.len(), calls(&single).is_empty()), (1, limit == "1"));
+        single.finish_last(0);
+        assert_eq!(calls(&single), ["list"]);
+        answer(&mut single, ok("n1,\n"));
+        single.advance(4000);
+        assert_eq!((calls(&single), single.executing.is_empty()), (vec!["on"], limit == "1"));
+        answer(&mut single, ok(""));
+        assert_eq!(single.executing.len(), 1);
     }
 }
 
@@ -237,7 +244,7 @@ fn only_a_successful_off_or_reboot_confirms_fencing() {
         let Some(Emitted::Send(2, message)) = cx.emitted().last() else { panic!("n2 is not the delegate") };
         let Message::FenceCall(call) = *message.clone() else { panic!("{message:?}") };
         fencer.handle_fence_end(cx, 2, call.id, end);
-        let confirms = |one: &_| matches!(one, Emitted::Submit(Entry::Fenced { node: 3, .. }));
+        let confirms = |item: &_| matches!(item, Emitted::Submit(Entry::Fenced { node: 3, .. }));
         assert_eq!(cx.emitted().iter().any(confirms), is_fenced);
         assert_eq!(fencer.check_invariants(), Ok(()));
     }

@@ -9,8 +9,8 @@
 //! So the two never coincide, even if they disagree about the status. Differing or random device delays replace the
 //! slots, and `priority-fencing-delay` replaces the resource count.
 //!
-//! A device may tell both nodes that the other is off. So the power check does not end the race, but adds earlier slots,
-//! which alternate in the same way and end before the first regular one.
+//! A device may report to both nodes that the other is off. So the power check does not end the race, but adds earlier
+//! slots, which alternate in the same way and end before the first regular one.
 //!
 //! A node that is shutting down yields, because nothing would run if it won. It leaves without fencing when it has
 //! nothing to stop. If its stops depend on the fencing, the peer gets all its slots first.
@@ -25,9 +25,9 @@ use crate::heartbeat::{interval_ms, silent_after_ms};
 use crate::ocf::{OcfCode, Task};
 use crate::{NodeId, Start, kept};
 
-/// For starting the agent and cutting the power, in addition to the device's latency.
+/// The time for starting the agent and cutting the power, in addition to the device's latency.
 const POWER_OFF_MS: u64 = 1_000;
-/// For the target to read a poison pill.
+/// The time for the target to read a poison pill.
 const PILL_MS: u64 = 1_500;
 /// How late in its slot fencing may start, plus one heartbeat. A view change and the scheduler come first.
 const LATE_MS: u64 = 200;
@@ -38,7 +38,7 @@ const LATENCY_KEY: &str = "device_latency";
 #[derive(Default)]
 pub(super) struct Latency {
     remembered_ms: u64,
-    /// It is from the last process, and this one has not met the peer yet.
+    /// The value comes from the previous process, and this one has not met the peer yet.
     is_inherited: bool,
 }
 
@@ -69,7 +69,7 @@ impl Fencer {
         if cx.was_just_found_off(peer) {
             return 0;
         }
-        // With equal priorities the scheduler has neither of them wait.
+        // With equal priorities, the scheduler delays neither node.
         let by_priorities = cx.options().duration_ms("priority-fencing-delay") > 0;
         let slots_to_wait =
             slots_to_wait(me < peer, by_priorities || cx.active_resources(me) >= cx.active_resources(peer));
@@ -77,7 +77,7 @@ impl Fencer {
         (self.race_began(cx, peer) + slot_ms * slots_to_wait).saturating_sub(cx.now.mono_ms)
     }
 
-    /// The earliest start for fencing that is ready `at`.
+    /// The earliest start for fencing that is ready at the time `at`.
     pub(super) fn race_slot(&self, cx: &Reads, target: &str, at: u64) -> u64 {
         let Some(peer) = cx.slotted_peer(target) else {
             return at;
@@ -105,7 +105,8 @@ impl Fencer {
     pub(super) fn next_race_slot(&self, cx: &Reads, target: &str) -> u64 {
         let now = cx.now.mono_ms;
         match self.race_slot(cx, target, now) {
-            // The slot has begun, and its margin is needed for what the two nodes measure differently.
+            // The slot has already begun, and its margin is needed for the difference between the two nodes'
+            // measurements.
             at if at == now && cx.slotted_peer(target).is_some() => {
                 self.race_slot(cx, target, now + cx.race_late_ms() + 1)
             }
@@ -166,7 +167,7 @@ impl Fencer {
         (self.race_began(cx, peer) + YIELD_SLOTS * self.slot_ms(cx)).saturating_add(delay)
     }
 
-    /// No client waits for an operation, and no device has acted for one.
+    /// Whether no client waits for any operation, and no device has acted for one.
     pub fn may_drop_all(&self) -> bool {
         self.operations.iter().all(FenceOperation::may_be_dropped)
     }
@@ -254,7 +255,7 @@ mod tests {
     use super::slots_to_wait;
 
     #[test]
-    fn the_two_never_wait_the_same_time_whatever_they_believe() {
+    fn the_nodes_use_different_slots_even_if_they_disagree_about_resources() {
         for (one, other) in [(false, false), (false, true), (true, false), (true, true)] {
             assert_ne!(slots_to_wait(true, one), slots_to_wait(false, other));
         }

@@ -34,7 +34,7 @@ impl Fencer {
         }
     }
 
-    /// Unfencings that plans wait for, and until when.
+    /// The unfencings that transitions wait for: the node, its marker, and the end of the wait.
     fn awaited_unfencings(&self, cx: &Reads) -> impl Iterator<Item = (NodeId, String, u64)> {
         let open = self.operations.iter().filter(|op| !op.escalation.has_succeeded() && !op.obsolete);
         open.filter_map(|op| {
@@ -47,7 +47,7 @@ impl Fencer {
         self.awaited_unfencings(cx).map(|(_, _, at)| at).filter(|at| *at > cx.now.mono_ms).min()
     }
 
-    /// The node is unfenced, or no longer needs to be.
+    /// Clears the marker and the unreliable probe results of a node that is unfenced, or does not need to be.
     pub(super) fn clear_failed_unfencing(&mut self, cx: &mut Context, id: NodeId) {
         self.failures.remove(&(cx.name(id), false));
         let found_nothing = |history: &History| {

@@ -4,7 +4,7 @@ pub mod wire;
 
 pub(crate) use rhapsody_fencing::{agents, bans, devices, topology};
 
-/// The attribute that says when a node was unfenced.
+/// The attribute with the time at which a node was unfenced.
 pub(crate) const UNFENCED: &str = "#node-unfenced";
 
 /// The attributes with the devices' digests at that time, each with its name in the action.
@@ -14,5 +14,6 @@ pub(crate) const DIGESTS: [(&str, &str); 2] =
 /// The attribute with the number of the view in which a node was unfenced.
 pub(crate) const UNFENCED_IN: &str = "#unfenced-in-view";
 
-/// A node attribute, so that the next DC knows too. Its value is the [`DIGESTS`] to set on success.
+/// The attribute of a node whose unfencing has failed, so that the next DC knows of it too. Its value is the
+/// [`DIGESTS`] to set on success.
 pub(crate) const UNFENCING_FAILED: &str = "#kept-out";

@@ -19,14 +19,14 @@ pub struct Call {
     #[serde(rename = "word")]
     pub action: FenceAction,
     pub target: String,
-    /// The incarnation of the target that this is about.
+    /// The incarnation of the target that is to be fenced.
     #[serde(rename = "life")]
     pub incarnation: Incarnation,
-    /// Skip it if the target has rejoined.
+    /// The call is skipped if the target has rejoined.
     pub unless_back: bool,
     /// The target is fenced if this call succeeds.
     pub decides: bool,
-    /// The devices to switch on again after that, should the owner not be there to ask for it.
+    /// The devices that the delegate switches on afterwards, if the owner is gone by then.
     #[serde(default)]
     pub then_on: Vec<String>,
 }
@@ -37,10 +37,10 @@ pub enum End {
     Done,
     /// The agent ran and failed.
     Failed(String),
-    /// Nothing was done: this member cannot use the device for this.
+    /// Nothing was done, because this member cannot use the device for this call.
     Cannot(String),
-    /// Nothing was done: the device knows its machines, and this is none of them.
+    /// Nothing was done, because the device does not cover the target.
     Foreign,
-    /// Nothing was done: we are not in that view, or the target is back.
+    /// Nothing was done, because the delegate is in another view, or the target has rejoined.
     NotNow,
 }

@@ -1,18 +1,18 @@
-//! How nodes write what they say to each other, so that nodes of neighbouring versions understand it.
+//! The encoding of all traffic between nodes, which neighbouring versions must be able to read.
 //!
-//! MessagePack with the names of the fields: beats, the packets of the ordered channel, and the messages
-//! in them. What a reader does not know it skips, and what it misses has a default. Therefore
+//! Heartbeats, the channel's packets and the messages in them are MessagePack with named fields. A reader skips unknown
+//! fields, and uses defaults for missing ones. So these rules apply:
 //!
-//! - a new field has `#[serde(default)]`, and without it everything means what it meant before;
-//! - no field changes its meaning, its type or its name;
-//! - a message that cannot be read (of an unknown kind, or with a new value of an enum in it) is counted
-//!   and ignored. Where that will not do, and this is so for every [`Entry`](crate::replica::entry::Entry)
-//!   and for whatever all members must do alike, [`SPEAKS`]`.newest` rises by one, and the new is said only
-//!   where the [view](crate::membership::view::View::version) has that version.
+//! - A new field has `#[serde(default)]`, and its absence means what the message meant before.
+//! - No field changes its meaning, type or name.
+//! - An unreadable message (an unknown kind, or a new enum variant) is counted and ignored. That is not enough for an
+//!   [`Entry`](crate::replica::entry::Entry), or for anything that all members must do alike. Then raise the newest
+//!   version in [`SPEAKS`], and send the new message only in a [view](crate::membership::view::View::version) of that
+//!   version.
 //!
-//! A view has the newest version that all its members understand. When the last of them was upgraded it
-//! comes back into a new view, and from there on the new is said. Nodes that have no version in common do
-//! not hear each other ([`heartbeat`](crate::heartbeat)). `testdata/spoken/` has what each version said.
+//! A view has the newest version that all its members support, so the version rises when the last member rejoins after
+//! its upgrade. Nodes with no version in common count as disconnected ([`heartbeat`](crate::heartbeat)). The
+//! simulation's `wire_format` tests have the recorded messages of each release.
 
 pub(crate) mod tree;
 
@@ -20,7 +20,8 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::fmt;
 use tree::Tree;
 
-/// What this build understands: at least its own version and the one before. Version 2 counts a quorum device.
+/// The protocol versions that this build supports: at least its own and the one before. Version 2 added the quorum
+/// device.
 pub const SPEAKS: Versions = Versions(1, 3);
 
 /// The protocol before versions were negotiated. It is recognised, but not supported.
@@ -44,19 +45,19 @@ impl fmt::Display for Versions {
 }
 
 impl Versions {
-    /// The newest that both understand.
+    /// The newest version that both support.
     pub fn common(self, other: Versions) -> Option<u16> {
         let newest = self.1.min(other.1);
         (newest >= self.0.max(other.0)).then_some(newest)
     }
 }
 
-// There is one reader and one writer of each type for all formats, here and for what is [kept](crate::kept):
-// a [`Tree`], and an erased serializer. Otherwise they take longer to build than all else in this crate.
+// All formats, here and in `crate::kept`, share one deserializer (`Tree`) and one erased serializer. With generic ones
+// for each format, the derived code would take longer to build than the rest of this crate.
 
 pub fn write<T: Serialize>(value: &T) -> Vec<u8> {
     let value: &dyn erased_serde::Serialize = value;
-    // Plain data into memory, nowhere of unknown length: there is nothing to fail on.
+    // This cannot fail: it writes plain data to memory, and all lengths are known.
     let mut bytes = Vec::with_capacity(256);
     rmp_serde::encode::write_named(&mut bytes, value).map(|()| bytes).unwrap_or_default()
 }
@@ -65,11 +66,11 @@ pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     T::deserialize(rmp_serde::from_slice::<Tree>(bytes).ok()?).ok()
 }
 
-/// As a later version may say it: the outermost struct has a field that is not known yet.
+/// Imitates a later version by adding an unknown field to the outermost struct.
 #[cfg(debug_assertions)]
 pub fn with_more(bytes: &[u8]) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
-    // A map of one is the name of a message, and what it has.
+    // A map with one entry is an enum variant. Skip its name to reach its fields.
     let at = if bytes.first() == Some(&0x81) { 2 + usize::from(bytes[1] & 0x1f) } else { 0 };
     if let Some(fields) = bytes.get_mut(at).filter(|fields| (0x80..0x8f).contains(&**fields)) {
         *fields += 1;
@@ -78,7 +79,7 @@ pub fn with_more(bytes: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// For fields that mostly say nothing: they are left out then.
+/// For `skip_serializing_if` on fields that usually have their default value.
 pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
@@ -88,7 +89,7 @@ mod tests {
     use super::*;
 
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    enum Today {
+    enum Old {
         Move { x: u32, part: Part },
         Stay,
     }
@@ -98,12 +99,12 @@ mod tests {
         name: String,
     }
 
-    /// The same with a field more in each struct, and a message more.
+    /// The same type in a later version, with one more variant and one more field in each struct.
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    enum Tomorrow {
+    enum New {
         Jump(String),
         Move {
-            part: TomorrowsPart,
+            part: NewPart,
             #[serde(default)]
             speed: Option<u32>,
             x: u32,
@@ -112,7 +113,7 @@ mod tests {
     }
 
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    struct TomorrowsPart {
+    struct NewPart {
         #[serde(default)]
         tags: Vec<String>,
         name: String,
@@ -120,22 +121,22 @@ mod tests {
 
     #[test]
     fn neighbouring_versions_understand_each_other() {
-        let today = Today::Move { x: 7, part: Part { name: "a".into() } };
-        let part = |tags: &[&str]| TomorrowsPart {
+        let old = Old::Move { x: 7, part: Part { name: "a".into() } };
+        let part = |tags: &[&str]| NewPart {
             tags: tags.iter().map(|tag| (*tag).to_owned()).collect(),
             name: "a".into(),
         };
-        let tomorrow = Tomorrow::Move { part: part(&["x"]), speed: Some(3), x: 7 };
-        assert_eq!(read::<Today>(&write(&tomorrow)), Some(today));
-        let today = write(&Today::Move { x: 7, part: Part { name: "a".into() } });
-        assert_eq!(read(&today), Some(Tomorrow::Move { part: part(&[]), speed: None, x: 7 }));
-        assert_eq!(read(&write(&Tomorrow::Stay)), Some(Today::Stay));
-        assert_eq!(read::<Today>(&write(&Tomorrow::Jump("high".into()))), None);
-        assert_eq!(read::<Today>(b"\xc1 not ours"), None);
+        let new = New::Move { part: part(&["x"]), speed: Some(3), x: 7 };
+        assert_eq!(read::<Old>(&write(&new)), Some(old));
+        let old = write(&Old::Move { x: 7, part: Part { name: "a".into() } });
+        assert_eq!(read(&old), Some(New::Move { part: part(&[]), speed: None, x: 7 }));
+        assert_eq!(read(&write(&New::Stay)), Some(Old::Stay));
+        assert_eq!(read::<Old>(&write(&New::Jump("high".into()))), None);
+        assert_eq!(read::<Old>(b"\xc1 not ours"), None);
     }
 
     #[test]
-    fn the_newest_common_version_counts() {
+    fn the_newest_common_version_is_chosen() {
         let common = |a: (u16, u16), b: (u16, u16)| Versions(a.0, a.1).common(Versions(b.0, b.1));
         assert_eq!(common((1, 2), (2, 3)), Some(2));
         assert_eq!(common((1, 4), (2, 3)), Some(3));

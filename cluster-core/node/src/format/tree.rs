@@ -1,8 +1,8 @@
-//! What was written, read before it is known what it should be.
+//! An untyped value tree, from which all of this crate's types are deserialized.
 //!
-//! Our types read from this alone, whatever the bytes were. Code that reads a type is made for each format
-//! again, and with a visitor that takes everything it was half of all code in this crate; so each method here
-//! gives a visitor only the one kind that it asks for.
+//! Serde generates the code that reads a type once for each format. With deserializers that may call any method of a
+//! visitor, that would be half of this crate's code. So JSON and MessagePack are both parsed into a [`Tree`] first, and
+//! each method here calls only the one visitor method that matches the requested type.
 
 use serde::de::value::{Error, MapDeserializer, SeqDeserializer};
 use serde::de::{self, Deserialize, DeserializeSeed, Deserializer, Error as _, IntoDeserializer, Visitor};
@@ -11,7 +11,7 @@ use std::fmt;
 
 #[derive(Debug)]
 pub enum Tree<'de> {
-    Nothing,
+    Null,
     Bool(bool),
     Unsigned(u64),
     Signed(i64),
@@ -23,39 +23,39 @@ pub enum Tree<'de> {
 }
 
 impl<'de> Tree<'de> {
-    fn other<T>(&self, wanted: &str) -> Result<T, Error> {
+    fn mismatch<T>(&self, wanted: &str) -> Result<T, Error> {
         Err(Error::custom(format_args!("{self:?} is no {wanted}")))
     }
 
-    /// As a key of a JSON object a number is text.
+    /// Also accepts text, because JSON writes a number as a string where it is the key of an object.
     fn unsigned(self) -> Result<u64, Error> {
         match &self {
             Tree::Unsigned(number) => Ok(*number),
-            Tree::Text(text) => text.parse().or_else(|_| self.other("number")),
-            _ => self.other("number"),
+            Tree::Text(text) => text.parse().or_else(|_| self.mismatch("number")),
+            _ => self.mismatch("number"),
         }
     }
 
     fn signed(self) -> Result<i64, Error> {
         match &self {
             Tree::Signed(number) => Ok(*number),
-            Tree::Unsigned(number) => i64::try_from(*number).or_else(|_| self.other("number so small")),
-            Tree::Text(text) => text.parse().or_else(|_| self.other("number")),
-            _ => self.other("number"),
+            Tree::Unsigned(number) => i64::try_from(*number).or_else(|_| self.mismatch("number so small")),
+            Tree::Text(text) => text.parse().or_else(|_| self.mismatch("number")),
+            _ => self.mismatch("number"),
         }
     }
 
     fn list(self) -> Result<SeqDeserializer<std::vec::IntoIter<Tree<'de>>, Error>, Error> {
         match self {
             Tree::List(items) => Ok(SeqDeserializer::new(items.into_iter())),
-            other => other.other("list"),
+            other => other.mismatch("list"),
         }
     }
 
     fn map(self) -> Result<Entries<'de>, Error> {
         match self {
             Tree::Map(entries) => Ok(MapDeserializer::new(entries.into_iter())),
-            other => other.other("map"),
+            other => other.mismatch("map"),
         }
     }
 }
@@ -90,7 +90,7 @@ impl<'de> Deserializer<'de> for Tree<'de> {
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self {
-            Tree::Nothing => visitor.visit_unit(),
+            Tree::Null => visitor.visit_unit(),
             Tree::Bool(value) => visitor.visit_bool(value),
             Tree::Unsigned(number) => visitor.visit_u64(number),
             Tree::Signed(number) => visitor.visit_i64(number),
@@ -105,21 +105,21 @@ impl<'de> Deserializer<'de> for Tree<'de> {
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self {
             Tree::Bool(value) => visitor.visit_bool(value),
-            other => other.other("truth"),
+            other => other.mismatch("truth"),
         }
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self {
             Tree::Text(text) => visitor.visit_str(&text),
-            other => other.other("text"),
+            other => other.mismatch("text"),
         }
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self {
             Tree::Text(text) => visitor.visit_string(text.into_owned()),
-            other => other.other("text"),
+            other => other.mismatch("text"),
         }
     }
 
@@ -134,14 +134,14 @@ impl<'de> Deserializer<'de> for Tree<'de> {
     fn deserialize_byte_buf<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self {
             Tree::Bytes(bytes) => visitor.visit_byte_buf(bytes.into_owned()),
-            // JSON has no other way.
+            // JSON can only represent bytes as a list of numbers.
             other => visitor.visit_seq(other.list()?),
         }
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self {
-            Tree::Nothing => visitor.visit_none(),
+            Tree::Null => visitor.visit_none(),
             other => visitor.visit_some(other),
         }
     }
@@ -175,15 +175,15 @@ impl<'de> Deserializer<'de> for Tree<'de> {
         visitor.visit_map(self.map()?)
     }
 
-    /// A name, or a map of one: the name and what it has.
+    /// A variant is either its name, or a map with one entry from its name to its content.
     fn deserialize_enum<V: Visitor<'de>>(self, _: &str, _: &[&str], visitor: V) -> Result<V::Value, Error> {
         match self {
-            Tree::Text(_) => visitor.visit_enum(Variant { name: self, has: Tree::Nothing }),
+            Tree::Text(_) => visitor.visit_enum(Variant { name: self, content: Tree::Null }),
             Tree::Map(mut entries) if entries.len() == 1 => match entries.pop() {
-                Some((name, has)) => visitor.visit_enum(Variant { name, has }),
-                None => Tree::Nothing.other("variant"),
+                Some((name, content)) => visitor.visit_enum(Variant { name, content }),
+                None => Tree::Null.mismatch("variant"),
             },
-            other => other.other("variant"),
+            other => other.mismatch("variant"),
         }
     }
 
@@ -196,7 +196,7 @@ impl<'de> Deserializer<'de> for Tree<'de> {
 
 struct Variant<'de> {
     name: Tree<'de>,
-    has: Tree<'de>,
+    content: Tree<'de>,
 }
 
 impl<'de> de::EnumAccess<'de> for Variant<'de> {
@@ -204,7 +204,7 @@ impl<'de> de::EnumAccess<'de> for Variant<'de> {
     type Variant = Tree<'de>;
 
     fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, Tree<'de>), Error> {
-        Ok((seed.deserialize(self.name)?, self.has))
+        Ok((seed.deserialize(self.name)?, self.content))
     }
 }
 
@@ -230,18 +230,18 @@ impl<'de> de::VariantAccess<'de> for Tree<'de> {
 
 impl<'de> Deserialize<'de> for Tree<'de> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Anything)
+        deserializer.deserialize_any(TreeVisitor)
     }
 }
 
-struct Anything;
+struct TreeVisitor;
 
-/// The length that bytes claim is not believed beyond that of a struct.
-fn room(claimed: Option<usize>) -> usize {
+/// The capacity to reserve. The encoded length is untrusted, so it is capped at the size of a large struct.
+fn initial_capacity(claimed: Option<usize>) -> usize {
     claimed.unwrap_or(0).min(32)
 }
 
-macro_rules! takes {
+macro_rules! visit_scalars {
     ($($method:ident($kind:ty) $tree:expr;)*) => {
         $(fn $method<E: de::Error>(self, value: $kind) -> Result<Tree<'de>, E> {
             Ok($tree(value))
@@ -249,14 +249,14 @@ macro_rules! takes {
     };
 }
 
-impl<'de> Visitor<'de> for Anything {
+impl<'de> Visitor<'de> for TreeVisitor {
     type Value = Tree<'de>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("anything")
     }
 
-    takes! {
+    visit_scalars! {
         visit_bool(bool) Tree::Bool;
         visit_u64(u64) Tree::Unsigned;
         visit_i64(i64) Tree::Signed;
@@ -270,19 +270,19 @@ impl<'de> Visitor<'de> for Anything {
     }
 
     fn visit_unit<E: de::Error>(self) -> Result<Tree<'de>, E> {
-        Ok(Tree::Nothing)
+        Ok(Tree::Null)
     }
 
     fn visit_none<E: de::Error>(self) -> Result<Tree<'de>, E> {
-        Ok(Tree::Nothing)
+        Ok(Tree::Null)
     }
 
     fn visit_some<D: Deserializer<'de>>(self, deserializer: D) -> Result<Tree<'de>, D::Error> {
-        deserializer.deserialize_any(Anything)
+        deserializer.deserialize_any(TreeVisitor)
     }
 
     fn visit_seq<A: de::SeqAccess<'de>>(self, mut items: A) -> Result<Tree<'de>, A::Error> {
-        let mut list = Vec::with_capacity(room(items.size_hint()));
+        let mut list = Vec::with_capacity(initial_capacity(items.size_hint()));
         while let Some(item) = items.next_element()? {
             list.push(item);
         }
@@ -290,7 +290,7 @@ impl<'de> Visitor<'de> for Anything {
     }
 
     fn visit_map<A: de::MapAccess<'de>>(self, mut entries: A) -> Result<Tree<'de>, A::Error> {
-        let mut map = Vec::with_capacity(room(entries.size_hint()));
+        let mut map = Vec::with_capacity(initial_capacity(entries.size_hint()));
         while let Some(entry) = entries.next_entry()? {
             map.push(entry);
         }

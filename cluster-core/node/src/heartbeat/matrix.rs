@@ -7,18 +7,18 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What a node advertises about itself in each heartbeat.
+/// The state that a node advertises about itself in each heartbeat.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beacon {
     #[serde(rename = "i")]
     pub incarnation: Incarnation,
-    /// The installed view (counter, DC), (0, 0) if none.
+    /// The installed view as (counter, proposer), or (0, 0) if there is none.
     #[serde(rename = "v", default, skip_serializing_if = "format::is_default")]
     pub view: (u64, NodeId),
-    /// The view that it has left, while it is in none.
+    /// The view that the node has left, while it is in none.
     #[serde(rename = "p", default, skip_serializing_if = "format::is_default")]
     pub left: (u64, NodeId),
-    /// It needs a new view, even one of the same members.
+    /// The node needs a new view, even one of the same members.
     #[serde(rename = "b", default, skip_serializing_if = "format::is_default")]
     pub broken: bool,
     /// The DC of its view.
@@ -29,7 +29,7 @@ pub struct Beacon {
     /// Version of its corosync.conf.
     #[serde(rename = "l", default, skip_serializing_if = "format::is_default")]
     pub corosync: u64,
-    /// And its [mark](crate::config::CorosyncConf::mark); 0 where the version of a program does not show it.
+    /// The [mark](crate::config::CorosyncConf::mark) of its corosync.conf; 0 if the node advertises none.
     #[serde(rename = "m", default, skip_serializing_if = "format::is_default")]
     pub mark: u16,
     /// The node has had quorum in this incarnation.
@@ -41,7 +41,7 @@ pub struct Beacon {
     /// Its protocol versions.
     #[serde(rename = "w", default, skip_serializing_if = "format::is_default")]
     pub speaks: Versions,
-    /// It is in no view, and nothing of the cluster's runs there.
+    /// The node is in no view, and runs no resource or operation.
     #[serde(rename = "e", default, skip_serializing_if = "format::is_default")]
     pub empty: bool,
     /// Peers that advertise an outdated incarnation, with the highest known one.
@@ -50,10 +50,10 @@ pub struct Beacon {
     /// Its disk lacks the view's number, or the view's change of tie breaker or `last_man_standing` set.
     #[serde(rename = "n", default, skip_serializing_if = "format::is_default")]
     pub owes_note: bool,
-    /// It knows that it was fenced, and is in no view before it has stopped everything.
+    /// The node knows that it is declared fenced, and joins no view until it has stopped everything.
     #[serde(rename = "f", default, skip_serializing_if = "format::is_default")]
     pub condemned: bool,
-    /// How long it can wait for a silent peer beyond `token`. The heartbeat fills it in.
+    /// How long the node can wait for a silent peer beyond `token`. The failure detector fills it in.
     #[serde(rename = "t", default, skip_serializing_if = "format::is_default")]
     pub consensus_ms: u64,
     /// Silent members that its power check has found off.
@@ -86,21 +86,21 @@ pub struct Row {
 /// The matrix as this node sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Connectivity {
-    /// This node's own row and every row heard recently, directly or through others.
+    /// This node's own row, and every row that was received recently, directly or relayed.
     pub rows: BTreeMap<NodeId, Arc<Row>>,
-    /// When each peer was last heard directly, monotonic. Not over a link that has yet to prove itself: the peer
-    /// must be able to know this time, and has only the echo of its heartbeats.
+    /// When each peer's last packet arrived, on the monotonic clock. A link that is not trusted yet does not count: the
+    /// peer must be able to derive this time, and has only the echoes of its heartbeats.
     pub last_heard: BTreeMap<NodeId, u64>,
-    /// Until when heartbeats went both ways, as the peer can know it too; with few peers only.
+    /// Until when heartbeats went both ways, which the peer can derive too. It is known only in small clusters.
     pub in_touch: BTreeMap<NodeId, u64>,
-    /// Peers whose last heartbeat was of an earlier incarnation than has been heard, with that later one.
+    /// Peers whose last heartbeat had an outdated incarnation, with the highest known one.
     pub later_lives: BTreeMap<NodeId, Incarnation>,
-    /// The longest time this machine did not run since the last report; 0 if it was on time.
+    /// The longest stall of this machine since the last report; 0 if there was none.
     pub late_ms: u64,
-    /// Connected peers that have missed a few heartbeats, and when each was last heard.
+    /// Connected peers that have missed a few heartbeats, with the time of each one's last packet.
     pub silent: BTreeMap<NodeId, u64>,
     /// Peers that were lost before the timeout, each with the node whose power check found it off.
     pub powered_off: BTreeMap<NodeId, NodeId>,
-    /// The `consensus` in force: the shortest that this node or a recently heard one advertises.
+    /// The `consensus` in force: the shortest that this node or a recently connected one advertises.
     pub consensus_ms: u64,
 }

@@ -47,21 +47,21 @@ pub struct Heartbeat {
     interval_ms: u64,
     /// The time between two heartbeats, which is at most `interval_ms`.
     send_interval_ms: u64,
-    /// [`Bug::ExcusesSilence`].
+    /// Whether the planted bug `ExcusesSilence` is active.
     excuses_silence: bool,
-    /// What this node says of itself.
+    /// This node's own row.
     own: Arc<Row>,
     sequence: u64,
     /// When the last heartbeats were sent, the latest first.
     sent: VecDeque<u64>,
-    next_beat: u64,
+    next_send_at: u64,
     last_poll: Option<u64>,
     late_ms: u64,
     reported: Option<BTreeMap<NodeId, Arc<Row>>>,
-    /// Something may differ from what was reported.
+    /// The matrix may have changed since the last report.
     dirty: bool,
-    /// Rows of others, with the number of the heartbeat that they came from and when they changed here.
-    rows: BTreeMap<NodeId, HeardRow>,
+    /// The latest row of each other node.
+    rows: BTreeMap<NodeId, ReceivedRow>,
     /// See [`Connectivity::later_lives`].
     later_lives: BTreeMap<NodeId, Incarnation>,
 }
@@ -69,12 +69,12 @@ pub struct Heartbeat {
 #[derive(Debug, Default)]
 struct PeerState {
     last_heard: Option<u64>,
-    /// The same when it was lost last.
+    /// The value of `last_heard` when the peer was last lost.
     heard_before_loss: Option<u64>,
-    /// The latest of our heartbeats that it has passed on, and when that was sent.
+    /// The number of our latest heartbeat that the peer has relayed, and when that was sent.
     echo: Option<(u64, u64)>,
     touch: Touch,
-    /// Not counted as heard before this: a link that was lost must hold for a while.
+    /// The peer does not count as connected before this time, because a link that was lost must be stable for a while.
     trusted_from: u64,
     heard: bool,
     /// See [`Connectivity::silent`].
@@ -84,7 +84,7 @@ struct PeerState {
 }
 
 #[derive(Debug)]
-struct HeardRow {
+struct ReceivedRow {
     row: Arc<Row>,
     sequence: u64,
     seen: u64,
@@ -109,7 +109,7 @@ impl Heartbeat {
             own: Arc::new(Row { hears: BTreeSet::new(), beacon: Beacon::first(config) }),
             sequence: 0,
             sent: VecDeque::new(),
-            next_beat: 0,
+            next_send_at: 0,
             last_poll: None,
             late_ms: 0,
             reported: None,
@@ -119,24 +119,25 @@ impl Heartbeat {
         }
     }
 
-    /// From [`crate::Output::Advertise`]; the next [`poll`](Self::poll) sends it at once.
+    /// Sets the beacon of an [`crate::Output::Advertise`]. The next [`poll`](Self::poll) sends it at once.
     pub fn advertise(&mut self, beacon: Beacon) {
         let beacon = Beacon { consensus_ms: self.own.beacon.consensus_ms, ..beacon };
         if beacon != self.own.beacon {
             Arc::make_mut(&mut self.own).beacon = beacon;
             self.dirty = true;
-            self.next_beat = 0;
+            self.next_send_at = 0;
         }
     }
 
     /// Sets this node's [`usable_consensus_ms`]: at the start, and with each new corosync.conf.
     pub fn set_consensus(&mut self, consensus_ms: u64) {
         Arc::make_mut(&mut self.own).beacon.consensus_ms = consensus_ms;
-        (self.next_beat, self.dirty) = (0, true);
+        (self.next_send_at, self.dirty) = (0, true);
         self.agree_on_consensus();
     }
 
-    /// A peer stops counting only while another is heard, so both nodes of a split pair keep the same value.
+    /// Adopts the shortest advertised `consensus`. A peer's value expires only relative to the heartbeats of other
+    /// peers, so both nodes of a split two-node cluster keep the same one.
     fn agree_on_consensus(&mut self) {
         let own = self.own.beacon.consensus_ms;
         let latest = self.rows.values().map(|heard| heard.seen).max().unwrap_or(0);
@@ -157,7 +158,7 @@ impl Heartbeat {
         self.lost_after_ms().max(self.token_ms)
     }
 
-    /// From [`crate::Output::CorosyncConf`].
+    /// Applies the file of an [`crate::Output::CorosyncConf`].
     pub fn set_corosync_conf(&mut self, corosync: &CorosyncConf) {
         let listed = |id: &NodeId| corosync.nodes.iter().any(|peer| peer.id == *id);
         self.peers.retain(|id, _| listed(id));
@@ -169,46 +170,47 @@ impl Heartbeat {
         }
         self.token_ms = corosync.token_ms;
         self.interval_ms = interval_ms(corosync.token_ms);
-        self.next_beat = 0;
+        self.next_send_at = 0;
         self.dirty = true;
     }
 
-    /// The next [`poll`](Self::poll) sends at once: a peer has just learned to understand us.
+    /// Makes the next [`poll`](Self::poll) send at once, for a peer that has just completed the handshake.
     pub fn beat_now(&mut self) {
-        self.next_beat = 0;
+        self.next_send_at = 0;
     }
 
-    /// A heartbeat arrived (already authenticated). Anything unreadable is ignored.
+    /// Handles an authenticated heartbeat. An unreadable one is ignored.
     pub fn receive(&mut self, now_ms: u64, from: NodeId, bytes: &[u8]) {
-        if let Some(beat) = Beat::read(bytes) {
-            self.take(now_ms, from, &beat);
+        if let Some(heartbeat) = Beat::read(bytes) {
+            self.take(now_ms, from, &heartbeat);
         }
     }
 
-    /// As [`receive`](Self::receive), of a heartbeat that is read already.
-    pub fn take(&mut self, now_ms: u64, from: NodeId, beat: &Beat) {
+    /// Like [`receive`](Self::receive), for a heartbeat that is already decoded.
+    pub fn take(&mut self, now_ms: u64, from: NodeId, heartbeat: &Beat) {
         if !self.peers.contains_key(&from) {
             return;
         }
-        self.notice_time(now_ms);
+        self.detect_stall(now_ms);
         let known = self.rows.get(&from).map_or(0, |r| r.row.beacon.incarnation);
-        let is_past = beat.row.beacon.incarnation < known;
-        let was = if is_past { self.later_lives.insert(from, known) } else { self.later_lives.remove(&from) };
-        if was.is_some() != is_past {
+        let is_outdated = heartbeat.row.beacon.incarnation < known;
+        let was =
+            if is_outdated { self.later_lives.insert(from, known) } else { self.later_lives.remove(&from) };
+        if was.is_some() != is_outdated {
             (self.reported, self.dirty) = (None, true);
         }
-        if is_past {
+        if is_outdated {
             return;
         }
-        self.learn(now_ms, from, beat.sequence, &beat.row);
-        if beat.row.beacon.is_of_stand_in()
+        self.update_row(now_ms, from, heartbeat.sequence, &heartbeat.row);
+        if heartbeat.row.beacon.is_of_stand_in()
             && self.peers.get_mut(&from).and_then(|peer| peer.found_off_by.take()).is_some()
         {
             (self.reported, self.dirty) = (None, true);
         }
-        for &(id, sequence, ref row) in &beat.rows {
+        for &(id, sequence, ref row) in &heartbeat.rows {
             if id != self.id && id != from && self.peers.contains_key(&id) {
-                self.learn(now_ms, id, sequence, row);
+                self.update_row(now_ms, id, sequence, row);
             }
             if id == self.id
                 && row.beacon.incarnation == self.own.beacon.incarnation
@@ -222,7 +224,7 @@ impl Heartbeat {
         self.agree_on_consensus();
         self.heard(now_ms, from);
         cover!(UntrustedLinkNotCounted, self.peers.get(&from).is_some_and(|peer| now_ms < peer.trusted_from));
-        // Not over a link that has yet to prove itself: the peer gets no echo over that.
+        // A link that is not trusted yet does not count as contact, because the peer gets no echo over it.
         if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.heard)
             && let Some((_, sent)) = peer.echo
         {
@@ -235,7 +237,7 @@ impl Heartbeat {
         }
     }
 
-    /// Any other authenticated packet of that peer's present incarnation is a sign of life too.
+    /// Records a sign of life: any authenticated packet of the peer's current incarnation.
     pub fn heard(&mut self, now_ms: u64, from: NodeId) {
         let speaks = self.rows.get(&from).map(|heard| heard.row.beacon.speaks);
         let understood = speaks.is_some_and(|speaks| self.own.beacon.speaks.common(speaks).is_some());
@@ -252,23 +254,23 @@ impl Heartbeat {
     /// Heartbeats to send now. Call it at [`deadline`](Self::deadline) at the latest, and after
     /// [`receive`](Self::receive).
     pub fn poll(&mut self, now_ms: u64) -> Vec<(NodeId, Vec<u8>)> {
-        let Some(bytes) = self.due(now_ms).map(|beat| beat.write()) else { return Vec::new() };
+        let Some(bytes) = self.due(now_ms).map(|heartbeat| heartbeat.write()) else { return Vec::new() };
         self.peers().map(|id| (id, bytes.clone())).collect()
     }
 
-    /// To whom each heartbeat goes.
+    /// The nodes to which each heartbeat is sent.
     pub fn peers(&self) -> impl Iterator<Item = NodeId> {
         self.peers.keys().copied()
     }
 
-    /// As [`poll`](Self::poll), with the heartbeat not yet written.
+    /// Like [`poll`](Self::poll), but returns the heartbeat before it is encoded.
     pub fn due(&mut self, now_ms: u64) -> Option<Beat> {
-        self.notice_time(now_ms);
-        self.judge(now_ms);
-        if now_ms < self.next_beat {
+        self.detect_stall(now_ms);
+        self.update_connections(now_ms);
+        if now_ms < self.next_send_at {
             return None;
         }
-        self.next_beat = now_ms + self.send_interval_ms;
+        self.next_send_at = now_ms + self.send_interval_ms;
         self.sequence += 1;
         self.sent.truncate(SENT_MAX - 1);
         self.sent.push_front(now_ms);
@@ -286,17 +288,17 @@ impl Heartbeat {
         let expiry = self.peers.values().filter(|p| p.heard).filter_map(|p| p.last_heard).min();
         let trust = self.peers.values().filter(|p| !p.heard && p.last_heard.is_some());
         let trust = trust.map(|p| p.trusted_from).filter(|t| *t > self.last_poll.unwrap_or(0)).min();
-        [Some(self.next_beat), expiry.map(|at| at + suspect), trust, self.silence_deadline()]
+        [Some(self.next_send_at), expiry.map(|at| at + suspect), trust, self.silence_deadline()]
             .into_iter()
             .flatten()
             .min()
             .unwrap_or(0)
     }
 
-    /// The matrix, if it changed since the last call (or this machine was late): give it to the node
-    /// as [`crate::Input::Connectivity`]. Call it after `receive` and `poll`.
+    /// The matrix for [`crate::Input::Connectivity`], if it has changed since the last call or this machine has
+    /// stalled. Call it after `receive` and `poll`.
     pub fn changed(&mut self, now_ms: u64) -> Option<Connectivity> {
-        self.judge(now_ms);
+        self.update_connections(now_ms);
         let lifetime = self.row_lifetime_ms();
         let is_reported = |id| self.reported.as_ref().is_some_and(|rows| rows.contains_key(id));
         let expired =
@@ -307,7 +309,7 @@ impl Heartbeat {
         self.dirty = false;
         let mut rows = BTreeMap::from([(self.id, self.own.clone())]);
         for (id, heard) in &self.rows {
-            // A row is as fresh as its last news; one that nobody renews any more says nothing.
+            // Rows that were not renewed within their lifetime are left out, and so are stand-ins that were found off.
             let is_off = heard.row.beacon.is_of_stand_in() && self.peers[id].found_off_by.is_some();
             if now_ms.saturating_sub(heard.seen) <= lifetime && !is_off {
                 rows.insert(*id, heard.row.clone());
@@ -333,10 +335,10 @@ impl Heartbeat {
         })
     }
 
-    fn learn(&mut self, now_ms: u64, id: NodeId, sequence: u64, row: &Arc<Row>) {
+    fn update_row(&mut self, now_ms: u64, id: NodeId, sequence: u64, row: &Arc<Row>) {
         let lifetime = self.row_lifetime_ms();
         let Some(old) = self.rows.get_mut(&id) else {
-            self.rows.insert(id, HeardRow { row: row.clone(), sequence, seen: now_ms });
+            self.rows.insert(id, ReceivedRow { row: row.clone(), sequence, seen: now_ms });
             self.dirty = true;
             return;
         };
@@ -357,8 +359,8 @@ impl Heartbeat {
         }
     }
 
-    /// Not having run for more than two heartbeats is our own lateness: the peers get that time back.
-    fn notice_time(&mut self, now_ms: u64) {
+    /// Detects a local stall of more than two heartbeat intervals, and extends the peers' timeouts for it.
+    fn detect_stall(&mut self, now_ms: u64) {
         let last = self.last_poll.replace(now_ms).unwrap_or(now_ms);
         let gap = now_ms.saturating_sub(last);
         if gap > 2 * self.interval_ms + 20 {
@@ -375,7 +377,7 @@ impl Heartbeat {
         }
     }
 
-    fn judge(&mut self, now_ms: u64) {
+    fn update_connections(&mut self, now_ms: u64) {
         let suspect = self.lost_after_ms();
         for (id, peer) in &mut self.peers {
             let fresh = peer.last_heard.is_some_and(|at| now_ms.saturating_sub(at) < suspect);
@@ -383,16 +385,17 @@ impl Heartbeat {
                 (peer.heard, peer.heard_before_loss) = (false, peer.last_heard);
                 Arc::make_mut(&mut self.own).hears.remove(id);
                 self.dirty = true;
-                // About as long as Corosync tests a link. A longer time would get a node fenced after its return.
+                // This is about as long as Corosync tests a link. A longer time would get a node fenced after its
+                // return.
                 peer.trusted_from = now_ms + self.token_ms / 2;
                 // Advertise the change at once.
-                self.next_beat = 0;
+                self.next_send_at = 0;
             } else if !peer.heard && fresh && now_ms >= peer.trusted_from {
                 (peer.heard, peer.found_off_by) = (true, None);
                 Arc::make_mut(&mut self.own).hears.insert(*id);
                 self.dirty = true;
                 // The peer is waiting for this confirmation.
-                self.next_beat = 0;
+                self.next_send_at = 0;
             }
         }
         self.judge_silence(now_ms);

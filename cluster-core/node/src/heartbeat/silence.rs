@@ -1,14 +1,14 @@
 //! Reports peers that miss a few heartbeats, and loses them early if a power check has found them off.
 
-use super::{HeardRow, Heartbeat, PeerState, Row, interval_ms};
+use super::{Heartbeat, PeerState, ReceivedRow, Row, interval_ms};
 use crate::NodeId;
 use std::sync::Arc;
 
-/// A long `token` does not make heartbeats rarer than this, so that it does not delay the power check.
+/// The longest time between two heartbeats in a small cluster, so that a long `token` does not delay the power check.
 const SEND_MS: u64 = 100;
-/// The same for each peer, which keeps the traffic of a large cluster linear.
+/// In a larger cluster the time grows by this much for each peer, which keeps the traffic linear.
 const SEND_PER_PEER_MS: u64 = 25;
-/// The first protocol version that sends so often.
+/// The first protocol version that sends heartbeats this often.
 const VERSION: u16 = 3;
 
 /// The time between two heartbeats. Timeouts rely only on [`interval_ms`], which older nodes keep to.
@@ -26,7 +26,8 @@ pub(crate) fn silent_after_ms(token_ms: u64, peers: usize) -> u64 {
 }
 
 impl Heartbeat {
-    /// The two nodes of a fence race must have used the same interval, so an older peer's counts.
+    /// Falls back to the slower interval beside an older peer, because both nodes of a fence race must use the same
+    /// one.
     fn agree_on_interval(&mut self) {
         let is_older = |row: &Row| row.beacon.speaks.1 < VERSION;
         let has_older = is_older(&self.own)
@@ -56,7 +57,7 @@ impl Heartbeat {
             (peer.heard, peer.heard_before_loss) = (false, peer.silent_since.take());
             (peer.last_heard, peer.found_off_by) = (None, Some(by));
             Arc::make_mut(&mut self.own).hears.remove(&id);
-            (self.next_beat, self.dirty) = (0, true);
+            (self.next_send_at, self.dirty) = (0, true);
         }
     }
 
@@ -77,8 +78,8 @@ impl Heartbeat {
 }
 
 impl PeerState {
-    /// When a connected peer or the stand-in of a detached one was last heard.
-    fn watched_since(&self, row: Option<&HeardRow>) -> Option<u64> {
+    /// The time of the last packet from a connected peer, or from the stand-in of a detached one.
+    fn watched_since(&self, row: Option<&ReceivedRow>) -> Option<u64> {
         match row.filter(|heard| heard.row.beacon.is_of_stand_in()) {
             Some(heard) => (!heard.row.beacon.broken && self.found_off_by.is_none()).then_some(heard.seen),
             None => self.last_heard.filter(|_| self.heard),

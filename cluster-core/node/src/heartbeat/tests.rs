@@ -1,3 +1,5 @@
+//! Tests of failure detection in meshes with cut links, stalls and mixed versions.
+
 use super::*;
 use crate::config::CorosyncConf;
 use crate::format::Versions;
@@ -55,7 +57,7 @@ fn nodes_connect_after_one_heartbeat() {
 }
 
 #[test]
-fn silence_is_noticed_before_token_is_over_and_not_much_before() {
+fn a_silent_peer_is_lost_shortly_before_token_ends() {
     let mut m = mesh(2);
     run(&mut m, 0, 300, |_, _, _| false);
     m[0].changed(300);
@@ -64,7 +66,7 @@ fn silence_is_noticed_before_token_is_over_and_not_much_before() {
     run(&mut m, 1120, 1300, |from, _, _| from == 2);
     let c = m[0].changed(1300).unwrap();
     assert!(c.rows[&1].hears.is_empty());
-    // The other side still hears us, and says so.
+    // Node 2 still receives node 1's heartbeats, and reports that.
     assert!(m[1].changed(1300).unwrap().rows[&2].hears.contains(&1));
 }
 
@@ -89,7 +91,7 @@ fn incompatible_peer_is_known_but_disconnected() {
     let mut m = mesh(3);
     m[2] = Heartbeat::new(&Config { speaks: Versions(90, 91), ..config(3, 3) });
     run(&mut m, 0, 300, |_, _, _| false);
-    // Nor is anything else that it sends.
+    // Its data packets do not connect it either.
     m[0].heard(300, 3);
     let c = m[0].changed(300).unwrap();
     assert_eq!(c.rows[&1].hears, BTreeSet::from([2]));
@@ -116,7 +118,7 @@ fn rows_travel_through_a_third_node() {
 }
 
 #[test]
-fn a_late_observer_does_not_accuse() {
+fn a_stalled_node_does_not_suspect_its_peers() {
     let mut m = mesh(2);
     run(&mut m, 0, 300, |_, _, _| false);
     m[0].changed(300);
@@ -134,13 +136,13 @@ fn local_stall_does_not_hide_a_lost_peer() {
     // Node 2 is dead from here on; node 1 stalls for less than token.
     run(&mut m[..1], 300, 700, |_, _, _| true);
     m[0].poll(1500);
-    assert!(m[0].changed(1500).unwrap().rows[&1].hears.contains(&2), "its beats may wait");
+    assert!(m[0].changed(1500).unwrap().rows[&1].hears.contains(&2), "its heartbeats may be queued");
     run(&mut m[..1], 1500, 1500 + grace_ms(1000) + 1, |_, _, _| true);
     assert!(m[0].changed(1900).unwrap().rows[&1].hears.is_empty());
 }
 
 #[test]
-fn a_link_that_was_lost_counts_again_after_half_a_token_however_often() {
+fn a_lost_link_always_counts_again_after_half_a_token() {
     let mut m = mesh(2);
     run(&mut m, 0, 500, |_, _, _| false);
     for from in (500..8500).step_by(2000) {
@@ -182,7 +184,7 @@ fn relayed_new_incarnation_is_trusted_at_once() {
 }
 
 #[test]
-fn many_nodes_pass_on_the_rows_that_somebody_misses() {
+fn a_large_cluster_relays_only_rows_that_a_node_misses() {
     let mut m = mesh(12);
     run(&mut m, 0, 500, |_, _, _| false);
     m[1].beat_now();
@@ -195,12 +197,12 @@ fn many_nodes_pass_on_the_rows_that_somebody_misses() {
 #[test]
 fn version_0_peer_is_identified_but_disconnected() {
     // Ids [1, 3], one row: id 0, sequence 300, incarnation 70000, view (5, 3), DC 3, quorate, hears both.
-    let beat = [2, 2, 1, 3, 1, 0, 0xac, 0x02, 0xf0, 0xa2, 0x04, 5, 3, 0, 3, 1, 1, 2, 0, 1];
+    let packet = [2, 2, 1, 3, 1, 0, 0xac, 0x02, 0xf0, 0xa2, 0x04, 5, 3, 0, 3, 1, 1, 2, 0, 1];
     for cut in 0..11 {
-        assert!(Beat::read(&beat[..cut]).is_none(), "{cut}");
+        assert!(Beat::read(&packet[..cut]).is_none(), "{cut}");
     }
     let mut heartbeat = Heartbeat::new(&config(1, 3));
-    heartbeat.receive(10, 2, &beat);
+    heartbeat.receive(10, 2, &packet);
     let rows = heartbeat.changed(10).unwrap().rows;
     assert_eq!((rows[&2].beacon.speaks, rows[&2].beacon.incarnation), (Versions(0, 0), 70_000));
     assert!(rows[&1].hears.is_empty());
@@ -251,7 +253,7 @@ fn all_nodes_wait_for_the_shortest_consensus() {
 }
 
 #[test]
-fn an_absent_node_limits_the_consensus_only_of_a_pair() {
+fn an_absent_node_limits_the_consensus_only_in_a_two_node_cluster() {
     for (nodes, consensus_ms) in [(2, 0), (3, 1200)] {
         let mut m = mesh(nodes);
         m[1..].iter_mut().for_each(|node| node.set_consensus(1200));

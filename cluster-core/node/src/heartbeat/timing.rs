@@ -3,7 +3,7 @@
 use crate::config::CorosyncConf;
 use rhapsody_watchdog::{Announcement, timing};
 
-/// The silence that is tolerated without `consensus`, as beside a node of protocol version 2.
+/// The silence that is tolerated without `consensus`, for example beside a node of protocol version 2.
 pub fn suspect_after_ms(token_ms: u64) -> u64 {
     token_ms - (token_ms / 20).min(100)
 }
@@ -17,7 +17,7 @@ pub fn lost_after_ms(token_ms: u64, consensus_ms: u64) -> u64 {
     }
 }
 
-/// What a peer gets at least after a time in which this machine did not run.
+/// The least time that a peer gets to send a heartbeat after this machine has stalled.
 pub fn grace_ms(token_ms: u64) -> u64 {
     3 * interval_ms(token_ms) + 20
 }
@@ -27,8 +27,8 @@ pub fn interval_ms(token_ms: u64) -> u64 {
     (token_ms / 10).clamp(10, 500)
 }
 
-/// As much of `consensus` as this node can wait. A watchdog without a disk may go unfed from the moment that a peer
-/// falls silent, so the loss and the witness's vote must fit into its timeout.
+/// The part of `consensus` that this node can afford to wait. A diskless watchdog may go unfed from the moment that a
+/// peer falls silent, so detecting the loss and getting the witness's vote must fit into its timeout.
 pub fn usable_consensus_ms(
     consensus_ms: u64,
     corosync: &CorosyncConf,

@@ -1,7 +1,7 @@
 //! The last moment of two-way contact, from which a two-node cluster counts its fencing time slots.
 //!
-//! Neither node knows whether its last heartbeat arrived, so they may differ by as much as one heartbeat advances that
-//! moment. After a gap, that would be the whole gap, so it is caught up gradually.
+//! Neither node knows whether its last heartbeat arrived, so their values may differ by as much as one heartbeat
+//! advances that moment. After a gap in the heartbeats that would be the whole gap, so the value catches up gradually.
 
 use crate::coverage::cover;
 
@@ -10,12 +10,12 @@ pub(super) struct Touch {
     latest: Option<u64>,
     /// The peer has a new incarnation, and knows of no gap before it.
     is_new: bool,
-    /// What is not made up for yet.
+    /// The part of a gap that has not been caught up yet.
     lag_ms: u64,
 }
 
 impl Touch {
-    /// Heartbeats have gone both ways until `at`. Both nodes send one each `interval_ms`.
+    /// Records that heartbeats have gone both ways until `at`. Both nodes send one each `interval_ms`.
     pub fn renew(&mut self, at: u64, interval_ms: u64, token_ms: u64, consensus_ms: u64) {
         let step = at.saturating_sub(self.latest.unwrap_or(at));
         // After this long one node has lost the other, and both start over.

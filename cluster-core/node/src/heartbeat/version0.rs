@@ -7,7 +7,7 @@ use crate::format::VERSION_0;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Only what identifies the sender. It counts as connected to no other node.
+/// Reads only the fields that identify the sender, which counts as connected to no other node.
 pub(super) fn read(bytes: &[u8]) -> Option<Beat> {
     let mut bytes = bytes.strip_prefix(&[2])?.iter();
     let mut number = || {

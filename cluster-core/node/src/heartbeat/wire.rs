@@ -1,7 +1,8 @@
-//! The bytes of a heartbeat: rows as bit sets over the node numbers they mention.
+//! The encoding of a heartbeat. Each row is a bit set over a shared list of node ids.
 //!
-//! All versions read the heartbeats of all others, for they say who understands whom. Names have one letter:
-//! a heartbeat goes to every node ten times in a `token`, and is to hold the rows of as many as possible.
+//! Every version must be able to read the heartbeats of all others, because they advertise the supported versions.
+//! Field names have one letter: a heartbeat goes to every node at least ten times in a `token`, and should hold as many
+//! rows as possible.
 
 use super::{Beacon, Row};
 use crate::{DATAGRAM_MAX, NodeId, format};
@@ -9,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The sender's own row, and those that it has heard, each with the number of the heartbeat that it is from.
+/// A heartbeat: the sender's own row and the rows that it relays, each with the number of the heartbeat that it came
+/// from.
 #[derive(Debug)]
 pub struct Beat {
     pub(super) sequence: u64,
@@ -19,14 +21,14 @@ pub struct Beat {
 
 #[derive(Serialize, Deserialize)]
 struct WireRow {
-    /// The sender's own row, which is the first, goes without it.
+    /// Omitted for the first row, which is the sender's own.
     #[serde(rename = "n", default, skip_serializing_if = "format::is_default")]
     id: NodeId,
     #[serde(rename = "s")]
     sequence: u64,
     #[serde(rename = "b")]
     beacon: Beacon,
-    /// Bit i: `Wire::ids[i]`.
+    /// Bit i is set if the node receives the heartbeats of `Wire::ids[i]`.
     #[serde(rename = "h", with = "serde_bytes")]
     hears: Vec<u8>,
 }
@@ -39,11 +41,11 @@ struct Wire {
     rows: Vec<WireRow>,
 }
 
-/// What the head of a longer list takes more than that of an empty one.
+/// How much longer the MessagePack header of a long list is than that of an empty one.
 const LIST_BYTES: usize = 2;
 
 impl Beat {
-    /// One datagram, with as many rows as fit.
+    /// Encodes one datagram, with as many rows as fit.
     pub fn write(&self) -> Vec<u8> {
         let others = self.rows.iter().map(|(id, sequence, row)| (*id, *sequence, &**row));
         let rows: Vec<(NodeId, u64, &Row)> =
@@ -54,7 +56,7 @@ impl Beat {
         for (id, sequence, row) in rows {
             let row = wire.row(id, sequence, row);
             let bytes = format::write(&row).len();
-            // What does not fit is left out: the peers have these rows from their owners.
+            // Rows that do not fit are left out. The peers also receive them directly.
             if bytes > room && !wire.rows.is_empty() {
                 break;
             }

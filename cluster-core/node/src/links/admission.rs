@@ -1,4 +1,4 @@
-//! Tells the reboot of a peer from a copy of its running machine.
+//! Distinguishes the reboot of a peer from a copy of its running machine.
 //!
 //! A copy that counted as a reboot would have the cluster start the original's resources a second time. So another boot
 //! replaces a session only after that has been silent for a while.
@@ -16,7 +16,7 @@ pub type Boot = [u8; 16];
 /// The machine that has the session with this node.
 #[derive(Debug, Clone)]
 pub struct Incumbent {
-    /// Version 0.2.0 names none.
+    /// `None` for a peer of version 0.2.0, which sends no boot id.
     boot: Option<Boot>,
     heard_ms: u64,
     /// When another boot was first refused.

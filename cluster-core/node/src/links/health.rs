@@ -1,14 +1,16 @@
-//! What one link to one peer has shown lately: its silences, and whether it carries long datagrams.
+//! The recent record of one link to one peer: its silences, and whether it carries long datagrams.
 //!
 //! Heartbeats are short, so a path with a wrong MTU passes them and loses all bulk data. Each ping is therefore sent
-//! twice, once padded to the longest datagram. Answers to the short ones alone tell that from loss and from silence.
+//! twice, once padded to the longest datagram. If only the short ones are answered, the cause is neither random loss
+//! nor silence.
 
 use super::latency::PING_INTERVAL_MS;
 use std::collections::VecDeque;
 
 /// The interval of pings while a long one is unanswered.
 const RETRY_MS: u64 = 250;
-/// So many short pings must be answered without a long one. Random loss practically never does that.
+/// A link drops long datagrams if this many short pings are answered without a long one. Random loss practically never
+/// causes that.
 const SHORT_ONLY_MAX: u32 = 20;
 /// For how many minutes a silence is remembered.
 const RECENT_MINUTES: u64 = 10;
@@ -36,7 +38,7 @@ impl Health {
         }
     }
 
-    /// The time for which the peer's core did not run is no silence of the link.
+    /// Discards the current silence, because the peer's core was not running and the link is not at fault.
     pub fn peer_restarted(&mut self) {
         self.heard_at = None;
     }
@@ -45,7 +47,7 @@ impl Health {
         self.heard_at.is_some_and(|at| now.saturating_sub(at) <= ms)
     }
 
-    /// Of those that have ended recently.
+    /// The longest of the silences that have ended recently.
     pub fn longest_silence_ms(&self, now: u64) -> Option<u64> {
         let recent = self.silences.iter().filter(|(minute, _)| minute + RECENT_MINUTES >= now / 60_000);
         recent.map(|(_, ms)| *ms).max()
@@ -75,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_silence_is_remembered_for_ten_minutes_and_a_restart_is_none() {
+    fn a_silence_is_remembered_for_ten_minutes_unless_the_peer_restarted() {
         let mut link = Health::default();
         [0, 100, 2100, 2200].into_iter().for_each(|at| link.heard(at));
         link.peer_restarted();

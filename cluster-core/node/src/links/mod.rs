@@ -20,7 +20,7 @@ use crate::{Beacon, Config, Connectivity, Heartbeat, NodeId};
 use health::Health;
 use std::collections::BTreeMap;
 
-/// A set of links has one bit for each.
+/// A set of links is a `u8` with one bit for each link.
 const LINKS_MAX: usize = 8;
 
 /// A peer, and the number of a link to it.
@@ -31,7 +31,7 @@ pub struct PeerLinks {
     token_ms: u64,
     health: BTreeMap<Link, Health>,
     latency: BTreeMap<Link, Latency>,
-    /// The links on which each peer last reported hearing this node, and when it did.
+    /// For each peer, the links on which it last reported receiving this node's packets, and the time of that report.
     heard_by: BTreeMap<NodeId, (u8, u64)>,
 }
 
@@ -59,7 +59,7 @@ impl PeerLinks {
         self.heard_by.retain(|id, _| corosync.nodes.iter().any(|peer| peer.id == *id));
     }
 
-    /// Forgets the other links, whose addresses have changed.
+    /// Forgets the links whose addresses have changed.
     pub fn retain(&mut self, is_unchanged: impl Fn(Link) -> bool) {
         self.health.retain(|link, _| is_unchanged(*link));
         self.latency.retain(|link, _| is_unchanged(*link));
@@ -132,12 +132,13 @@ impl PeerLinks {
         self.heartbeat.deadline()
     }
 
-    /// The links on which this node hears the peer.
+    /// The links on which this node receives the peer's packets.
     pub fn heard_on(&self, now_ms: u64, peer: NodeId) -> u8 {
         self.links_to(peer, |health| health.is_heard_within(now_ms, self.fresh_ms()) && !health.drops_long())
     }
 
-    /// The links on which the peer hears this node, for [`Routing::choose`]. A link may be dead in one direction.
+    /// The links on which the peer receives this node's packets, for [`Routing::choose`]. A link may be dead in one
+    /// direction.
     pub fn working(&self, now_ms: u64, peer: NodeId) -> u8 {
         let report = self.heard_by.get(&peer).filter(|(_, at)| now_ms.saturating_sub(*at) <= self.fresh_ms());
         report.map_or(0, |(links, _)| *links) & !self.links_to(peer, Health::drops_long)
@@ -161,7 +162,8 @@ impl PeerLinks {
         self.health.iter().filter(|(_, health)| health.drops_long()).map(|(link, _)| *link)
     }
 
-    /// A peer that is reached only by short datagrams would stay a member, and hold up every change.
+    /// Whether packets on this link are signs of life. A peer that only short datagrams reach would otherwise stay a
+    /// member, and hold up every change.
     fn counts(&self, link: Link) -> bool {
         let drops_long = self.health.get(&link).is_some_and(Health::drops_long);
         cover!(NarrowLinkNotCounted, drops_long);

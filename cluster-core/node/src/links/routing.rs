@@ -24,8 +24,8 @@ impl Routing {
         Routing { mode, priorities: std::array::from_fn(priority) }
     }
 
-    /// The links to use, a bit for each. `working`: those known to reach the peer; without one, all are tried.
-    /// `count`: datagrams sent to this peer so far.
+    /// The links to use, as a bit set. `working` has the links that are known to reach the peer; if it is empty, all
+    /// are tried. `count` is the number of datagrams sent to this peer so far.
     pub fn choose(&self, working: u8, count: usize) -> u8 {
         let mut links = (0..LINKS_MAX).filter(|link| working & (1 << link) != 0);
         let link = match self.mode {

@@ -9,14 +9,14 @@ use crate::replica::status::Listed;
 use rhapsody_cib::digest;
 use rhapsody_transition::ActionResource;
 
-/// `ocf:heartbeat:IPaddr2`.
+/// The full name of a resource's agent, such as `ocf:heartbeat:IPaddr2`.
 pub fn agent_name(resource: &ActionResource) -> String {
     let provider = resource.provider.as_deref().map(|p| format!("{p}:")).unwrap_or_default();
     format!("{}:{provider}{}", resource.class, resource.agent)
 }
 
-/// Whether the configuration is compared with this operation: then its history must say what of its
-/// parameters a reload can change.
+/// Whether the operation's record needs the agent's metadata. The scheduler compares such a record with the
+/// configuration, so it must show which parameters a reload can change.
 pub fn needs_agent(task: &str, interval_ms: u64) -> bool {
     let task = Task::from(task);
     interval_ms == 0
@@ -29,15 +29,15 @@ impl LocalOperations {
         self.agents.insert(agent.name.clone(), agent);
     }
 
-    /// (`restart`, `secure`) of a record.
+    /// The `restart` and `secure` digests for the record of this operation.
     pub(super) fn digests(&self, intent: &Intent) -> (Option<Listed>, Option<Listed>) {
         let compared = needs_agent(intent.task.as_str(), intent.interval_ms);
         let agent = self.agents.get(&agent_name(&intent.resource));
         let Some(agent) = agent.filter(|_| compared || intent.interval_ms > 0) else { return (None, None) };
         let digest_of = |keep: &dyn Fn(&String) -> bool| {
             let counts = |name: &str| digest::in_op_digest(name, false);
-            let kept = intent.params.iter().filter(|(name, _)| counts(name) && keep(name));
-            digest::op_digest(kept.map(|(name, value)| (name.as_str(), value.as_str())))
+            let selected = intent.params.iter().filter(|(name, _)| counts(name) && keep(name));
+            digest::op_digest(selected.map(|(name, value)| (name.as_str(), value.as_str())))
         };
         let list = |names: &[String]| format!(" {} ", names.join(" "));
         let restart = agent

@@ -1,7 +1,7 @@
-//! Runs a recurring monitor ahead of its interval when the shell reports an event of its service.
+//! Runs a recurring monitor ahead of its interval when the daemon reports an event of its service.
 //!
-//! That must never end worse than waiting for the regular monitor. So the cluster never learns of an early failure. It
-//! leads to at most one [restart in place](super::restart) until the regular monitor, which keeps its time.
+//! The outcome must never be worse than waiting for the regular monitor, so an early failure is not reported to the
+//! cluster. It causes at most one [restart in place](super::restart) before the regular monitor, which keeps its time.
 
 use super::{Context, LocalOperations, Reads};
 use crate::ocf::Task;
@@ -51,12 +51,12 @@ impl LocalOperations {
         let monitors = self.recurring.values_mut();
         let monitors =
             monitors.filter(|r| r.intent.resource.id == resource && r.intent.task == Task::Monitor);
-        // The most frequent one is the cheapest. One with a start-delay may not have begun yet.
+        // The most frequent monitor is usually the cheapest. One with a `start-delay` may not have begun yet.
         let monitor = monitors.min_by_key(|r| (r.intent.delay_ms(), r.intent.interval_ms));
         if let Some(monitor) = monitor.filter(|monitor| monitor.trigger.is_none())
             && let Some(at) = self.early_monitors.take(resource, cx.now.mono_ms, monitor.due)
         {
-            // A run under way may have checked before the event, so another follows it.
+            // A running monitor may have checked before the event, so another run follows it.
             monitor.trigger = Some(Trigger { at, reason });
         }
     }
@@ -90,26 +90,26 @@ mod tests {
     }
 
     fn configured(settings: &str, tasks: &[&str]) -> SingleNode {
-        let mut one =
+        let mut single =
             SingleNode::new(&format!("<resources><primitive id='a'>{settings}</primitive></resources>"));
         for task in tasks {
-            one.plan(vec![action(1, task, "a", "")]);
-            one.ends(0);
+            single.run_transition(vec![action(1, task, "a", "")]);
+            single.finish_last(0);
         }
-        one
+        single
     }
 
-    fn event(one: &mut SingleNode) {
-        one.give(Input::ServiceEvent { resource: "a".into(), reason: "process 7 exited".into() });
+    fn event(single: &mut SingleNode) {
+        single.handle(Input::ServiceEvent { resource: "a".into(), reason: "process 7 exited".into() });
     }
 
     #[test]
     fn the_most_frequent_monitor_runs_at_once() {
-        let mut one = after(&["start", "monitor 100000", "monitor 20000"]).crash(&[]);
-        assert_eq!(one.node.monitored().count(), 2);
-        event(&mut one);
-        assert_eq!(one.ends(0).interval_ms, 20_000);
-        assert!(one.executes.is_empty());
+        let mut single = after(&["start", "monitor 100000", "monitor 20000"]).crash(&[]);
+        assert_eq!(single.node.monitored().count(), 2);
+        event(&mut single);
+        assert_eq!(single.finish_last(0).interval_ms, 20_000);
+        assert!(single.executing.is_empty());
     }
 
     fn meta(name: &str, value: &str) -> String {
@@ -117,49 +117,49 @@ mod tests {
     }
 
     #[test]
-    fn the_meta_attribute_turns_them_off() {
-        let mut one = configured(&meta("early-monitor", "false"), &["start", "monitor 20000"]);
-        event(&mut one);
-        assert!(one.executes.is_empty());
+    fn the_meta_attribute_disables_early_monitors() {
+        let mut single = configured(&meta("early-monitor", "false"), &["start", "monitor 20000"]);
+        event(&mut single);
+        assert!(single.executing.is_empty());
     }
 
     #[test]
     fn events_during_a_run_cause_one_more() {
-        let mut one = after(&["start"]);
-        one.plan(vec![action(1, "monitor 20000", "a", "")]);
+        let mut single = after(&["start"]);
+        single.run_transition(vec![action(1, "monitor 20000", "a", "")]);
         for _ in 0..2 {
-            event(&mut one);
-            event(&mut one);
-            one.ends(0);
+            event(&mut single);
+            event(&mut single);
+            single.finish_last(0);
         }
-        assert_eq!(one.ends(0).task, "monitor");
-        assert!(one.executes.is_empty());
+        assert_eq!(single.finish_last(0).task, "monitor");
+        assert!(single.executing.is_empty());
     }
 
     #[test]
     fn nothing_runs_without_a_monitor_or_during_a_stop() {
-        let mut one = after(&["start"]);
-        event(&mut one);
-        assert!(one.executes.is_empty());
+        let mut single = after(&["start"]);
+        event(&mut single);
+        assert!(single.executing.is_empty());
 
-        let mut one = after(&["start", "monitor 20000"]);
-        one.plan(vec![action(1, "stop", "a", "")]);
-        event(&mut one);
-        assert_eq!(one.ends(0).task, "stop");
-        assert!(one.executes.is_empty());
+        let mut single = after(&["start", "monitor 20000"]);
+        single.run_transition(vec![action(1, "stop", "a", "")]);
+        event(&mut single);
+        assert_eq!(single.finish_last(0).task, "stop");
+        assert!(single.executing.is_empty());
     }
 
     #[test]
     fn events_over_the_limit_are_delayed() {
-        let mut one = after(&["start", "monitor 20000"]);
+        let mut single = after(&["start", "monitor 20000"]);
         for _ in 0..BURST {
-            event(&mut one);
-            one.ends(0);
+            event(&mut single);
+            single.finish_last(0);
         }
-        event(&mut one);
-        one.pass(PERIOD_MS / 2);
-        assert!(one.executes.is_empty());
-        one.pass(PERIOD_MS / 2);
-        assert_eq!(one.executes.len(), 1);
+        event(&mut single);
+        single.advance(PERIOD_MS / 2);
+        assert!(single.executing.is_empty());
+        single.advance(PERIOD_MS / 2);
+        assert_eq!(single.executing.len(), 1);
     }
 }

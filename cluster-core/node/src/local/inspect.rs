@@ -7,10 +7,10 @@ use crate::replica::shared::Shared;
 use crate::replica::status::{History, NodeState};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// What a node does for one resource. A crash of the node process must not change it (S8).
+/// The state that a node maintains for one resource. A crash of the node process must not change it (S8).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tended {
-    /// An operation runs or waits, so that the rest is about to change.
+    /// An operation is running or queued, so the other fields are about to change.
     pub is_busy: bool,
     history: Option<Shared<History>>,
     /// The keys of its recurring monitors.
@@ -19,7 +19,7 @@ pub struct Tended {
 }
 
 impl LocalOperations {
-    /// By resource.
+    /// The state of each resource, by name.
     pub fn tended(&self) -> BTreeMap<String, Tended> {
         let mut all = BTreeMap::<String, Tended>::new();
         for (id, history) in &self.state.resources {
@@ -58,13 +58,13 @@ impl LocalOperations {
         self.running.values().filter(|job| monitored_device(job) == Some(device)).count()
     }
 
-    /// Something is being started, stopped or otherwise changed here.
+    /// Whether any operation other than a recurring one is running or queued.
     pub fn is_busy(&self) -> bool {
         let jobs = self.running.values().chain(self.queues.values().flatten());
         jobs.into_iter().any(|job| job.intent.interval_ms == 0)
     }
 
-    /// No resource is active here, and no operation runs or waits.
+    /// Whether no resource is active here, and no operation is running or queued.
     pub fn runs_nothing(&self) -> bool {
         self.started.is_empty()
             && !self.state.resources.values().any(|history| history.shows_active())

@@ -43,14 +43,14 @@ impl LocalOperations {
         if self.state.arrives_from(id).is_none() {
             return;
         }
-        let tells = match record.task {
-            // Without quorum it cannot wait until the source is fenced.
+        let shows_state = match record.task {
+            // A node that is declared fenced has no quorum, and cannot wait until the source is fenced.
             Task::Stop => self.is_declared_fenced() || !cx.may_yet_arrive(&self.state, id),
             Task::Start | Task::MigrateFrom => true,
             Task::Monitor => record.interval_ms == 0 && !cx.may_yet_arrive(&self.state, id),
             _ => false,
         };
-        if tells {
+        if shows_state {
             self.publish_arrival(cx, id, None);
         }
     }

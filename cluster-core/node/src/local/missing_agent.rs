@@ -1,4 +1,4 @@
-//! A probe without its agent means "stopped", but not where the resource was last seen running.
+//! Handles a probe whose agent is not installed. That means "stopped", unless the resource was last seen running here.
 
 use super::{Context, Job, LocalOperations, Purpose};
 use crate::ocf::OcfCode;
@@ -23,10 +23,10 @@ impl LocalOperations {
                 format!("not installed, but it may still be running. {}", executed.exit_reason);
             return false;
         }
-        let again = self.new_job(cx, job.intent.clone(), Purpose::Ordered, job.before.clone());
-        let again = Job { queued_at: job.queued_at, retry_at: Some(retry_at), ..again };
-        self.remember_job(cx, &again);
-        self.queues.entry(id.clone()).or_default().push_front(again);
+        let retry = self.new_job(cx, job.intent.clone(), Purpose::Ordered, job.before.clone());
+        let retry = Job { queued_at: job.queued_at, retry_at: Some(retry_at), ..retry };
+        self.remember_job(cx, &retry);
+        self.queues.entry(id.clone()).or_default().push_front(retry);
         true
     }
 }
@@ -39,22 +39,22 @@ mod tests {
     #[test]
     fn a_running_resource_does_not_count_as_stopped() {
         for (start_rc, missing_s, expected) in [(0, 3, "0"), (0, 30, "1"), (5, 30, "5")] {
-            let mut one = SingleNode::new("<resources><primitive id='a'/></resources>");
-            one.plan(vec![action(1, "start", "a", "")]);
-            one.ends(start_rc);
-            let mut one = one.crash(&[]);
-            one.plan(vec![action(1, "monitor", "a", "")]);
+            let mut single = SingleNode::new("<resources><primitive id='a'/></resources>");
+            single.run_transition(vec![action(1, "start", "a", "")]);
+            single.finish_last(start_rc);
+            let mut single = single.crash(&[]);
+            single.run_transition(vec![action(1, "monitor", "a", "")]);
             for second in 0..30 {
-                if let Some(probe) = one.executes.pop() {
-                    one.ended(
+                if let Some(probe) = single.executing.pop() {
+                    single.finish(
                         probe.id,
                         if second < missing_s { OpStatus::NotInstalled } else { OpStatus::Done },
                         0,
                     );
                 }
-                one.pass(1000);
+                single.advance(1000);
             }
-            assert_eq!(one.history("a_last_0").unwrap()["rc-code"], expected);
+            assert_eq!(single.history("a_last_0").unwrap()["rc-code"], expected);
         }
     }
 }

@@ -39,29 +39,29 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The timeout of a [blind](Job::blind) probe, for which starts on all nodes wait.
-const BLIND_MS: u64 = 3000;
+const BLIND_PROBE_TIMEOUT_MS: u64 = 3000;
 
 #[derive(Default)]
 pub(crate) struct LocalOperations {
     state: NodeState,
-    /// Fail counts that the DC has yet to sequence. If it is lost first, they go into the next view from here.
+    /// Fail counts that the DC has yet to sequence. If the DC is lost first, this node brings them into the next view.
     uncounted: BTreeMap<String, String>,
     next_operation: OperationId,
-    /// Last `call-id` given.
+    /// The last `call-id` that was assigned.
     call_id: u32,
     running: BTreeMap<OperationId, Job>,
-    /// By resource (an anonymous clone has one instance on a node).
+    /// The waiting jobs, by resource. An anonymous clone has only one instance on a node.
     queues: BTreeMap<String, VecDeque<Job>>,
-    /// By (history resource, operation key).
+    /// The recurring operations, by resource and operation key.
     recurring: BTreeMap<(String, String), recurring::Recurring>,
     early_monitors: early_monitor::RateLimit,
     /// Units that have become active although they are stopped here.
     strays: BTreeMap<String, early_monitor::Trigger>,
-    /// In the order of their requests.
+    /// The permits, in the order in which they were requested.
     permits: Vec<permits::Permit>,
     /// The start parameters of each resource that may be active.
     started: BTreeMap<String, started::Started>,
-    /// Likewise for stopped resources, while they have a history.
+    /// The last start parameters of stopped resources, for as long as those have a history.
     stopped: BTreeMap<String, started::Started>,
     /// Metadata, by agent name.
     agents: BTreeMap<String, crate::Agent>,
@@ -101,7 +101,7 @@ extends!(Reads, cluster: Cluster<'a>);
 pub(crate) enum Effect {
     /// This node is declared fenced, and must be in no view.
     LeaveView,
-    /// To the holder of a permit, which may be this node.
+    /// A message to the holder of a permit, which may be this node.
     Permit(NodeId, PermitMessage),
 }
 
@@ -118,28 +118,29 @@ pub(crate) struct Job {
     queued_at: u64,
     queued_wall_s: i64,
     executed: bool,
-    /// For a probe with the start parameters: the probe with the configured ones that may follow.
+    /// In a probe with the start parameters: the second probe, with the configured parameters, that may follow it.
+    #[serde(rename = "instead", default, skip_serializing_if = "Option::is_none")]
+    second_probe: Option<Box<Intent>>,
+    /// In that second probe: the result of the first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    instead: Option<Box<Intent>>,
-    /// For that second probe: the result of the first.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    refused: Option<Box<started::Refused>>,
+    refused: Option<Box<started::FirstProbe>>,
     /// A probe on a node whose unfencing failed. An error counts as "not running".
     #[serde(default, skip_serializing_if = "crate::format::is_default")]
     blind: bool,
-    /// For a probe that is repeated because its agent is missing.
+    /// When to repeat a probe whose agent was missing.
     #[serde(skip)]
     retry_at: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Purpose {
-    /// Its result answers an intent.
+    /// The job carries out an intent.
     Ordered,
     /// A further run of a recurring operation, or a step of its [restart in place](restart).
     Repeat,
-    /// A probe that stands in for a lost result.
-    Look,
+    /// A probe that determines a lost result.
+    #[serde(rename = "Look")]
+    Verification,
 }
 
 impl LocalOperations {
@@ -218,7 +219,7 @@ impl LocalOperations {
             && intent.interval_ms == 0
             && self.probes_blind(cx, &intent.resource);
         if blind {
-            intent.timeout_ms = intent.timeout_ms.min(BLIND_MS);
+            intent.timeout_ms = intent.timeout_ms.min(BLIND_PROBE_TIMEOUT_MS);
         }
         self.next_operation += 1;
         Job {
@@ -230,13 +231,13 @@ impl LocalOperations {
             queued_at: cx.now.mono_ms,
             queued_wall_s: cx.wall_s(),
             executed: false,
-            instead: None,
+            second_probe: None,
             refused: None,
             retry_at: None,
         }
     }
 
-    pub fn on_view(&mut self, cx: &mut Context, was: Option<&View>) {
+    pub fn on_view(&mut self, cx: &mut Context, previous: Option<&View>) {
         self.mode = Mode::Managed;
         // The view may know shutdown locks of an earlier incarnation.
         if let Some(known) = cx.state_of(cx.me()) {
@@ -245,22 +246,23 @@ impl LocalOperations {
         self.cancel_queued(cx, "its target has not been informed of the migration", |cx, job| {
             cx.awaits_target(job)
         });
-        // It was planned for other members, and must not hold up what is planned for these.
+        // A delayed operation was scheduled for the previous members, and must not hold up the new transition.
         self.cancel_queued(cx, "the members have changed during its start-delay", |cx, job| {
             job.delayed_until().is_some_and(|at| cx.now.mono_ms < at) && job.intent.task != Task::Stop
         });
-        self.cancel_obsolete_notifications(cx, was);
+        self.cancel_obsolete_notifications(cx, previous);
         self.revoke_remote_permits(cx);
         self.probe_after_maintenance(cx);
         self.probe_removed(cx);
     }
 
     /// An agent that is notified about a lost node may wait for it, and block the resource's other operations.
-    fn cancel_obsolete_notifications(&mut self, cx: &mut Context, was: Option<&View>) {
-        let (Some(was), Some(view)) = (was, cx.view()) else { return };
+    fn cancel_obsolete_notifications(&mut self, cx: &mut Context, previous: Option<&View>) {
+        let (Some(previous), Some(view)) = (previous, cx.view()) else { return };
         let nodes = &cx.status().nodes;
         let lost = |id: &NodeId| !view.members.contains_key(id) && nodes.get(id).is_some_and(|p| p.expected);
-        let gone: Vec<String> = was.members.keys().filter(|id| lost(id)).map(|id| cx.name(*id)).collect();
+        let gone: Vec<String> =
+            previous.members.keys().filter(|id| lost(id)).map(|id| cx.name(*id)).collect();
         if gone.is_empty() {
             return;
         }

@@ -20,21 +20,21 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct LocalStop {
     request: Option<u64>,
     runner: Option<Box<Runner>>,
-    /// Operation keys under way.
+    /// The running actions, by operation key.
     in_flight: BTreeMap<String, ActionId>,
     /// At least one operation was started.
     pub acted: bool,
 }
 
 impl LocalStop {
-    /// Everything that could be done is done.
+    /// Whether all actions that can run have ended.
     pub fn is_over(&mut self) -> bool {
         self.in_flight.is_empty() && self.runner.as_deref_mut().is_some_and(Runner::is_over)
     }
 
     pub fn ended(&mut self, outcome: &Outcome) {
         if let (Some(id), Some(runner)) = (self.in_flight.remove(&outcome.record.key), &mut self.runner) {
-            // A failed stop ends what depends on it; the rest goes on.
+            // A failed stop blocks only the actions that depend on it.
             if outcome.blocks_dependents() { runner.fail(id) } else { runner.confirm(id) }
         }
     }
@@ -72,17 +72,17 @@ impl LocalOperations {
     /// The CIB as if all other nodes had shut down and this one had no quorum.
     fn isolated_snapshot(&self, cx: &Reads) -> CibSnapshot {
         let me = cx.me();
-        let mut picture = cx.snapshot_for(Reader::Scheduler);
-        for state in picture.status.nodes.values_mut() {
+        let mut snapshot = cx.snapshot_for(Reader::Scheduler);
+        for state in snapshot.status.nodes.values_mut() {
             state.member = false;
             state.expected = false;
             state.resources.clear();
         }
         let mut own = NodeState { member: true, expected: true, ..self.state.clone() };
         own.set_attribute("terminate", None);
-        picture.status.nodes.insert(me, own);
+        snapshot.status.nodes.insert(me, own);
         if self.is_declared_fenced() {
-            let cib = &mut picture.configuration;
+            let cib = &mut snapshot.configuration;
             let config = cib.crm_config_mut();
             let set = cib.children_named(config, "cluster_property_set").next();
             let set = set.unwrap_or_else(|| cib.append(config, "cluster_property_set"));
@@ -92,7 +92,7 @@ impl LocalOperations {
                 nvpair::set(cib, set, name, "false");
             }
         }
-        CibSnapshot { quorate: false, dc: Some(me), ..picture }
+        CibSnapshot { quorate: false, dc: Some(me), ..snapshot }
     }
 
     fn advance_local_stop(&mut self, cx: &mut Context) {

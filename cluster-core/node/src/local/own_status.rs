@@ -1,4 +1,4 @@
-//! This node's own status, for which it is the authority, and keeping the view's copy equal to it.
+//! Maintains this node's own status, for which it is the authority, and keeps the view's copy equal to it.
 
 use super::{Context, LocalOperations, Reads};
 use crate::bugs::planted;
@@ -22,7 +22,7 @@ impl LocalOperations {
         cx.submit(Entry::Attribute { node: cx.me(), name: name.to_owned(), value: value.map(str::to_owned) });
     }
 
-    /// The status went into a view change as `facts`, which include the pending fail counts.
+    /// Notes that the status went into a view change as `facts`, which include the pending fail counts.
     pub fn on_flush(&mut self, facts: Shared<Facts>) {
         cover!(FailCountFlushed, !self.uncounted.is_empty());
         self.uncounted.clear();
@@ -65,7 +65,7 @@ impl LocalOperations {
     }
 
     pub fn resend_own_status(&mut self, cx: &mut Context) {
-        for entry in self.untold(cx) {
+        for entry in self.unsent_entries(cx) {
             if planted!(cx.config, KeepsAttributes) && matches!(entry, Entry::Attribute { .. }) {
                 continue;
             }
@@ -73,8 +73,8 @@ impl LocalOperations {
         }
     }
 
-    /// The entries for what happened here during the view change.
-    pub fn untold(&self, cx: &Reads) -> Vec<Entry> {
+    /// The entries that bring the view's copy up to date with this node's changes during the view change.
+    pub fn unsent_entries(&self, cx: &Reads) -> Vec<Entry> {
         let me = cx.me();
         let Some(known) = cx.state_of(me) else { return Vec::new() };
         if known.facts == self.state.facts {
@@ -87,8 +87,8 @@ impl LocalOperations {
             for (name, record) in &history.ops {
                 let there = known.resources.get(id).and_then(|h| h.ops.get(name));
                 // A reload is recorded as a promotion, which erases the monitors in the view's copy.
-                let again = monitors_end && record.interval_ms > 0 && !record.has_failed();
-                if (there == Some(record) && !again) || record.is_pending() {
+                let must_resend = monitors_end && record.interval_ms > 0 && !record.has_failed();
+                if (there == Some(record) && !must_resend) || record.is_pending() {
                     continue;
                 }
                 monitors_end |= record.ends_monitors();

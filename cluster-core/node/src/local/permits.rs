@@ -9,9 +9,9 @@ use crate::replica::status::NodeState;
 use crate::resources::base;
 use crate::resources::settings::Unmanaged;
 
-/// For the holder to kill its agent. After that the queue goes on without its answer.
+/// The time for the holder to kill its agent. After that, the queue continues without the release.
 const REVOKE_MS: u64 = 1_000;
-/// Beyond the call's timeout, for the signals that end the agent.
+/// Added to the call's timeout, for the signals that end the agent.
 const GRACE_MS: u64 = 6_000;
 
 pub(super) struct Permit {
@@ -170,64 +170,64 @@ mod tests {
     use crate::testing::{SingleNode, action};
 
     fn running(meta: &str) -> SingleNode {
-        let mut one = SingleNode::new(&format!(
+        let mut single = SingleNode::new(&format!(
             "<resources><primitive id='a'><meta_attributes id='m'>{meta}</meta_attributes></primitive></resources>"
         ));
-        one.plan(vec![action(1, "start", "a", "")]);
-        one
+        single.run_transition(vec![action(1, "start", "a", "")]);
+        single
     }
 
-    fn request(one: &mut SingleNode, kind: PermitKind) -> u64 {
-        let id = one.node.request_permit("a", kind, 10_000);
-        one.pass(0);
+    fn request(single: &mut SingleNode, kind: PermitKind) -> u64 {
+        let id = single.node.request_permit("a", kind, 10_000);
+        single.advance(0);
         id
     }
 
-    fn answers(one: &mut SingleNode) -> Vec<bool> {
-        std::iter::from_fn(|| one.node.next_permit_event()).map(|event| event.result.is_ok()).collect()
+    fn answers(single: &mut SingleNode) -> Vec<bool> {
+        std::iter::from_fn(|| single.node.next_permit_event()).map(|event| event.result.is_ok()).collect()
     }
 
     #[test]
     fn a_probe_waits_for_a_start_and_yields_to_a_stop() {
         for is_released in [true, false] {
-            let mut one = running("");
-            let id = request(&mut one, PermitKind::Probe);
-            assert!(answers(&mut one).is_empty());
-            one.ends(0);
-            assert_eq!(answers(&mut one), [true]);
-            one.plan(vec![action(1, "stop", "a", "")]);
-            assert_eq!((answers(&mut one), one.executes.len()), (vec![false], 0));
+            let mut single = running("");
+            let id = request(&mut single, PermitKind::Probe);
+            assert!(answers(&mut single).is_empty());
+            single.finish_last(0);
+            assert_eq!(answers(&mut single), [true]);
+            single.run_transition(vec![action(1, "stop", "a", "")]);
+            assert_eq!((answers(&mut single), single.executing.len()), (vec![false], 0));
             if is_released {
-                one.node.release_permit(id);
+                single.node.release_permit(id);
             }
-            one.pass(if is_released { 0 } else { REVOKE_MS });
-            assert_eq!(one.ends(0).task, "stop");
+            single.advance(if is_released { 0 } else { REVOKE_MS });
+            assert_eq!(single.finish_last(0).task, "stop");
         }
     }
 
     #[test]
-    fn manual_calls_take_turns_and_delay_an_operation_for_at_most_their_timeout() {
-        let mut one = running("");
-        one.ends(0);
-        let first = request(&mut one, PermitKind::Manual);
-        request(&mut one, PermitKind::Manual);
-        assert_eq!(answers(&mut one), [true]);
-        one.node.release_permit(first);
-        one.pass(0);
-        assert_eq!(answers(&mut one), [true]);
-        one.plan(vec![action(1, "stop", "a", "")]);
-        assert!(answers(&mut one).is_empty() && one.executes.is_empty());
-        one.pass(10_000 + GRACE_MS);
-        one.pass(REVOKE_MS);
-        assert_eq!(one.ends(0).task, "stop");
+    fn manual_calls_are_serialized_and_delay_an_operation_for_at_most_their_timeout() {
+        let mut single = running("");
+        single.finish_last(0);
+        let first = request(&mut single, PermitKind::Manual);
+        request(&mut single, PermitKind::Manual);
+        assert_eq!(answers(&mut single), [true]);
+        single.node.release_permit(first);
+        single.advance(0);
+        assert_eq!(answers(&mut single), [true]);
+        single.run_transition(vec![action(1, "stop", "a", "")]);
+        assert!(answers(&mut single).is_empty() && single.executing.is_empty());
+        single.advance(10_000 + GRACE_MS);
+        single.advance(REVOKE_MS);
+        assert_eq!(single.finish_last(0).task, "stop");
     }
 
     #[test]
     fn an_unmanaged_resource_is_not_probed() {
-        let mut one = running("<nvpair id='n' name='is-managed' value='false'/>");
-        one.ends(0);
-        request(&mut one, PermitKind::Probe);
-        request(&mut one, PermitKind::Manual);
-        assert_eq!(answers(&mut one), [false, true]);
+        let mut single = running("<nvpair id='n' name='is-managed' value='false'/>");
+        single.finish_last(0);
+        request(&mut single, PermitKind::Probe);
+        request(&mut single, PermitKind::Manual);
+        assert_eq!(answers(&mut single), [false, true]);
     }
 }

@@ -1,4 +1,4 @@
-//! One operation of a resource at a time, and the last check before it runs.
+//! Runs the operations of each resource one at a time, and makes the last checks before an agent is called.
 
 use super::{Context, Job, LocalOperations, Mode, Purpose, Reads};
 use crate::coverage::cover;
@@ -63,7 +63,7 @@ impl LocalOperations {
         true
     }
 
-    /// Whether a monitor with `on-fail=block` has failed, and the DC has planned without knowing it.
+    /// Whether a monitor with `on-fail=block` has failed, and the DC has scheduled without that result.
     fn is_newly_blocked(&self, cx: &Reads, resource: &str) -> bool {
         let failure = |state: &NodeState| {
             let record = state.resources.get(resource)?.ops.get("last_failure_0")?;
@@ -107,7 +107,7 @@ impl LocalOperations {
                 return self.queues.entry(key).or_default().push_front(job);
             }
             if job.purpose == Purpose::Ordered && job.intent.interval_ms > 0 && job.intent.delay_ms() > 0 {
-                self.begin_later(cx, &job);
+                self.confirm_delayed_monitor(cx, &job);
                 continue;
             }
             self.execute(cx, job);
@@ -140,10 +140,10 @@ impl LocalOperations {
         if job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered && !self.is_current_monitor(job) {
             return Err("the role to monitor changed while it was queued".to_owned());
         }
-        let begins_watch = job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered;
-        if begins_watch && !matches!(self.mode, Mode::Managed) {
+        let starts_monitor = job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered;
+        if starts_monitor && !matches!(self.mode, Mode::Managed) {
             cover!(MonitorRefusedWithoutQuorum);
-            // The DC does not know what this node stops by itself.
+            // The DC does not know which resources this node is stopping by itself.
             return Err("quorum was lost".to_owned());
         }
         let changes =
@@ -176,11 +176,11 @@ impl LocalOperations {
         self.remember_job(cx, &job);
         let intent = &job.intent;
         let (task, interval_ms) = match job.purpose {
-            Purpose::Look => (Task::Monitor, 0),
+            Purpose::Verification => (Task::Monitor, 0),
             _ => (intent.task.clone(), intent.interval_ms),
         };
         if matches!(task, Task::Stop | Task::Demote | Task::Promote | Task::MigrateTo) && !job.is_restart() {
-            // The monitors watched the role that ends here.
+            // The operation ends the role that the recurring monitors check.
             let resource = intent.resource.id.clone();
             self.drop_recurring_of(cx, &resource);
         }

@@ -9,10 +9,11 @@ use crate::{Executed, OpStatus, OperationId, Start, kept};
 use rhapsody_protocol::EventData;
 
 impl Job {
-    /// A verification, and the operation that follows it, are saved before the job that they continue is forgotten.
+    /// Whether this job continues `earlier`. Both may exist after a crash, because a verification, and the operation
+    /// that follows it, are saved before the job that they continue is deleted.
     fn replaces(&self, earlier: &Job) -> bool {
         self.id > earlier.id
-            && (self.purpose == Purpose::Look || earlier.purpose == Purpose::Look)
+            && (self.purpose == Purpose::Verification || earlier.purpose == Purpose::Verification)
             && self.purpose != Purpose::Repeat
             && self.intent.key == earlier.intent.key
             && self.intent.transition_key == earlier.intent.transition_key
@@ -57,7 +58,7 @@ impl LocalOperations {
             if key == "call-id" {
                 self.call_id = kept::read(value).unwrap_or(0);
             } else if let Some(name) = key.strip_prefix("attribute/") {
-                // A shutdown that was asked of an earlier incarnation does not hold for this one.
+                // A shutdown request applies only to the incarnation that received it.
                 if name != "shutdown" {
                     let text = String::from_utf8_lossy(value).into_owned();
                     self.state.set_attribute(name, Some(&text));
@@ -91,7 +92,8 @@ impl LocalOperations {
             .filter(|job| jobs.iter().any(|later| later.replaces(job)))
             .map(|job| job.id)
             .collect();
-        // These come first, so that nothing is started beside them. Their results will come.
+        // Running jobs are restored first, so that nothing is started beside them. The executor will report their
+        // results.
         self.running
             .extend(jobs.extract_if(.., |job| start.running.contains(&job.id)).map(|job| (job.id, job)));
         for job in jobs {
@@ -102,7 +104,7 @@ impl LocalOperations {
                 _ if replaced.contains(&id) => {}
                 Purpose::Repeat => {}
                 Purpose::Ordered if job.executed => self.verify_by_probe(cx, job),
-                Purpose::Look => self.verify_by_probe(cx, job),
+                Purpose::Verification => self.verify_by_probe(cx, job),
                 Purpose::Ordered => self.finish(cx, &job, &executed),
             }
             self.forget_job(cx, id);
@@ -113,11 +115,12 @@ impl LocalOperations {
         }
     }
 
-    /// The operation's result is lost, so a probe determines it.
+    /// Queues a probe to determine the job's lost result.
     pub(super) fn verify_by_probe(&mut self, cx: &mut Context, job: Job) {
         // A repeated second probe must not erase what the first one found.
-        let look = Job { refused: job.refused, ..self.new_job(cx, job.intent, Purpose::Look, job.before) };
-        self.enqueue(cx, look);
+        let probe =
+            Job { refused: job.refused, ..self.new_job(cx, job.intent, Purpose::Verification, job.before) };
+        self.enqueue(cx, probe);
     }
 
     /// Derives the lost result from the state that the probe has found.
@@ -128,21 +131,21 @@ impl LocalOperations {
             Task::ReloadAgent | Task::Reload => rc.is_some_and(OcfCode::is_active),
             Task::Promote => rc == Some(OcfCode::Promoted),
             Task::Stop | Task::MigrateTo => rc == Some(OcfCode::NotRunning),
-            // The monitor is the answer itself.
+            // For a monitor, the probe's result is the lost result.
             Task::Monitor => {
                 self.finish(cx, &job, executed);
                 return;
             }
-            // notify and the like leave nothing to see.
+            // Notifications and similar operations leave no state that a probe could check.
             _ => true,
         };
         let result = if reached { OcfCode::Success } else { OcfCode::Error };
         let done = Executed { rc: result.into(), status: OpStatus::Done, ..executed.clone() };
         let idempotent = matches!(job.intent.task, Task::Stop | Task::Demote);
         if !reached && idempotent && rc.is_some() && executed.rc >= 0 {
-            // Repeat it for the same intent.
-            let again = self.new_job(cx, job.intent, Purpose::Ordered, job.before);
-            self.enqueue(cx, again);
+            // Repeat the operation for the same intent.
+            let retry = self.new_job(cx, job.intent, Purpose::Ordered, job.before);
+            self.enqueue(cx, retry);
             return;
         }
         self.finish(cx, &job, &done);
@@ -155,34 +158,34 @@ mod tests {
 
     #[test]
     fn a_crash_during_recovery_does_not_repeat_the_verification() {
-        let mut one = SingleNode::new("<resources><primitive id='a'/></resources>");
-        one.plan(vec![action(1, "start", "a", "")]);
-        let lost = format!("job/{}", one.executes[0].id);
-        let saved = one.remembered[&lost].clone();
-        let mut two = one.crash(&[]);
-        let probe = two.executes[0].id;
-        // It dies after it has started the probe, and before it has forgotten the start.
-        two.remembered.insert(lost.clone(), saved);
-        let three = two.crash(&[probe]);
-        assert!(three.executes.is_empty() && !three.remembered.contains_key(&lost));
-        assert_eq!(three.remembered.keys().filter(|key| key.starts_with("job/")).count(), 1);
+        let mut single = SingleNode::new("<resources><primitive id='a'/></resources>");
+        single.run_transition(vec![action(1, "start", "a", "")]);
+        let lost = format!("job/{}", single.executing[0].id);
+        let saved = single.remembered[&lost].clone();
+        let mut second = single.crash(&[]);
+        let probe = second.executing[0].id;
+        // The process dies after it has started the probe, and before it has deleted the job of the start.
+        second.remembered.insert(lost.clone(), saved);
+        let third = second.crash(&[probe]);
+        assert!(third.executing.is_empty() && !third.remembered.contains_key(&lost));
+        assert_eq!(third.remembered.keys().filter(|key| key.starts_with("job/")).count(), 1);
     }
 
     #[test]
     fn resent_reload_keeps_the_monitors() {
-        let mut one = SingleNode::new("<resources><primitive id='a'/></resources>");
+        let mut single = SingleNode::new("<resources><primitive id='a'/></resources>");
         for task in ["promote", "monitor 10000"] {
-            one.plan(vec![action(1, task, "a", "")]);
-            one.ends(0);
+            single.run_transition(vec![action(1, task, "a", "")]);
+            single.finish_last(0);
         }
-        // It has ended while a view was agreed upon, and is kept as the promotion.
-        one.local(|local, cx| {
+        // A reload has ended during a view change, and is recorded as the promotion.
+        single.local(|local, cx| {
             let history = local.state.resources.get_mut("a").unwrap();
             history.ops.get_mut("last_0").unwrap().digest = "reloaded".to_owned();
             local.resend_own_status(cx);
         });
-        one.pass(1);
-        assert_eq!(one.history("a_last_0").unwrap()["op-digest"], "reloaded");
-        assert!(one.history("a_monitor_10000").is_some());
+        single.advance(1);
+        assert_eq!(single.history("a_last_0").unwrap()["op-digest"], "reloaded");
+        assert!(single.history("a_monitor_10000").is_some());
     }
 }

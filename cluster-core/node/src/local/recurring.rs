@@ -9,12 +9,13 @@ use crate::replica::entry::{Entry, Intent, Outcome};
 use crate::{Executed, OpStatus};
 use serde::{Deserialize, Serialize};
 
-/// A unit is active as soon as its process is there. Pacemaker has every start wait this long and looks again; here
-/// the monitor does, and nothing waits.
+/// The first interval of a systemd unit's monitor. A unit is active as soon as its process exists. Pacemaker delays
+/// every start by this time and checks again; here the monitor does that, so nothing waits.
 const RECHECK_MS: u64 = 2000;
-/// About the silence after which the power check asks a device.
+/// The approximate silence after which the power check queries a device.
 const STALL_MS: u64 = 350;
-/// Between two records of a monitor that differ only in the exit reason. Each one makes the DC schedule again.
+/// The least time between two records of a monitor that differ only in the exit reason. Each one makes the DC schedule
+/// again.
 const REASON_PAUSE_MS: u64 = 60_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -22,7 +23,7 @@ pub(crate) struct Recurring {
     pub intent: Intent,
     /// When its next regular run is; `None` while it runs or waits in the queue.
     pub due: Option<u64>,
-    /// (status, rc) that the cluster knows; `None` before the first result.
+    /// The status and exit code that were last reported to the cluster; `None` before the first result.
     pub last: Option<(ExecStatus, OcfCode)>,
     #[serde(skip)]
     pub trigger: Option<Trigger>,
@@ -74,7 +75,7 @@ impl LocalOperations {
         }
     }
 
-    pub(super) fn first_result(&mut self, cx: &mut Context, intent: &Intent, outcome: &Outcome) {
+    pub(super) fn on_first_result(&mut self, cx: &mut Context, intent: &Intent, outcome: &Outcome) {
         let now = cx.now.mono_ms;
         let key = (intent.resource.id.clone(), intent.key.clone());
         if let Some(recurring) = self.recurring.get_mut(&key) {
@@ -88,7 +89,7 @@ impl LocalOperations {
 
     /// A monitor with a `start-delay` is confirmed at once, so that neither a transition nor a stop waits for it.
     /// Pacemaker does the same for delays above five minutes.
-    pub(super) fn begin_later(&mut self, cx: &mut Context, job: &Job) {
+    pub(super) fn confirm_delayed_monitor(&mut self, cx: &mut Context, job: &Job) {
         self.finish(cx, job, &Executed::synthetic(job.id, OpStatus::Done, job.intent.target_rc().into(), ""));
         self.forget_job(cx, job.id);
     }
@@ -100,7 +101,7 @@ impl LocalOperations {
         recurring.is_some_and(|r| r.intent.transition_key == job.intent.transition_key)
     }
 
-    pub(super) fn repeated(&mut self, cx: &mut Context, job: &Job, executed: &Executed) {
+    pub(super) fn on_recurring_result(&mut self, cx: &mut Context, job: &Job, executed: &Executed) {
         let now = cx.now.mono_ms;
         let key = (job.intent.resource.id.clone(), job.intent.key.clone());
         if !self.is_current_monitor(job) {
@@ -141,8 +142,8 @@ impl LocalOperations {
         self.remember_recurring(cx, &key);
     }
 
-    /// Records a successful monitor that has begun or ceased to give an exit reason, which `cluster check` shows.
-    /// Another text alone does not count, because it may hold a number that changes with each run.
+    /// Records a successful monitor that has begun or ceased to give an exit reason, which `cluster check` shows. A
+    /// change of the text alone is not recorded, because it may contain a number that differs in each run.
     fn record_reason(&mut self, cx: &mut Context, key: &(String, String), outcome: Outcome) {
         let (now, record) = (cx.now.mono_ms, &outcome.record);
         let Some(history) = self.state.resources.get(&key.0) else { return };

@@ -6,7 +6,7 @@ use crate::replica::entry::Outcome;
 use crate::replica::status::OpRecord;
 use rhapsody_protocol::REPORT_FAILURE;
 
-/// Belongs to no transition, and expects exit code 0.
+/// The transition key of a reported failure. It belongs to no transition, and expects exit code 0.
 const TRANSITION_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 
 impl LocalOperations {
@@ -17,7 +17,7 @@ impl LocalOperations {
             self.publish_outcome(cx, outcome);
         }
         let name = format!("{REPORT_FAILURE}{resource}");
-        // At once, so that the next view does not bring the request back.
+        // The request is cleared at once, so that the next view does not restore it.
         self.publish_attribute(cx, &name, None);
     }
 
@@ -57,20 +57,20 @@ mod tests {
 
     #[test]
     fn each_reported_failure_is_recorded_and_counted() {
-        let mut one = SingleNode::new(
+        let mut single = SingleNode::new(
             "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
         );
-        one.plan(vec![action(1, "start", "a", "")]);
-        one.ends(0);
+        single.run_transition(vec![action(1, "start", "a", "")]);
+        single.finish_last(0);
         for id in [1, 2] {
             let (name, value) = (format!("{REPORT_FAILURE}a"), Some("1".to_owned()));
             let request = Request::SetAttribute { node: None, name, value, dampen_ms: None };
-            one.give(Input::Request { id, request });
+            single.handle(Input::Request { id, request });
         }
-        let failure = one.history("a_last_failure_0").unwrap();
+        let failure = single.history("a_last_failure_0").unwrap();
         assert_eq!((failure["operation"].as_str(), failure["rc-code"].as_str()), ("asyncmon", "1"));
-        assert_eq!(one.history("a_last_0").unwrap()["operation"], "start");
-        let attributes = one.local(|local, _| local.state.attributes.clone());
+        assert_eq!(single.history("a_last_0").unwrap()["operation"], "start");
+        let attributes = single.local(|local, _| local.state.attributes.clone());
         assert_eq!(attributes["fail-count-a#asyncmon_0"], "2");
         assert!(!attributes.keys().any(|name| name.starts_with(REPORT_FAILURE)));
     }

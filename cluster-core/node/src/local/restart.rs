@@ -20,7 +20,8 @@ const DEFAULT_TIMEOUT_MS: u64 = 20_000;
 /// A restart since the last regular monitor.
 #[derive(Debug, Clone)]
 pub(crate) enum Restart {
-    /// It is under way or has failed, so the resource may be half started. The early monitor's result stands.
+    /// The restart is running or has failed, so the resource may be half started. The early monitor's result still
+    /// applies.
     Incomplete(Executed),
     Complete,
 }
@@ -45,14 +46,14 @@ impl LocalOperations {
         cause: &str,
     ) {
         let obstacle = self.obstacle_to_restart(cx, job, outcome);
-        let sequel = obstacle.map_or("it is restarted in place".to_owned(), |why| {
+        let consequence = obstacle.map_or("it is restarted in place".to_owned(), |why| {
             format!("it has failed, and is left to its regular monitor because {why}")
         });
         log(
             cx,
             job,
             cause,
-            &format!("the monitor of {} ran early: {cause}; {sequel}", job.intent.resource.id),
+            &format!("the monitor of {} ran early: {cause}; {consequence}", job.intent.resource.id),
         );
         if obstacle.is_none() {
             // The failed monitor is not logged as an operation. That would begin a failover, and the end of any later
@@ -66,9 +67,9 @@ impl LocalOperations {
         let (id, task) = (&job.intent.resource.id, &job.intent.task);
         if executed.status != OpStatus::Done || executed.code() != Some(OcfCode::Success) {
             let cause = format!("its {task} in place has failed");
-            let said = self.outcome_of(cx, job, executed, false).record.exit_reason;
-            let said = if said.is_empty() { said } else { format!(" ({said})") };
-            return log(cx, job, &cause, &format!("{id} is left to its regular monitor: {cause}{said}"));
+            let detail = self.outcome_of(cx, job, executed, false).record.exit_reason;
+            let detail = if detail.is_empty() { detail } else { format!(" ({detail})") };
+            return log(cx, job, &cause, &format!("{id} is left to its regular monitor: {cause}{detail}"));
         }
         let mut outcome = self.outcome_of(cx, job, executed, false);
         outcome.record.key = format!("{id}_{task}_0");
@@ -92,7 +93,7 @@ impl LocalOperations {
         }
     }
 
-    /// It goes ahead of any monitor that has become due meanwhile.
+    /// Queues the stop or start ahead of any monitor that has become due meanwhile.
     fn run_step(&mut self, cx: &mut Context, before: &Job, task: Task) {
         let id = before.intent.resource.id.clone();
         let configured =
@@ -112,7 +113,7 @@ impl LocalOperations {
         self.queues.entry(id).or_default().push_front(job);
     }
 
-    /// S5, and the cluster has ordered nothing else for the resource.
+    /// Whether the resource may be started in place: S5 holds, and the cluster has queued no other operation for it.
     pub(super) fn may_activate(&self, cx: &Reads, resource: &str) -> bool {
         let mut queued = self.queues.get(resource).into_iter().flatten();
         matches!(self.mode, Mode::Managed)
@@ -124,12 +125,13 @@ impl LocalOperations {
             && queued.all(|job| job.purpose == Purpose::Repeat)
     }
 
-    /// `None` if the cluster's own answer to this failure would be a restart of this resource alone, on this node.
+    /// Why the resource cannot be restarted in place. `None` if the cluster itself would respond to this failure by
+    /// restarting only this resource, on this node.
     fn obstacle_to_restart(&self, cx: &Reads, job: &Job, outcome: &Outcome) -> Option<&'static str> {
         let (id, record, cib) = (&job.intent.resource.id, &outcome.record, cx.cib());
         let Some(element) = primitive(cib, id) else { return Some("it is not configured") };
         let mut monitors = self.recurring.values().filter(|monitor| monitor.intent.resource.id == *id);
-        let is_sound = (Some((ExecStatus::Done, OcfCode::Success)), false);
+        let healthy = (Some((ExecStatus::Done, OcfCode::Success)), false);
         let is_soft =
             record.status == ExecStatus::Done && matches!(record.rc, OcfCode::NotRunning | OcfCode::Error);
         let on_fail = job.intent.params.get("CRM_meta_on_fail");
@@ -155,7 +157,7 @@ impl LocalOperations {
             "its clone has roles or notifications"
         } else if !self.started.contains_key(id)
             || !self.may_activate(cx, id)
-            || monitors.any(|monitor| (monitor.last, monitor.restart.is_some()) != is_sound)
+            || monitors.any(|monitor| (monitor.last, monitor.restart.is_some()) != healthy)
         {
             "the cluster is not keeping it running here just now"
         } else if !is_soft || on_fail.is_some_and(|response| !response.eq_ignore_ascii_case("restart")) {
@@ -193,20 +195,20 @@ mod tests {
 
     const COUNT: &str = "fail-count-a#monitor_20000";
 
-    /// `a` runs, and an early monitor has just answered with `rc`. The regular one is due in 20 s.
+    /// A node on which `a` runs, and an early monitor has just returned `rc`. The regular monitor is due in 20 s.
     fn after_crash(resources: &str, rc: i32) -> SingleNode {
-        let mut one = SingleNode::new(&format!("<resources>{resources}</resources>"));
+        let mut single = SingleNode::new(&format!("<resources>{resources}</resources>"));
         for task in ["start", "monitor 20000"] {
-            one.plan(vec![action(1, task, "a", "")]);
-            one.ends(0);
+            single.run_transition(vec![action(1, task, "a", "")]);
+            single.finish_last(0);
         }
-        crash(&mut one, rc);
-        one
+        crash(&mut single, rc);
+        single
     }
 
-    fn crash(one: &mut SingleNode, rc: i32) {
-        one.give(Input::ServiceEvent { resource: "a".into(), reason: "process 7 exited".into() });
-        assert_eq!(one.ends(rc).task, "monitor");
+    fn crash(single: &mut SingleNode, rc: i32) {
+        single.handle(Input::ServiceEvent { resource: "a".into(), reason: "process 7 exited".into() });
+        assert_eq!(single.finish_last(rc).task, "monitor");
     }
 
     fn with_meta(name: &str, value: &str) -> String {
@@ -218,38 +220,39 @@ mod tests {
     #[test]
     fn there_is_one_uncounted_restart_in_each_interval() {
         let start = "<operations><op id='o' name='start' timeout='90s'/></operations>";
-        let mut one = after_crash(&format!("<primitive id='a'>{start}</primitive>"), 7);
-        let steps = [(); 3].map(|()| one.ends(0)).map(|op| format!("{} {}", op.task, op.timeout_ms));
+        let mut single = after_crash(&format!("<primitive id='a'>{start}</primitive>"), 7);
+        let steps =
+            [(); 3].map(|()| single.finish_last(0)).map(|op| format!("{} {}", op.task, op.timeout_ms));
         assert_eq!(steps[..2], ["stop 20000", "start 90000"]);
         assert!(steps[2].starts_with("monitor"));
-        crash(&mut one, 7);
-        assert!(one.executes.is_empty() && one.history("a_last_failure_0").is_none());
-        one.pass(20_000);
-        one.ends(0);
-        crash(&mut one, 7);
-        assert_eq!((one.ends(0).task.as_str(), one.node.own_attribute(COUNT)), ("stop", None));
+        crash(&mut single, 7);
+        assert!(single.executing.is_empty() && single.history("a_last_failure_0").is_none());
+        single.advance(20_000);
+        single.finish_last(0);
+        crash(&mut single, 7);
+        assert_eq!((single.finish_last(0).task.as_str(), single.node.own_attribute(COUNT)), ("stop", None));
     }
 
     #[test]
     fn after_a_failed_restart_the_regular_monitor_reports_the_crash() {
         for (results, seen_later) in [(&[1][..], 7), (&[0, 6], 7), (&[0, 1], 0)] {
-            let mut one = after_crash("<primitive id='a'/>", 7);
-            results.iter().for_each(|rc| drop(one.ends(*rc)));
-            one.pass(19_000);
-            assert!(one.executes.is_empty() && one.history("a_last_failure_0").is_none());
-            one.pass(1000);
-            one.ends(seen_later);
-            assert_eq!(one.history("a_last_failure_0").unwrap()["rc-code"], "7");
-            assert_eq!(one.node.own_attribute(COUNT), Some("1"));
+            let mut single = after_crash("<primitive id='a'/>", 7);
+            results.iter().for_each(|rc| drop(single.finish_last(*rc)));
+            single.advance(19_000);
+            assert!(single.executing.is_empty() && single.history("a_last_failure_0").is_none());
+            single.advance(1000);
+            single.finish_last(seen_later);
+            assert_eq!(single.history("a_last_failure_0").unwrap()["rc-code"], "7");
+            assert_eq!(single.node.own_attribute(COUNT), Some("1"));
         }
     }
 
     #[test]
     fn an_ordered_stop_prevents_the_start() {
-        let mut one = after_crash("<primitive id='a'/>", 7);
-        one.plan(vec![action(1, "stop", "a", "")]);
-        assert_eq!([one.ends(0).task, one.ends(0).task], ["stop", "stop"]);
-        assert!(one.executes.is_empty());
+        let mut single = after_crash("<primitive id='a'/>", 7);
+        single.run_transition(vec![action(1, "stop", "a", "")]);
+        assert_eq!([single.finish_last(0).task, single.finish_last(0).task], ["stop", "stop"]);
+        assert!(single.executing.is_empty());
     }
 
     #[test]
@@ -265,9 +268,9 @@ mod tests {
             (group(&with_meta("early-monitor", "true")), 7, true),
             ("<group id='g'><primitive id='b'/><primitive id='a'/></group>".to_owned(), 7, true),
         ] {
-            let one = after_crash(&resources, rc);
-            assert_eq!(!one.executes.is_empty(), restarts, "{resources}");
-            assert!(one.history("a_last_failure_0").is_none());
+            let single = after_crash(&resources, rc);
+            assert_eq!(!single.executing.is_empty(), restarts, "{resources}");
+            assert!(single.history("a_last_failure_0").is_none());
         }
     }
 }

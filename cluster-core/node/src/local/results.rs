@@ -16,8 +16,8 @@ impl LocalOperations {
         if planted!(cx.config, ForgetsJobsFirst) {
             self.forget_job(cx, executed.id);
         }
-        let what = job.intent.clone();
-        self.settle_refusal(cx, &mut job, &mut executed);
+        let intent = job.intent.clone();
+        self.resolve_second_probe(cx, &mut job, &mut executed);
         if job.blind
             && (executed.code().is_some_and(OcfCode::is_error) || executed.status == OpStatus::Timeout)
         {
@@ -25,20 +25,20 @@ impl LocalOperations {
             cover!(BlindProbeErrorIgnored);
             executed.exit_reason = "it cannot be probed before this node is unfenced".to_owned();
         }
-        let goes_on =
-            self.probes_instead(cx, &mut job, &executed) || self.awaits_agent(cx, &job, &mut executed);
+        let is_retried =
+            self.queue_second_probe(cx, &mut job, &executed) || self.awaits_agent(cx, &job, &mut executed);
         match job.purpose {
-            _ if goes_on => {}
+            _ if is_retried => {}
             Purpose::Ordered if executed.status == OpStatus::Lost => self.verify_by_probe(cx, job),
-            Purpose::Look => self.handle_verification(cx, job, &executed),
+            Purpose::Verification => self.handle_verification(cx, job, &executed),
             Purpose::Repeat if job.is_restart() => self.on_restart_step(cx, &job, &executed),
-            Purpose::Repeat => self.repeated(cx, &job, &executed),
+            Purpose::Repeat => self.on_recurring_result(cx, &job, &executed),
             Purpose::Ordered => self.finish(cx, &job, &executed),
         }
         self.forget_job(cx, executed.id);
-        self.run_queue(cx, what.resource.id.clone());
-        if !self.state.resources.contains_key(&what.resource.id) {
-            // It may have been deleted while this ran.
+        self.run_queue(cx, intent.resource.id.clone());
+        if !self.state.resources.contains_key(&intent.resource.id) {
+            // The resource may have been deleted while the operation ran.
             self.probe_removed(cx);
         }
     }
@@ -51,13 +51,13 @@ impl LocalOperations {
         }
         let mut outcome = self.outcome_of(cx, job, executed, true);
         outcome.recorded &= !self.is_overtaken(&job.intent) && !self.is_forgotten(job);
-        self.started_after(cx, job, &outcome);
+        self.update_start_parameters(cx, job, &outcome);
         if job.intent.task == Task::Stop && !planted!(cx.config, IgnoresInFlight) {
             // A DC that did not know of this stop may have started a monitor meanwhile.
             self.drop_recurring_of(cx, &job.intent.resource.id);
         }
         if job.intent.interval_ms > 0 {
-            self.first_result(cx, &job.intent, &outcome);
+            self.on_first_result(cx, &job.intent, &outcome);
         }
         self.publish_outcome(cx, outcome);
     }
@@ -98,8 +98,8 @@ impl LocalOperations {
         };
         let intent = &job.intent;
         let failed = status != ExecStatus::Done || rc != intent.target_rc().into();
-        let as_it_runs = self.as_it_runs(job);
-        let compared = as_it_runs.as_ref().unwrap_or(intent);
+        let intent_as_started = self.intent_as_started(job);
+        let compared = intent_as_started.as_ref().unwrap_or(intent);
         let (restart, secure) = self.digests(compared);
         let started = job.queued_wall_s + i64::try_from(executed.queue_ms / 1000).unwrap_or(0);
         let mut record = OpRecord {
@@ -154,10 +154,10 @@ impl LocalOperations {
         if intent.interval_ms > 0 && self.is_current_monitor(job) {
             self.drop_recurring(cx, &intent.resource.id, &intent.key);
         }
-        // It was queued behind another operation, whose result is in the slot now.
-        let there = self.state.resources.get(&intent.resource.id).and_then(|h| h.ops.get(&name));
-        let is_overwritten =
-            job.before.as_ref().is_some_and(OpRecord::is_pending) && !there.is_some_and(OpRecord::is_pending);
+        // The job was queued behind another operation, whose result has replaced the entry.
+        let current = self.state.resources.get(&intent.resource.id).and_then(|h| h.ops.get(&name));
+        let is_overwritten = job.before.as_ref().is_some_and(OpRecord::is_pending)
+            && !current.is_some_and(OpRecord::is_pending);
         if intent.recorded && !is_overwritten {
             // The result of an overtaken probe was dropped, so the resource must be probed again.
             match job.before.as_ref().filter(|before| !before.is_pending() || before.task != Task::Monitor) {

@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 /// The interval for retrying failed stops.
 const RETRY_MS: u64 = 10_000;
 
-/// What the executor keeps for the next node process.
+/// The executor's keys for the reason of the self-fencing, and for the first incarnation of this boot.
 const KEY: &str = "held-for-fenced";
 const BORN: &str = "born";
 

@@ -15,15 +15,15 @@ use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Remembered under [`KEY`] and the resource's name.
+/// The parameters with which a resource was started. They are saved under [`KEY`] and the resource's name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Started {
     pub resource: ActionResource,
     pub params: BTreeMap<String, String>,
-    /// Which instance of a unique clone it is: what the call said of [`INSTANCE`].
+    /// The call's [`INSTANCE`] parameters, which identify an instance of a unique clone.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     instance: BTreeMap<String, String>,
-    /// How often the agent has answered them with an error since it last found the resource.
+    /// How many errors the agent has returned for these parameters since it last found the resource.
     #[serde(skip)]
     errors: u8,
     /// The last operation was a successful start.
@@ -36,7 +36,7 @@ pub(crate) struct Started {
 
 /// The result of a probe with the start parameters.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Refused {
+pub(crate) struct FirstProbe {
     intent: Intent,
     rc: OcfCode,
     exit_reason: String,
@@ -45,14 +45,14 @@ pub(crate) struct Refused {
 pub(crate) const KEY: &str = "kept/started/";
 /// A pseudo slot of the history. Erasing it releases the resource from the cluster.
 pub(crate) const SLOT: &str = "started";
-/// For a probe that no transition has planned.
+/// The timeout of a probe that is not part of a transition.
 const PROBE_TIMEOUT_MS: u64 = 20_000;
 /// After this many errors, a failed probe is repeated with the configured parameters. Otherwise parameters that the
 /// agent rejects could never be corrected.
 const ERRORS_MAX: u8 = 2;
 
 const UNIQUE: &str = "CRM_meta_globally_unique";
-/// Agents make the address or the state file of a unique instance of these.
+/// Agents derive the address or the state file of a unique instance from these parameters.
 const INSTANCE: [&str; 4] = [UNIQUE, "CRM_meta_clone", "CRM_meta_clone_max", "CRM_meta_clone_node_max"];
 
 fn is_unique(intent: &Intent) -> bool {
@@ -64,7 +64,8 @@ fn is_meta(name: &str) -> bool {
     name.starts_with("CRM_meta_") || name == "crm_feature_set"
 }
 
-/// An agent may find a service by a parameter that has not changed. Its stop would then miss what the others had set up.
+/// Logs the changed parameters that a probe adopts. An agent may find the service by a parameter that has not changed,
+/// and its stop would then miss what the old values had set up.
 fn log_adoption(cx: &mut Context, started: &Intent, configured: &Intent) {
     let (old, new) = (&started.params, &configured.params);
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
@@ -81,7 +82,7 @@ fn log_adoption(cx: &mut Context, started: &Intent, configured: &Intent) {
 }
 
 impl Started {
-    fn by(intent: &Intent) -> Started {
+    fn from_intent(intent: &Intent) -> Started {
         let own = intent.params.iter().filter(|(name, _)| !is_meta(name));
         let instance =
             intent.params.iter().filter(|(name, _)| is_unique(intent) && INSTANCE.contains(&name.as_str()));
@@ -99,8 +100,8 @@ impl Started {
         self.params.clone().into_iter().chain(self.instance.clone()).collect()
     }
 
-    /// Puts these parameters in the place of those that the configuration has now.
-    fn give(&self, job: &mut Job) {
+    /// Replaces the job's configured parameters and agent with these.
+    fn apply(&self, job: &mut Job) {
         let intent = &mut job.intent;
         intent.params.retain(|name, _| is_meta(name));
         intent.params.extend(self.params.clone());
@@ -114,7 +115,7 @@ impl Started {
 
     /// Also updates the digest, so that the scheduler sees what has changed since.
     fn apply_with_digest(&self, job: &mut Job) {
-        self.give(job);
+        self.apply(job);
         job.intent.digest = digest_of(&job.intent.params, 0);
     }
 
@@ -125,7 +126,7 @@ impl Started {
 }
 
 impl LocalOperations {
-    /// Directly before an operation is executed.
+    /// Applies or records the start parameters, directly before an operation is executed.
     pub(super) fn apply_start_parameters(&mut self, cx: &mut Context, job: &mut Job) {
         let id = job.intent.resource.id.clone();
         let known = self.started.get(&id);
@@ -140,40 +141,42 @@ impl LocalOperations {
                 // A migrated resource keeps the parameters of its source.
                 known.inspect(|started| started.apply_with_digest(job));
             }
-            Task::Start | Task::MigrateFrom => self.remember_started(cx, &id, Some(Started::by(&job.intent))),
+            Task::Start | Task::MigrateFrom => {
+                self.remember_started(cx, &id, Some(Started::from_intent(&job.intent)))
+            }
             Task::Reload | Task::ReloadAgent => {
-                self.remember_started(cx, &id, Some(Started::by(&job.intent)))
+                self.remember_started(cx, &id, Some(Started::from_intent(&job.intent)))
             }
             Task::Stop if !planted!(cx.config, StopsWithNewParameters) => {
-                // A node without quorum and its next DC may each stop what was deleted.
+                // A node without quorum and its next DC may each stop a deleted resource.
                 let before =
                     self.stopped.get(&id).filter(|s| is_bare && s.is_same_agent(&job.intent.resource));
                 if let Some(started) = known.or(before) {
-                    started.give(job);
+                    started.apply(job);
                 }
             }
-            // The agent was replaced in the configuration, and only the former one knows what runs. A result of the
-            // new one would also enter the history, and hide the change from the scheduler.
+            // The agent was replaced in the configuration, and only the old one can manage the running service. A
+            // result of the new one would also enter the history, and hide the change from the scheduler.
             Task::Demote | Task::Promote | Task::Notify
                 if known.is_some_and(|started| !started.is_same_agent(&job.intent.resource)) =>
             {
-                known.inspect(|started| started.give(job));
+                known.inspect(|started| started.apply(job));
             }
             // A deleted resource has no other parameters.
             Task::Demote if is_bare => {
                 if let Some(started) = known {
-                    started.give(job);
+                    started.apply(job);
                 }
             }
             Task::Monitor if job.intent.interval_ms == 0 => {
                 if let Some(started) = known {
                     let configured = job.intent.clone();
                     started.apply_with_digest(job);
-                    let is_other = (&configured.params, &configured.resource)
+                    let differs = (&configured.params, &configured.resource)
                         != (&job.intent.params, &job.intent.resource);
                     let cib = cx.cib();
-                    if is_other && is_configured(cib, &id) && has_instance(cib, &id) {
-                        job.instead = Some(Box::new(configured));
+                    if differs && is_configured(cib, &id) && has_instance(cib, &id) {
+                        job.second_probe = Some(Box::new(configured));
                     }
                 }
             }
@@ -186,32 +189,38 @@ impl LocalOperations {
     ///
     /// An unmanaged resource is probed again even if it was found. If the configured parameters find it too, they
     /// replace the start parameters; that is how an administrator changes one without a restart.
-    pub(super) fn probes_instead(&mut self, cx: &mut Context, job: &mut Job, executed: &Executed) -> bool {
-        let Some(intent) = job.instead.take() else { return false };
+    pub(super) fn queue_second_probe(
+        &mut self,
+        cx: &mut Context,
+        job: &mut Job,
+        executed: &Executed,
+    ) -> bool {
+        let Some(intent) = job.second_probe.take() else { return false };
         let Some(started) = self.started.get(&intent.resource.id) else { return false };
-        let is_given_up = started.errors >= ERRORS_MAX || !started.is_same_agent(&intent.resource);
+        let distrusts_started = started.errors >= ERRORS_MAX || !started.is_same_agent(&intent.resource);
         let refused = match executed.code() {
             Some(OcfCode::NotRunning) => None,
-            Some(rc) if rc.is_error() && is_given_up => None,
-            None if executed.status == OpStatus::NotInstalled && is_given_up => None,
+            Some(rc) if rc.is_error() && distrusts_started => None,
+            None if executed.status == OpStatus::NotInstalled && distrusts_started => None,
             Some(rc) if rc.is_active() && !cx.is_unmanaged(&intent.resource.id) => return false,
             Some(rc) if rc.is_active() || rc.is_error() => {
                 let exit_reason = executed.exit_reason.clone();
-                Some(Box::new(Refused { intent: job.intent.clone(), rc, exit_reason }))
+                Some(Box::new(FirstProbe { intent: job.intent.clone(), rc, exit_reason }))
             }
             _ => return false,
         };
         if refused.is_none() {
             self.remember_started(cx, &intent.resource.id, None);
         }
-        let again = Job { refused, ..self.new_job(cx, *intent, Purpose::Ordered, job.before.take()) };
-        self.remember_job(cx, &again);
-        self.queues.entry(again.intent.resource.id.clone()).or_default().push_front(again);
+        let second = Job { refused, ..self.new_job(cx, *intent, Purpose::Ordered, job.before.take()) };
+        self.remember_job(cx, &second);
+        self.queues.entry(second.intent.resource.id.clone()).or_default().push_front(second);
         true
     }
 
-    /// The second probe after an error or a find counts only if it finds the resource: the old one may run still.
-    pub(super) fn settle_refusal(&mut self, cx: &mut Context, job: &mut Job, executed: &mut Executed) {
+    /// Uses the second probe's result only if it has found the resource. Otherwise the first probe's result applies,
+    /// because the resource may still run with its old parameters.
+    pub(super) fn resolve_second_probe(&mut self, cx: &mut Context, job: &mut Job, executed: &mut Executed) {
         let Some(refused) = job.refused.take().filter(|_| executed.status != OpStatus::NotExecuted) else {
             return;
         };
@@ -226,7 +235,7 @@ impl LocalOperations {
 
     /// The intent to record for a promote or demote. It has the start parameters, so that the scheduler still sees a
     /// change.
-    pub(super) fn as_it_runs(&self, job: &Job) -> Option<Intent> {
+    pub(super) fn intent_as_started(&self, job: &Job) -> Option<Intent> {
         let changes_role = matches!(job.intent.task, Task::Promote | Task::Demote);
         let started = self.started.get(&job.intent.resource.id).filter(|_| changes_role)?;
         let mut job = job.clone();
@@ -234,9 +243,9 @@ impl LocalOperations {
         Some(job.intent)
     }
 
-    /// Another node sends it here with this `migrate_to`.
+    /// Records the parameters of the `migrate_to` with which another node sends the resource here.
     pub(super) fn remember_arrival(&mut self, cx: &mut Context, intent: &Intent) {
-        self.remember_started(cx, &intent.resource.id, Some(Started::by(intent)));
+        self.remember_started(cx, &intent.resource.id, Some(Started::from_intent(intent)));
     }
 
     /// Probes deleted resources whose history was erased while they run. The scheduler does not, and they would run
@@ -256,7 +265,7 @@ impl LocalOperations {
     }
 
     /// Updates the start parameters from a result.
-    pub(super) fn started_after(&mut self, cx: &mut Context, job: &Job, outcome: &Outcome) {
+    pub(super) fn update_start_parameters(&mut self, cx: &mut Context, job: &Job, outcome: &Outcome) {
         let record = &outcome.record;
         let id = &outcome.resource.id;
         let known = self.started.contains_key(id);
@@ -272,9 +281,9 @@ impl LocalOperations {
             (Task::Monitor, OcfCode::NotRunning) if known && record.interval_ms == 0 => {
                 self.remember_started(cx, id, None)
             }
-            // Found running: there is no better knowledge of what it was started with.
+            // The probe has found the resource running, so its parameters are the best guess at the start parameters.
             (Task::Monitor, rc) if rc.is_active() && is_in_doubt && record.interval_ms == 0 => {
-                self.remember_started(cx, id, Some(Started::by(&job.intent)));
+                self.remember_started(cx, id, Some(Started::from_intent(&job.intent)));
             }
             (Task::Start | Task::Stop | Task::Monitor, rc)
                 if rc.is_error() && record.interval_ms == 0 && record.status == ExecStatus::Done =>
@@ -321,7 +330,7 @@ impl Reads<'_> {
         Unmanaged::of(self.cib(), self.wall_s()).has(&self.name(self.me()), history)
     }
 
-    /// A probe or stop that no transition has planned.
+    /// The intent of a probe or stop that is not part of a transition.
     pub(super) fn own_intent(&self, task: Task, resource: ActionResource) -> Intent {
         let expected = if task == Task::Monitor { OcfCode::NotRunning } else { OcfCode::Success };
         Intent {
@@ -353,35 +362,35 @@ mod tests {
             ("name='maintenance' value='true'", Some(7), "old"),
             ("name='maintenance' value='false'", None, "old"),
         ] {
-            let mut one = SingleNode::new(&format!(
+            let mut single = SingleNode::new(&format!(
                 "<resources><group id='g'><meta_attributes id='m'><nvpair id='n' {meta}/></meta_attributes>\
                  <primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></group></resources>"
             ));
-            one.plan(vec![action(1, "start", "a", "address=old")]);
-            one.ends(0);
-            one.plan(vec![action(1, "monitor", "a", "address=new")]);
-            assert_eq!(one.ends(0).params["address"], "old");
+            single.run_transition(vec![action(1, "start", "a", "address=old")]);
+            single.finish_last(0);
+            single.run_transition(vec![action(1, "monitor", "a", "address=new")]);
+            assert_eq!(single.finish_last(0).params["address"], "old");
             if let Some(rc) = second_probe {
-                assert_eq!(one.ends(rc).params["address"], "new");
+                assert_eq!(single.finish_last(rc).params["address"], "new");
             }
-            assert_eq!(one.history("a_last_0").unwrap()["rc-code"], "0", "{meta}");
-            one.plan(vec![action(1, "stop", "a", "address=newer")]);
-            assert_eq!(one.ends(0).params["address"], stopped_with, "{meta} {second_probe:?}");
+            assert_eq!(single.history("a_last_0").unwrap()["rc-code"], "0", "{meta}");
+            single.run_transition(vec![action(1, "stop", "a", "address=newer")]);
+            assert_eq!(single.finish_last(0).params["address"], stopped_with, "{meta} {second_probe:?}");
         }
     }
 
     #[test]
     fn a_crash_during_the_second_probe_keeps_what_the_first_found() {
-        let mut one = SingleNode::new(
+        let mut single = SingleNode::new(
             "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='m'>\
              <nvpair id='n' name='maintenance' value='true'/></meta_attributes></primitive></resources>",
         );
-        one.plan(vec![action(1, "start", "a", "address=old")]);
-        one.ends(0);
-        one.plan(vec![action(1, "monitor", "a", "address=new")]);
-        one.ends(0);
-        let mut one = one.crash(&[]);
-        assert_eq!(one.ends(7).params["address"], "new");
-        assert_eq!(one.history("a_last_0").unwrap()["rc-code"], "0");
+        single.run_transition(vec![action(1, "start", "a", "address=old")]);
+        single.finish_last(0);
+        single.run_transition(vec![action(1, "monitor", "a", "address=new")]);
+        single.finish_last(0);
+        let mut single = single.crash(&[]);
+        assert_eq!(single.finish_last(7).params["address"], "new");
+        assert_eq!(single.history("a_last_0").unwrap()["rc-code"], "0");
     }
 }

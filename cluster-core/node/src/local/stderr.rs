@@ -8,9 +8,9 @@ const LINE_CHARS_MAX: usize = 300;
 
 /// The last lines that are not empty, without control characters and without the secrets among `params`.
 pub(super) fn excerpt(stderr: &str, params: &BTreeMap<String, String>) -> String {
-    // Before lines are cut: half a password would not be found.
+    // Secrets are removed before lines are cut, because half a password would not be recognised.
     let text = secrets::scrub_given(stderr.to_owned(), params);
-    // XML has no way to write the last two.
+    // XML cannot represent U+FFFE and U+FFFF.
     let printable = |c: char| if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') { ' ' } else { c };
     let clean = |line: &str| line.chars().map(printable).take(LINE_CHARS_MAX).collect::<String>();
     let lines = text.lines().rev().map(|line| clean(line).trim_end().to_owned());

@@ -1,4 +1,5 @@
-//! Finds services that run where the history says "stopped": a socket, a timer or a person has started them.
+//! Finds services that run although the history shows them as stopped, because a socket, a timer or a user has started
+//! them.
 
 use super::early_monitor::Trigger;
 use super::{Context, LocalOperations, Reads};
@@ -18,7 +19,7 @@ impl LocalOperations {
         stopped.map(|(id, history)| history.resource(id))
     }
 
-    /// The only event of a stopped unit is that it has become active.
+    /// Schedules a check of a stopped unit. The only event that such a unit can have is that it has become active.
     pub(super) fn suspect_stray(&mut self, cx: &Reads, resource: &str, reason: &str) {
         if self.stopped_unit(resource).is_some()
             && !self.strays.contains_key(resource)
@@ -71,7 +72,8 @@ impl LocalOperations {
         self.probe_stopped(cx, resource);
     }
 
-    /// For the histories that the DC does not erase, because they have a failure or a lock.
+    /// Probes the resources whose histories the DC does not erase after maintenance, because they have a failure or a
+    /// lock.
     pub(super) fn probe_after_maintenance(&mut self, cx: &mut Context) {
         for (node, id, history) in cx.unverified_after_maintenance() {
             let is_stopped = self.state.resources.get(id).is_some_and(|own| own.shows_stopped());
@@ -81,7 +83,7 @@ impl LocalOperations {
         }
     }
 
-    /// With the parameters that it last ran with here.
+    /// Probes a stopped resource with the parameters that it last ran with here.
     fn probe_stopped(&mut self, cx: &mut Context, resource: ActionResource) {
         let params = self.stopped.get(&resource.id).map(|last| last.all_params()).unwrap_or_default();
         let probe =
@@ -103,23 +105,23 @@ mod tests {
             ("name='is-managed' value='false'", &[]),
             ("name='early-monitor' value='false'", &[]),
         ] {
-            let mut one = SingleNode::new(&format!(
+            let mut single = SingleNode::new(&format!(
                 "<resources><primitive id='a'><meta_attributes id='m'><nvpair id='n' {setting}/></meta_attributes>\
                  </primitive></resources>"
             ));
             let [started, _] = ["start", "stop"].map(|task| {
                 let mut action = action(1, task, "a", "");
                 action.resource.as_mut().unwrap().class = "systemd".into();
-                one.plan(vec![action]);
-                one.ends(0);
-                one.status_mut().nodes[&1].clone()
+                single.run_transition(vec![action]);
+                single.finish_last(0);
+                single.status_mut().nodes[&1].clone()
             });
-            one.give(Input::ServiceEvent { resource: "a".into(), reason: "a.service is active".into() });
-            assert!(one.executes.is_empty());
-            one.status_mut().nodes.entry(2).or_default().facts = started.facts;
-            one.pass(1);
-            expected.iter().for_each(|task| assert_eq!(one.ends(0).task, *task));
-            assert!(one.executes.is_empty(), "{setting}");
+            single.handle(Input::ServiceEvent { resource: "a".into(), reason: "a.service is active".into() });
+            assert!(single.executing.is_empty());
+            single.status_mut().nodes.entry(2).or_default().facts = started.facts;
+            single.advance(1);
+            expected.iter().for_each(|task| assert_eq!(single.finish_last(0).task, *task));
+            assert!(single.executing.is_empty(), "{setting}");
         }
     }
 }

@@ -1,3 +1,5 @@
+//! Tests of local operations: start parameters, histories, monitors and their recovery after a crash.
+
 use super::{LocalOperations, Reads};
 use crate::Output;
 use crate::context::Emitted;
@@ -11,10 +13,10 @@ const CONFIGURATION: &str =
     "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
 
 fn started(params: &str) -> SingleNode {
-    let mut one = SingleNode::new(CONFIGURATION);
-    one.plan(vec![action(1, "start", "a", params)]);
-    one.ends(0);
-    one
+    let mut single = SingleNode::new(CONFIGURATION);
+    single.run_transition(vec![action(1, "start", "a", params)]);
+    single.finish_last(0);
+    single
 }
 
 fn value<'a>(operation: &'a Operation, name: &str) -> Option<&'a str> {
@@ -23,102 +25,102 @@ fn value<'a>(operation: &'a Operation, name: &str) -> Option<&'a str> {
 
 #[test]
 fn stop_uses_the_start_parameters() {
-    // It has another address by now, or is deleted; and the process that started it has died.
-    for now in ["address=new CRM_meta_name=stop", ""] {
-        let mut one = started("address=old password=secret CRM_meta_name=start").crash(&[]);
-        one.plan(vec![action(1, "stop", "a", now)]);
-        let stop = one.ends(0);
+    // The resource has been given another address or deleted, and the process that started it has crashed.
+    for configured in ["address=new CRM_meta_name=stop", ""] {
+        let mut single = started("address=old password=secret CRM_meta_name=start").crash(&[]);
+        single.run_transition(vec![action(1, "stop", "a", configured)]);
+        let stop = single.finish_last(0);
         assert_eq!((value(&stop, "address"), value(&stop, "password")), (Some("old"), Some("secret")));
-        assert_eq!(value(&stop, "CRM_meta_name"), (!now.is_empty()).then_some("stop"));
-        // What comes afterwards has nothing to do with it.
-        one.plan(vec![action(1, "stop", "a", "address=new")]);
-        assert_eq!(value(&one.ends(0), "address"), Some("new"));
+        assert_eq!(value(&stop, "CRM_meta_name"), (!configured.is_empty()).then_some("stop"));
+        // After the stop, the start parameters are gone.
+        single.run_transition(vec![action(1, "stop", "a", "address=new")]);
+        assert_eq!(value(&single.finish_last(0), "address"), Some("new"));
     }
 }
 
 #[test]
 fn deleted_resource_is_demoted_with_its_start_parameters() {
-    let mut one = started("state=old");
-    for (now, given) in [("CRM_meta_name=demote", "old"), ("state=new", "new")] {
-        one.plan(vec![action(1, "demote", "a", now)]);
-        assert_eq!(value(&one.ends(0), "state"), Some(given));
+    let mut single = started("state=old");
+    for (configured, given) in [("CRM_meta_name=demote", "old"), ("state=new", "new")] {
+        single.run_transition(vec![action(1, "demote", "a", configured)]);
+        assert_eq!(value(&single.finish_last(0), "state"), Some(given));
     }
 }
 
 #[test]
 fn replaced_agent_handles_its_instance_until_it_is_stopped() {
-    let mut one = started("state=old");
+    let mut single = started("state=old");
     for task in ["promote", "notify", "demote", "stop", "start", "promote"].into_iter().enumerate() {
         let mut action = action(1, task.1, "a", "state=new");
         action.resource.as_mut().unwrap().agent = "Other".into();
-        one.plan(vec![action]);
-        let operation = one.ends(0);
+        single.run_transition(vec![action]);
+        let operation = single.finish_last(0);
         let expected = if task.0 < 4 { ("Dummy", Some("old")) } else { ("Other", Some("new")) };
         assert_eq!((operation.resource.agent.as_str(), value(&operation, "state")), expected, "{task:?}");
     }
 }
 
 #[test]
-fn a_stop_that_failed_is_repeated_with_the_same() {
-    let mut one = started("address=old");
-    one.plan(vec![action(1, "stop", "a", "address=new")]);
-    one.ends(1);
-    one.plan(vec![action(1, "stop", "a", "address=new")]);
-    assert_eq!(value(&one.ends(0), "address"), Some("old"));
+fn a_failed_stop_is_repeated_with_the_start_parameters() {
+    let mut single = started("address=old");
+    single.run_transition(vec![action(1, "stop", "a", "address=new")]);
+    single.finish_last(1);
+    single.run_transition(vec![action(1, "stop", "a", "address=new")]);
+    assert_eq!(value(&single.finish_last(0), "address"), Some("old"));
 }
 
 #[test]
 fn parameters_that_the_agent_does_not_take_can_be_corrected() {
-    let probed_with = |ends: &[(&str, i32)]| {
-        let mut one = SingleNode::new(CONFIGURATION);
-        for (task, rc) in ends {
-            one.plan(vec![action(1, task, "a", "address=old")]);
-            one.ends(*rc);
+    let probed_with = |results: &[(&str, i32)]| {
+        let mut single = SingleNode::new(CONFIGURATION);
+        for (task, rc) in results {
+            single.run_transition(vec![action(1, task, "a", "address=old")]);
+            single.finish_last(*rc);
         }
-        one.plan(vec![action(1, "monitor", "a", "address=new")]);
-        assert_eq!(one.ends(6).params["address"], "old");
-        assert_eq!(one.ends(7).params["address"], "new");
-        if one.history("a_last_0").unwrap()["rc-code"] == "7" { "new" } else { "old" }
+        single.run_transition(vec![action(1, "monitor", "a", "address=new")]);
+        assert_eq!(single.finish_last(6).params["address"], "old");
+        assert_eq!(single.finish_last(7).params["address"], "new");
+        if single.history("a_last_0").unwrap()["rc-code"] == "7" { "new" } else { "old" }
     };
     assert_eq!(probed_with(&[("start", 6), ("stop", 6)]), "new");
     assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 1)]), "new");
     assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 0), ("stop", 1)]), "old");
 }
 
-/// In maintenance: another address, or another password.
+/// During maintenance, the service was given another address or password.
 #[test]
 fn manually_changed_service_is_found_with_new_parameters() {
     for (old, new, stopped_with) in [(7, 0, "new"), (1, 0, "new"), (1, 7, "old")] {
-        let mut one = started("address=old");
-        one.plan(vec![action(1, "monitor", "a", "address=new")]);
-        assert_eq!(value(&one.ends(old), "address"), Some("old"));
-        assert_eq!(value(&one.ends(new), "address"), Some("new"));
-        one.plan(vec![action(1, "stop", "a", "address=newer")]);
-        assert_eq!(value(&one.ends(0), "address"), Some(stopped_with), "after {old} and {new}");
+        let mut single = started("address=old");
+        single.run_transition(vec![action(1, "monitor", "a", "address=new")]);
+        assert_eq!(value(&single.finish_last(old), "address"), Some("old"));
+        assert_eq!(value(&single.finish_last(new), "address"), Some("new"));
+        single.run_transition(vec![action(1, "stop", "a", "address=newer")]);
+        assert_eq!(value(&single.finish_last(0), "address"), Some(stopped_with), "after {old} and {new}");
     }
 }
 
 #[test]
 fn refresh_probes_with_the_start_parameters() {
-    let mut one = started("address=old");
+    let mut single = started("address=old");
     let request = Request::Refresh { resource: Some("a".into()), node: None, strict: false };
-    one.give(Input::Request { id: 1, request });
-    one.plan(vec![action(1, "monitor", "a", "address=new")]);
-    assert_eq!(value(&one.ends(0), "address"), Some("old"));
-    let digest = |one: &SingleNode| one.history("a_last_0").unwrap()["op-digest"].clone();
-    assert_eq!(digest(&one), digest(&started("address=old")), "the history says what it runs with");
+    single.handle(Input::Request { id: 1, request });
+    single.run_transition(vec![action(1, "monitor", "a", "address=new")]);
+    assert_eq!(value(&single.finish_last(0), "address"), Some("old"));
+    let digest = |single: &SingleNode| single.history("a_last_0").unwrap()["op-digest"].clone();
+    assert_eq!(digest(&single), digest(&started("address=old")), "the history has the start parameters");
 }
 
 #[test]
 fn nothing_of_a_deleted_resource_is_remembered() {
-    let mut one = started("address=old");
-    one.plan(vec![action(1, "monitor 2000", "a", "address=old")]);
-    one.ends(0);
-    one.plan(vec![action(1, "stop", "a", "")]);
-    one.ends(0);
-    one.plan(vec![action(1, "lrm_delete", "a", "")]);
-    // Not what the node says of itself.
-    let keys = one.remembered.keys().filter(|key| !key.starts_with("attribute/#"));
+    let mut single = started("address=old");
+    single.run_transition(vec![action(1, "monitor 2000", "a", "address=old")]);
+    single.finish_last(0);
+    single.run_transition(vec![action(1, "stop", "a", "")]);
+    single.finish_last(0);
+    single.run_transition(vec![action(1, "lrm_delete", "a", "")]);
+    // The node's own attributes are expected to remain.
+    let keys = single.remembered.keys().filter(|key| !key.starts_with("attribute/#"));
     let left: Vec<&String> = keys.filter(|key| key.contains('a') && key.contains('/')).collect();
     assert!(left.is_empty(), "{left:?}");
 }
@@ -126,16 +128,16 @@ fn nothing_of_a_deleted_resource_is_remembered() {
 #[test]
 fn refresh_by_name_in_maintenance_releases_a_deleted_resource() {
     for (maintenance, named, is_known) in [(true, true, false), (true, false, true), (false, true, true)] {
-        let mut one = SingleNode::new(&format!(
+        let mut single = SingleNode::new(&format!(
             "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='{maintenance}'/>\
              </cluster_property_set></crm_config><resources/>"
         ));
-        one.plan(vec![action(1, "start", "a", "address=old")]);
-        one.ends(0);
+        single.run_transition(vec![action(1, "start", "a", "address=old")]);
+        single.finish_last(0);
         let request = Request::Refresh { resource: named.then(|| "a".to_owned()), node: None, strict: false };
-        one.give(Input::Request { id: 1, request });
-        assert_eq!(one.executes.is_empty(), maintenance, "otherwise it is looked for");
-        let is_there = !one.executes.is_empty() || one.history("a_last_0").is_some();
+        single.handle(Input::Request { id: 1, request });
+        assert_eq!(single.executing.is_empty(), maintenance, "outside maintenance it is probed");
+        let is_there = !single.executing.is_empty() || single.history("a_last_0").is_some();
         assert_eq!(is_there, is_known, "{maintenance} {named}");
     }
 }
@@ -143,19 +145,20 @@ fn refresh_by_name_in_maintenance_releases_a_deleted_resource() {
 #[test]
 fn refresh_in_maintenance_releases_a_renamed_resource() {
     for (found, is_known) in [("address=old", false), ("address=other", true)] {
-        let mut one = SingleNode::new(&format!(
+        let mut single = SingleNode::new(&format!(
             "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='true'/>\
              </cluster_property_set></crm_config>{CONFIGURATION}"
         ));
-        one.plan(vec![action(1, "start", "old", "address=old"), action(2, "monitor", "a", found)]);
-        one.ends(0);
-        one.ends(0);
-        one.give(Input::Request {
+        single
+            .run_transition(vec![action(1, "start", "old", "address=old"), action(2, "monitor", "a", found)]);
+        single.finish_last(0);
+        single.finish_last(0);
+        single.handle(Input::Request {
             id: 1,
             request: Request::Refresh { resource: None, node: None, strict: false },
         });
-        assert_eq!(one.history("old_last_0").is_some(), is_known, "{found}");
-        assert!(one.executes.is_empty());
+        assert_eq!(single.history("old_last_0").is_some(), is_known, "{found}");
+        assert!(single.executing.is_empty());
     }
 }
 
@@ -163,76 +166,76 @@ fn refresh_in_maintenance_releases_a_renamed_resource() {
 fn deleted_resource_keeps_its_stop_timeout() {
     let operations = "><operations><op id='o' name='stop' interval='0' timeout='2min'/></operations></primitive>\
         <primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/>";
-    let mut one = SingleNode::new(&CONFIGURATION.replace("/>", operations));
-    one.plan(vec![action(1, "start", "a", "")]);
-    one.ends(0);
-    // And something else is changed before it has stopped.
+    let mut single = SingleNode::new(&CONFIGURATION.replace("/>", operations));
+    single.run_transition(vec![action(1, "start", "a", "")]);
+    single.finish_last(0);
+    // Another change follows before the resource has stopped.
     for id in ["a", "b"] {
-        let (old, version) = (one.node.configuration().clone(), one.node.belief().config);
+        let (old, version) = (single.node.configuration().clone(), single.node.belief().config);
         let mut new = old.clone();
         new.remove(old.by_id(id).unwrap());
         let patch = rhapsody_cib::patch::diff(&old, &new).unwrap();
         let base = ConfigVersion { admin_epoch: version.0, epoch: version.1 };
-        one.give(Input::Request {
+        single.handle(Input::Request {
             id: 1,
             request: Request::Apply { patch, base, force: false, user: None, groups: Vec::new() },
         });
-        one.pass(10);
-        assert!(one.node.belief().config > version);
+        single.advance(10);
+        assert!(single.node.belief().config > version);
     }
-    one.plan(vec![action(1, "stop", "a", "")]);
-    assert_eq!(one.ends(0).timeout_ms, 120_000);
+    single.run_transition(vec![action(1, "stop", "a", "")]);
+    assert_eq!(single.finish_last(0).timeout_ms, 120_000);
 }
 
 #[test]
 fn systemd_unit_is_rechecked_soon_after_start() {
-    for (class, looks) in [("systemd", 1), ("ocf", 0)] {
-        let mut one = started("");
+    for (class, probes) in [("systemd", 1), ("ocf", 0)] {
+        let mut single = started("");
         let mut monitor = action(1, "monitor 60000", "a", "");
         monitor.resource.as_mut().unwrap().class = class.into();
-        one.plan(vec![monitor]);
-        one.ends(0);
-        one.pass(2100);
-        assert_eq!(one.executes.len(), looks, "{class}");
+        single.run_transition(vec![monitor]);
+        single.finish_last(0);
+        single.advance(2100);
+        assert_eq!(single.executing.len(), probes, "{class}");
     }
 }
 
 #[test]
-fn a_monitor_that_waits_does_not_outlive_its_resource() {
-    let mut one = started("address=old");
-    one.plan(vec![action(1, "monitor 2000", "a", "")]);
-    one.ends(0);
-    one.plan(vec![action(1, "stop", "a", "")]);
-    one.pass(3000);
-    one.ends(0);
-    assert!(one.executes.is_empty(), "{:?}", one.executes);
+fn a_queued_monitor_is_dropped_when_its_resource_stops() {
+    let mut single = started("address=old");
+    single.run_transition(vec![action(1, "monitor 2000", "a", "")]);
+    single.finish_last(0);
+    single.run_transition(vec![action(1, "stop", "a", "")]);
+    single.advance(3000);
+    single.finish_last(0);
+    assert!(single.executing.is_empty(), "{:?}", single.executing);
 }
 
 #[test]
 fn pending_operation_has_no_call_id() {
-    let mut one = started("");
-    one.plan(vec![action(1, "promote", "a", "")]);
-    assert_eq!(one.history("a_last_0").unwrap()["call-id"], "-1");
-    one.ends(0);
-    assert_eq!(one.history("a_last_0").unwrap()["call-id"], "2");
+    let mut single = started("");
+    single.run_transition(vec![action(1, "promote", "a", "")]);
+    assert_eq!(single.history("a_last_0").unwrap()["call-id"], "-1");
+    single.finish_last(0);
+    assert_eq!(single.history("a_last_0").unwrap()["call-id"], "2");
 }
 
 #[test]
 fn history_has_restart_and_secure_digests() {
-    let mut one = SingleNode::new(CONFIGURATION);
+    let mut single = SingleNode::new(CONFIGURATION);
     let names = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
     let agent = Agent {
         name: "ocf:heartbeat:Dummy".into(),
         fixed: Some(names("address password")),
         secret: names("password"),
     };
-    one.give(Input::Agent(agent));
+    single.handle(Input::Agent(agent));
     let mut start = |params: &str| {
-        one.plan(vec![action(1, "stop", "a", params)]);
-        one.ends(0);
-        one.plan(vec![action(1, "start", "a", params)]);
-        one.ends(0);
-        one.history("a_last_0").unwrap()
+        single.run_transition(vec![action(1, "stop", "a", params)]);
+        single.finish_last(0);
+        single.run_transition(vec![action(1, "start", "a", params)]);
+        single.finish_last(0);
+        single.history("a_last_0").unwrap()
     };
     let red = start("address=1 color=red password=x");
     let blue = start("address=1 color=blue password=x");
@@ -247,15 +250,15 @@ fn history_has_restart_and_secure_digests() {
 }
 
 #[test]
-fn a_migration_is_recorded_with_its_ends_and_is_no_failure_of_the_resource() {
-    let mut one = started("");
-    let ends = "CRM_meta_migrate_source=n1 CRM_meta_migrate_target=n2";
-    one.plan(vec![action(1, "migrate_to", "a", ends)]);
-    one.ends(1);
-    assert!(one.history("a_last_failure_0").is_none());
-    let failed = one.history("a_migrate_to_0").unwrap();
+fn a_failed_migration_is_recorded_with_its_nodes_and_not_counted() {
+    let mut single = started("");
+    let endpoints = "CRM_meta_migrate_source=n1 CRM_meta_migrate_target=n2";
+    single.run_transition(vec![action(1, "migrate_to", "a", endpoints)]);
+    single.finish_last(1);
+    assert!(single.history("a_last_failure_0").is_none());
+    let failed = single.history("a_migrate_to_0").unwrap();
     assert_eq!((failed["migrate_source"].as_str(), failed["migrate_target"].as_str()), ("n1", "n2"));
-    assert!(!one.node.cib().to_xml().contains("fail-count"), "{}", one.node.cib().to_xml());
+    assert!(!single.node.cib().to_xml().contains("fail-count"), "{}", single.node.cib().to_xml());
 }
 
 #[test]
@@ -276,78 +279,78 @@ fn a_notification_about_a_node_that_is_lost_is_not_awaited() {
 }
 
 #[test]
-fn an_agent_that_runs_outside_of_a_view_need_not_wait_with_its_scores() {
-    let mut one = started("");
-    one.local(|local, cx| local.declare_fenced(cx, "declared fenced".to_owned()));
+fn own_attributes_are_set_at_once_without_a_view() {
+    let mut single = started("");
+    single.local(|local, cx| local.declare_fenced(cx, "declared fenced".to_owned()));
     let set = |node: Option<&str>| Request::SetAttribute {
         node: node.map(str::to_owned),
         name: "master-a".into(),
         value: Some("5".into()),
         dampen_ms: None,
     };
-    one.replies.clear();
-    one.give(Input::Request { id: 7, request: set(None) });
-    one.give(Input::Request { id: 8, request: set(Some("n1")) });
-    assert!(matches!(one.replies[..], [Response::Done, Response::Done]), "{:?}", one.replies);
-    assert_eq!(one.node.own_attribute("master-a"), Some("5"));
+    single.replies.clear();
+    single.handle(Input::Request { id: 7, request: set(None) });
+    single.handle(Input::Request { id: 8, request: set(Some("n1")) });
+    assert!(matches!(single.replies[..], [Response::Done, Response::Done]), "{:?}", single.replies);
+    assert_eq!(single.node.own_attribute("master-a"), Some("5"));
 }
 
 #[test]
 fn repeated_shutdown_request_is_ignored() {
-    let mut one = started("");
-    one.give(Input::Request { id: 1, request: Request::Stop });
-    one.plan(vec![]);
-    one.pass(100);
-    one.give(Input::Request { id: 2, request: Request::Stop });
-    one.pass(100);
-    assert!(one.asked.is_none());
-    // The process that comes after it was not asked yet.
-    let mut one = one.crash(&[]);
-    one.give(Input::Request { id: 3, request: Request::Stop });
-    one.pass(100);
-    assert!(one.asked.is_some() && one.node.cib().to_xml().contains("name=\"shutdown\""));
+    let mut single = started("");
+    single.handle(Input::Request { id: 1, request: Request::Stop });
+    single.run_transition(vec![]);
+    single.advance(100);
+    single.handle(Input::Request { id: 2, request: Request::Stop });
+    single.advance(100);
+    assert!(single.schedule_request.is_none());
+    // The next process has not received the request, so it does not ignore it.
+    let mut single = single.crash(&[]);
+    single.handle(Input::Request { id: 3, request: Request::Stop });
+    single.advance(100);
+    assert!(single.schedule_request.is_some() && single.node.cib().to_xml().contains("name=\"shutdown\""));
 }
 
 #[test]
-fn a_start_behind_a_probe_is_known_while_it_runs_and_no_longer() {
-    let mut one = SingleNode::new(CONFIGURATION);
-    one.plan(vec![action(1, "monitor", "a", "")]);
-    one.plan(vec![action(1, "start", "a", "")]);
-    assert_eq!(one.ends(7).task, "monitor");
-    assert_eq!(one.history("a_last_0").unwrap()["operation"], "start");
-    let start = one.executes.pop().unwrap();
-    one.ended(start.id, OpStatus::NotExecuted, 1);
-    assert_eq!(one.history("a_last_0"), None);
+fn a_start_queued_behind_a_probe_is_pending_until_it_is_refused() {
+    let mut single = SingleNode::new(CONFIGURATION);
+    single.run_transition(vec![action(1, "monitor", "a", "")]);
+    single.run_transition(vec![action(1, "start", "a", "")]);
+    assert_eq!(single.finish_last(7).task, "monitor");
+    assert_eq!(single.history("a_last_0").unwrap()["operation"], "start");
+    let start = single.executing.pop().unwrap();
+    single.finish(start.id, OpStatus::NotExecuted, 1);
+    assert_eq!(single.history("a_last_0"), None);
 }
 
 #[test]
 fn a_monitor_that_ends_after_a_refresh_does_not_stand_in_for_the_probe() {
-    let mut one = started("");
-    one.plan(vec![action(1, "monitor 10000", "a", "")]);
-    one.give(Input::Request {
+    let mut single = started("");
+    single.run_transition(vec![action(1, "monitor 10000", "a", "")]);
+    single.handle(Input::Request {
         id: 1,
         request: Request::Refresh { resource: None, node: None, strict: false },
     });
-    one.ends(0);
-    assert!(!one.node.has_history_of("a"));
+    single.finish_last(0);
+    assert!(!single.node.has_history_of("a"));
 }
 
 #[test]
 fn deleted_resource_is_never_stopped_without_parameters() {
-    let mut one = started("address=old");
+    let mut single = started("address=old");
     for _ in 0..2 {
-        one.plan(vec![action(1, "stop", "a", "")]);
-        assert_eq!(value(&one.ends(0), "address"), Some("old"));
+        single.run_transition(vec![action(1, "stop", "a", "")]);
+        assert_eq!(value(&single.finish_last(0), "address"), Some("old"));
     }
 }
 
 #[test]
 fn unique_instance_is_stopped_with_its_original_number() {
-    // There are fewer now, or they are anonymous.
-    for now in ["", "CRM_meta_globally_unique=false CRM_meta_clone=0"] {
-        let mut one = started("CRM_meta_globally_unique=true CRM_meta_clone=3").crash(&[]);
-        one.plan(vec![action(1, "stop", "a", now)]);
-        let stop = one.ends(0);
+    // The clone has fewer instances by the time of the stop, or has been made anonymous.
+    for configured in ["", "CRM_meta_globally_unique=false CRM_meta_clone=0"] {
+        let mut single = started("CRM_meta_globally_unique=true CRM_meta_clone=3").crash(&[]);
+        single.run_transition(vec![action(1, "stop", "a", configured)]);
+        let stop = single.finish_last(0);
         assert_eq!(value(&stop, "CRM_meta_globally_unique"), Some("true"));
         assert_eq!(value(&stop, "CRM_meta_clone"), Some("3"));
     }
@@ -356,21 +359,21 @@ fn unique_instance_is_stopped_with_its_original_number() {
 #[test]
 fn probe_uses_the_agent_that_started_the_resource() {
     for (rc, then) in [(0, None), (5, Some("Other"))] {
-        let mut one = started("");
+        let mut single = started("");
         let mut probe = action(1, "monitor", "a", "");
         probe.resource.as_mut().unwrap().agent = "Other".into();
-        one.plan(vec![probe]);
-        assert_eq!(one.ends(rc).resource.agent, "Dummy");
-        assert_eq!(one.executes.last().map(|probe| probe.resource.agent.as_str()), then);
+        single.run_transition(vec![probe]);
+        assert_eq!(single.finish_last(rc).resource.agent, "Dummy");
+        assert_eq!(single.executing.last().map(|probe| probe.resource.agent.as_str()), then);
     }
 }
 
 #[test]
 fn password_in_an_exit_reason_is_scrubbed() {
-    let mut one = SingleNode::new(CONFIGURATION);
-    one.plan(vec![action(1, "start", "a", "password=tiger")]);
-    let (id, exit_reason) = (one.executes[0].id, "cannot log in with tiger".to_owned());
-    one.give(Input::Executed(Executed {
+    let mut single = SingleNode::new(CONFIGURATION);
+    single.run_transition(vec![action(1, "start", "a", "password=tiger")]);
+    let (id, exit_reason) = (single.executing[0].id, "cannot log in with tiger".to_owned());
+    single.handle(Input::Executed(Executed {
         id,
         status: OpStatus::Done,
         rc: 1,
@@ -379,72 +382,80 @@ fn password_in_an_exit_reason_is_scrubbed() {
         exec_ms: 1,
         queue_ms: 0,
     }));
-    assert_eq!(one.history("a_last_0").unwrap()["exit-reason"], "cannot log in with ****");
+    assert_eq!(single.history("a_last_0").unwrap()["exit-reason"], "cannot log in with ****");
 }
 
 #[test]
 fn surplus_clone_instance_is_probed_after_refresh() {
-    for (instance, looks) in [("a:1", false), ("a:2", true)] {
-        let mut one = SingleNode::new(
+    for (instance, probes) in [("a:1", false), ("a:2", true)] {
+        let mut single = SingleNode::new(
             "<resources><clone id='c'><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/>\
              <meta_attributes id='m'><nvpair id='u' name='globally-unique' value='true'/>\
              <nvpair id='x' name='clone-max' value='2'/></meta_attributes></clone></resources>",
         );
-        one.plan(vec![action(1, "start", instance, "CRM_meta_globally_unique=true")]);
-        one.ends(0);
+        single.run_transition(vec![action(1, "start", instance, "CRM_meta_globally_unique=true")]);
+        single.finish_last(0);
         let request = Request::Refresh { resource: None, node: None, strict: false };
-        one.give(Input::Request { id: 1, request });
-        assert_eq!(!one.executes.is_empty(), looks, "{instance}");
+        single.handle(Input::Request { id: 1, request });
+        assert_eq!(!single.executing.is_empty(), probes, "{instance}");
     }
 }
 
 #[test]
 fn a_monitor_runs_first_when_its_start_delay_is_over_and_holds_up_nothing() {
     for crashes in [false, true] {
-        let mut one = started("");
-        one.plan(vec![action(1, "monitor 2000", "a", "CRM_meta_start_delay=10000")]);
-        assert!(one.node.belief().idle);
+        let mut single = started("");
+        single.run_transition(vec![action(1, "monitor 2000", "a", "CRM_meta_start_delay=10000")]);
+        assert!(single.node.belief().idle);
         if crashes {
-            one = one.crash(&[]);
+            single = single.crash(&[]);
         }
-        one.pass(8000);
-        assert!(one.executes.is_empty());
-        one.pass(2000);
-        assert_eq!(one.ends(7).interval_ms, 2000);
-        assert_eq!(one.history("a_last_failure_0").unwrap()["rc-code"], "7");
+        single.advance(8000);
+        assert!(single.executing.is_empty());
+        single.advance(2000);
+        assert_eq!(single.finish_last(7).interval_ms, 2000);
+        assert_eq!(single.history("a_last_failure_0").unwrap()["rc-code"], "7");
     }
 }
 
 #[test]
 fn a_start_waits_for_its_start_delay() {
-    let mut one = SingleNode::new(CONFIGURATION);
-    one.plan(vec![action(1, "start", "a", "CRM_meta_start_delay=15000")]);
-    one.pass(14_000);
-    assert!(one.executes.is_empty());
-    assert!(one.node.deadline().is_some_and(|at| at <= one.mono_ms + 1000));
-    one.pass(1000);
-    assert_eq!(one.ends(0).task, "start");
+    let mut single = SingleNode::new(CONFIGURATION);
+    single.run_transition(vec![action(1, "start", "a", "CRM_meta_start_delay=15000")]);
+    single.advance(14_000);
+    assert!(single.executing.is_empty());
+    assert!(single.node.deadline().is_some_and(|at| at <= single.mono_ms + 1000));
+    single.advance(1000);
+    assert_eq!(single.finish_last(0).task, "start");
 }
 
 #[test]
 fn a_degraded_resource_has_no_fail_count() {
     for (rc, count) in [(190, None), (1, Some("1"))] {
-        let mut one = started("");
-        one.plan(vec![action(1, "monitor 2000", "a", "")]);
-        one.ends(rc);
-        assert_eq!(one.node.own_attribute("fail-count-a#monitor_2000"), count);
+        let mut single = started("");
+        single.run_transition(vec![action(1, "monitor 2000", "a", "")]);
+        single.finish_last(rc);
+        assert_eq!(single.node.own_attribute("fail-count-a#monitor_2000"), count);
     }
 }
 
 #[test]
 fn stderr_is_recorded_for_failures_only() {
     for (rc, want) in [(1, Some("no settings")), (0, None)] {
-        let mut one = SingleNode::new(CONFIGURATION);
-        one.plan(vec![action(1, "start", "a", "")]);
-        let (id, exit_reason, stderr) = (one.executes[0].id, String::new(), "no settings\n".to_owned());
+        let mut single = SingleNode::new(CONFIGURATION);
+        single.run_transition(vec![action(1, "start", "a", "")]);
+        let (id, exit_reason, stderr) = (single.executing[0].id, String::new(), "no settings\n".to_owned());
         let status = OpStatus::Done;
-        one.give(Input::Executed(Executed { id, status, rc, exit_reason, stderr, exec_ms: 1, queue_ms: 0 }));
-        assert_eq!(one.history("a_last_0").unwrap().get("rhapsody-stderr").map(String::as_str), want);
+        single.handle(Input::Executed(Executed {
+            id,
+            status,
+            rc,
+            exit_reason,
+            stderr,
+            exec_ms: 1,
+            queue_ms: 0,
+        }));
+        assert_eq!(single.history("a_last_0").unwrap().get("rhapsody-stderr").map(String::as_str), want);
     }
 }
 
@@ -463,7 +474,7 @@ fn start_needs_an_installed_view_and_the_current_incarnation() {
         let (mut local, mut cx) = alone(&fixture);
         let start = Intent::of(&fixture.env, 1, &action(1, "start", "a", ""), 1, incarnation).unwrap();
         local.begin_intent(&mut cx, &start);
-        assert_eq!(cx.emitted().iter().any(|one| matches!(one, Emitted::Output(Output::Execute(_)))), runs);
+        assert_eq!(cx.emitted().iter().any(|item| matches!(item, Emitted::Output(Output::Execute(_)))), runs);
         assert_eq!(local.check_invariants(&cx), Ok(()));
     }
 }

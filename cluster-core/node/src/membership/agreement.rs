@@ -1,4 +1,5 @@
-//! Derives a new view's configuration and quorum from its members' flushes, and what each member then persists.
+//! Derives a new view's configuration and quorum from its members' flushes, and the state that each member then
+//! persists.
 //!
 //! These are pure functions, so that `exhaustive` can run them over every sequence of repairs.
 
@@ -23,7 +24,7 @@ pub(super) struct Agreement {
     pub witness: Option<Arbitration>,
 }
 
-/// `config` and `offered` are the proposer's. `all_ignore_quorum` is asked only of two nodes.
+/// `config` and `offered` are the proposer's. `all_ignore_quorum` is called only in a two-node cluster.
 pub(super) fn agree(
     config: &Config,
     view: ViewId,
@@ -71,7 +72,7 @@ fn joint_memory(config: &Config, flushes: &BTreeMap<NodeId, FlushState>) -> Memo
     memory.standing_unknown = flushes.values().any(|s| s.persistent.standing_changed_in > memory.latest);
     cover!(UnknownStandingWaitsForAll, memory.standing_unknown);
     memory.waited &= !memory.standing_unknown;
-    // Likewise for the holder of the tie breaker.
+    // If no member remembers the last move of the tie breaker, no node counts as the tie breaker.
     if flushes.values().any(|s| s.persistent.tie_moved_in > memory.latest) {
         cover!(UnknownTieBreakerIgnored);
         memory.last_quorate.clear();
@@ -92,16 +93,16 @@ fn judge_members(
     vote: DeviceVote,
 ) -> Verdict {
     let mut verdict = quorum::judge_with(config, memory, ids, vote);
-    let sure: BTreeSet<NodeId> = ids.difference(doubtful).copied().collect();
+    let intact: BTreeSet<NodeId> = ids.difference(doubtful).copied().collect();
     let all = config.corosync.nodes.iter().all(|peer| ids.contains(&peer.id));
-    if verdict.quorate && !all && !quorum::judge_with(config, memory, &sure, vote).quorate {
+    if verdict.quorate && !all && !quorum::judge_with(config, memory, &intact, vote).quorate {
         cover!(DataLossWithholdsVote);
         verdict.wait();
     }
     verdict
 }
 
-/// What a member writes with the configuration of a new view. `last` is its previous view.
+/// The state that a member writes with the configuration of a new view. `last` is its previous view.
 pub(super) fn persistent_state(
     config: &Config,
     mut persistent: PersistentState,
@@ -117,9 +118,9 @@ pub(super) fn persistent_state(
     }
     let corosync = config.corosync.as_counted_in(view);
     let last = last.filter(|last| last.quorum.quorate);
-    let has_come = |(id, incarnation)| last.is_none_or(|last| last.members.get(id) != Some(incarnation));
+    let has_joined = |(id, incarnation)| last.is_none_or(|last| last.members.get(id) != Some(incarnation));
     persistent.added = false;
-    if view.members.iter().any(has_come) {
+    if view.members.iter().any(has_joined) {
         persistent.came_in = view.id;
     }
     if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {

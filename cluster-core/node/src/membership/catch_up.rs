@@ -1,8 +1,8 @@
 //! Transfers the bulk of a join while the members are still in their view.
 //!
 //! The proposer and a joining node send each other the configuration and status that the other lacks. Neither applies
-//! them: they are only the base against which the messages of the view change are then [encoded](Delta). So that change
-//! decides as always, on the state of its own moment, and is short even if the state has changed meanwhile.
+//! them: they are only the base against which the messages of the view change are then [encoded](Delta). So the view
+//! change still decides on the current state, and is short even if that has changed since the transfer.
 
 use super::delta::Delta;
 use super::exchange::Known;
@@ -23,9 +23,10 @@ pub type TransferId = (NodeId, u64);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Step {
-    /// What the sender has. The proposer begins with it, and the joining node answers with its own.
+    /// The versions that the sender has. The proposer sends its summary first, and the joining node replies with its
+    /// own.
     Summary { config: Stamp, known: Known, promised: u64 },
-    /// What the receiver's summary lacks.
+    /// The data that the receiver lacks according to its summary.
     Base(#[serde(with = "serde_bytes")] Vec<u8>),
     /// The joining node has the proposer's base.
     Done,
@@ -35,7 +36,7 @@ pub enum Step {
 
 #[derive(Default)]
 pub(super) struct CatchUp {
-    /// By proposer and joining node, one of which is this node.
+    /// The transfers by proposer and joining node, one of which is this node.
     transfers: BTreeMap<(NodeId, NodeId), Transfer>,
     last_number: u64,
     /// How often the join of each node has failed.
@@ -50,7 +51,7 @@ pub(super) struct CatchUp {
 struct Transfer {
     number: u64,
     peer_incarnation: Incarnation,
-    /// When it began, or the last step arrived.
+    /// When the transfer began, or its last step arrived.
     step_at: u64,
     sent: Vec<u8>,
     received: Vec<u8>,
@@ -65,7 +66,7 @@ impl Membership {
     /// The members to propose now; `None` while the view can wait for nodes that catch up.
     pub(super) fn admit_joiners(&mut self, cx: &mut Context, target: Members) -> Option<Members> {
         self.catch_up.left_out.clear();
-        let has_quorum = !self.tenure.quorum_lost && !self.tenure.stalled;
+        let has_quorum = !self.view_state.quorum_lost && !self.view_state.stalled;
         let view = self.view.as_ref().filter(|view| view.quorum.quorate && has_quorum);
         let Some(view) = view.filter(|_| self.version_of(cx, &target) >= VERSION) else {
             return Some(target);
@@ -86,8 +87,8 @@ impl Membership {
         let advances = |id: &NodeId| self.cluster(cx).is_catching_up(*id);
         let is_whole = self.view().is_some() && before.keys().all(|id| target.contains_key(id));
         let awaits_restarted = is_whole && lagging.iter().any(|id| before.contains_key(id) && advances(id));
-        let has_no_news = lagging.len() == joining.len() || lagging.iter().any(advances);
-        if awaits_restarted || (has_no_news && !self.needs_view(cx, &staying)) {
+        let can_wait = lagging.len() == joining.len() || lagging.iter().any(advances);
+        if awaits_restarted || (can_wait && !self.needs_view(cx, &staying)) {
             cover!(ViewAwaitsCatchUp);
             return None;
         }
@@ -132,14 +133,14 @@ impl Membership {
         let transfer = self.catch_up.transfers.get_mut(&cx.ends_of(id.0, from));
         let Some(transfer) = transfer.filter(|transfer| transfer.number == id.1) else { return };
         transfer.step_at = cx.now.mono_ms;
-        let held = cx.replica.committed();
+        let committed = cx.replica.committed();
         match step {
             Step::Summary { config, known, promised } => {
                 transfer.peer_promised = promised;
-                transfer.common = Some(config).filter(|config| *config == held.stamp);
+                transfer.common = Some(config).filter(|config| *config == committed.stamp);
                 transfer.sent = format::write(&cx.facts_lacking_in(&known, is_joining));
                 if transfer.common.is_none() {
-                    transfer.sent.extend(held.cib.to_xml().into_bytes());
+                    transfer.sent.extend(committed.cib.to_xml().into_bytes());
                 }
                 cx.send(from, Message::CatchUp { id, step: Box::new(Step::Base(transfer.sent.clone())) });
             }
@@ -149,7 +150,7 @@ impl Membership {
                     cx.send(from, Message::CatchUp { id, step: Box::new(Step::Done) });
                 }
             }
-            Step::Done if transfer.common.as_ref().is_some_and(|common| *common != held.stamp) => {
+            Step::Done if transfer.common.as_ref().is_some_and(|common| *common != committed.stamp) => {
                 self.begin_transfer(cx, from)
             }
             Step::Done => transfer.is_done = true,
@@ -205,7 +206,7 @@ impl Membership {
                 );
                 self.fail_join(cx, id, &why);
             }
-            // A step was lost with a session of the channel.
+            // Nothing is unacknowledged, so a step was lost when the channel was reset.
             if backlog == 0 {
                 self.begin_transfer(cx, id);
             }
@@ -229,7 +230,8 @@ impl CatchUp {
         self.transfers.keys().any(|(proposer, _)| *proposer == me)
     }
 
-    /// The highest view number that a joining member has promised. Its refusal would make all members flush twice.
+    /// The highest view number that a joining member has promised. A lower proposal would be refused, and all members
+    /// would flush twice.
     pub fn promised_by(&self, me: NodeId, members: &Members) -> u64 {
         let transfers = members.keys().filter_map(|id| self.transfers.get(&(me, *id)));
         transfers.map(|transfer| transfer.peer_promised).max().unwrap_or(0)
@@ -239,12 +241,13 @@ impl CatchUp {
         self.failures.contains_key(&joiner)
     }
 
-    /// Returns true if there was a finished transfer.
+    /// Removes a transfer. Returns true if it existed and was finished.
     pub fn forget(&mut self, proposer: NodeId, joiner: NodeId) -> bool {
         self.transfers.remove(&(proposer, joiner)).is_some_and(|transfer| transfer.is_done)
     }
 
-    /// The joining node does the same when it gets a proposal that is not encoded.
+    /// Removes a transfer that is not finished. The joining node does the same when it gets a proposal that is not
+    /// encoded.
     pub fn forget_unfinished(&mut self, proposer: NodeId, joiner: NodeId) {
         self.transfers.retain(|ends, transfer| *ends != (proposer, joiner) || transfer.is_done);
     }

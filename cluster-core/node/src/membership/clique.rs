@@ -4,15 +4,15 @@
 //! in which a majority already shares a view, or that contains the whole quorate view. Ties go to the most votes, the
 //! most nodes, the most votes sharing a view, and the lowest ids. The rest is then partitioned likewise.
 //!
-//! A partly connected newcomer so displaces no member. The result depends only on the heartbeats, so a mesh with
+//! So a partly connected newcomer displaces no member. The result depends only on the heartbeats, so a mesh with
 //! missing links does not oscillate.
 
 use crate::NodeId;
 use crate::coverage::cover;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Steps of the exact search at most; beyond that the best group found so far is taken. Real
-/// meshes need a handful.
+/// The maximum number of steps of the exact search, after which the best group so far is used. Real meshes need only a
+/// few.
 const STEPS_MAX: usize = 20_000;
 
 /// For each node, the peers whose heartbeats it receives.
@@ -20,11 +20,11 @@ pub type Matrix = BTreeMap<NodeId, BTreeSet<NodeId>>;
 
 pub struct Mesh {
     pub hears: Matrix,
-    /// Of the configuration; a node without an entry has one.
+    /// The configured votes. A node without an entry has one vote.
     pub votes: BTreeMap<NodeId, u32>,
     /// Counter and proposer of each node's view; those without a view are left out.
     pub views: BTreeMap<NodeId, (u64, NodeId)>,
-    /// Those in the latest view that says that it is quorate: by a tie breaker it needs no majority.
+    /// The members of the latest view that is advertised as quorate. With a tie breaker, they need not be a majority.
     pub quorate: BTreeSet<NodeId>,
 }
 
@@ -42,7 +42,7 @@ pub fn group_of(me: NodeId, mesh: &Mesh) -> BTreeSet<NodeId> {
     BTreeSet::from([me])
 }
 
-/// Both hear each other.
+/// Whether both nodes receive each other's heartbeats.
 pub fn linked(hears: &Matrix, a: NodeId, b: NodeId) -> bool {
     a == b
         || (hears.get(&a).is_some_and(|row| row.contains(&b))
@@ -67,14 +67,14 @@ fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
     search.best.into_iter().collect()
 }
 
-/// Compared field by field.
+/// The rank of a group. Ranks are compared field by field.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
-    /// It contains a majority that shares a view, or the whole quorate view. This outranks more votes.
-    goes_on: bool,
+    /// The group contains a majority that shares a view, or the whole quorate view. This outranks more votes.
+    continues_view: bool,
     votes: u32,
     nodes: usize,
-    /// The votes of the most that share a view.
+    /// The most votes that share one view.
     established: u32,
 }
 
@@ -102,19 +102,20 @@ impl Search<'_> {
         let quorate = &self.mesh.quorate;
         let is_whole = !quorate.is_empty() && quorate.iter().all(|node| group.contains(node));
         cover!(QuorateHalfStaysTogether, is_whole && 2 * established <= self.all_votes);
-        let goes_on = 2 * established > self.all_votes || is_whole;
-        Rank { goes_on, votes: self.votes(group), nodes: group.len(), established }
+        let continues_view = 2 * established > self.all_votes || is_whole;
+        Rank { continues_view, votes: self.votes(group), nodes: group.len(), established }
     }
 
     /// Whether `group` would be better than the best if all of `candidates` joined it.
     fn may_win(&self, group: &[NodeId], candidates: &[NodeId]) -> bool {
         let most = (self.votes(group) + self.votes(candidates), group.len() + candidates.len());
         let best = (self.best_rank.votes, self.best_rank.nodes);
-        let is_open = most == best || !self.best_rank.goes_on;
+        let is_open = most == best || !self.best_rank.continues_view;
         most > best || (is_open && self.rank(&[group, candidates].concat()) > self.best_rank)
     }
 
-    /// Candidates come in ascending order, so the first group of a rank has the lowest numbers.
+    /// Searches all extensions of `group`. Candidates come in ascending order, so the first group of a rank has the
+    /// lowest ids.
     fn extend(&mut self, group: &mut Vec<NodeId>, candidates: &[NodeId]) {
         self.steps += 1;
         // A group that can grow is not the best.
@@ -189,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn votes_decide_before_numbers() {
+    fn votes_decide_before_node_ids() {
         let mut m = mesh("1-2 2-3", 3);
         m.votes = BTreeMap::from([(1, 1), (2, 1), (3, 2)]);
         assert_eq!(group_of(2, &m), BTreeSet::from([2, 3]));
@@ -205,7 +206,7 @@ mod tests {
         m.views.insert(2, (9, 2));
         assert_eq!(groups(&m), "13 2", "2 has a view of its own");
         m.hears = matrix("1-2 1-3 2-3", 3);
-        assert_eq!(groups(&m), "123", "all hear it");
+        assert_eq!(groups(&m), "123", "2 is connected to all");
     }
 
     #[test]
@@ -214,11 +215,11 @@ mod tests {
         m.views = BTreeMap::from([(1, (4, 1)), (3, (4, 1))]);
         assert_eq!(groups(&m), "124 3");
         m.quorate = BTreeSet::from([1, 3]);
-        assert_eq!(groups(&m), "13 24", "but for one that is quorate");
+        assert_eq!(groups(&m), "13 24", "a quorate view stays together");
     }
 
     #[test]
-    fn a_majority_parts_from_no_member_for_more_votes() {
+    fn a_majority_drops_no_member_for_more_votes() {
         let mut m = mesh("1-2 1-3 2-3 1-4 1-5 2-4 2-5 4-5", 5);
         assert_eq!(groups(&m), "1245 3");
         m.views = (1..=3).map(|id| (id, (4, 1))).collect();
@@ -230,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_big_mesh_with_holes_ends() {
+    fn the_search_terminates_in_a_large_partial_mesh() {
         let n = 48;
         let hears: Matrix =
             (0..n).map(|i| (i, (0..n).filter(|j| (i * 7 + j * 7 + i * j) % 3 != 0).collect())).collect();

@@ -59,9 +59,9 @@ impl<'a> Cluster<'a> {
         self.membership.quorate()
     }
 
-    /// The last view was quorate, but its connected members no longer are.
+    /// Whether the last view was quorate, but its connected members have lost quorum.
     pub fn quorum_lost(&self) -> bool {
-        self.membership.tenure.quorum_lost
+        self.membership.view_state.quorum_lost
     }
 
     pub fn had_quorum(&self) -> bool {
@@ -81,19 +81,19 @@ impl<'a> Cluster<'a> {
     }
 
     pub fn installed_at(&self) -> u64 {
-        self.membership.tenure.installed_at
+        self.membership.view_state.installed_at
     }
 
     pub fn view_is_broken(&self) -> bool {
-        self.membership.tenure.broken
+        self.membership.view_state.broken
     }
 
-    /// Too few disks have the number of the installed view.
+    /// Whether too few disks have the number of the installed view.
     pub fn awaits_disks(&self) -> bool {
         matches!(self.membership.phase, Phase::Installed { durable: false })
     }
 
-    /// A partition has just healed, so more nodes may be about to join.
+    /// Whether a partition has just healed, so that more nodes may be about to join.
     pub fn is_healing(&self) -> bool {
         self.now.mono_ms
             < self.membership.quorate_since.max(self.membership.joiner_reported_at) + self.token_ms()
@@ -109,7 +109,7 @@ impl<'a> Cluster<'a> {
         self.is_dc() && !self.quorum_lost() && !self.awaits_vote()
     }
 
-    /// It is a member again, in this incarnation or a later one.
+    /// Whether the target is a member again, in this incarnation or a later one.
     pub fn has_rejoined(&self, target: &str, incarnation: Incarnation) -> bool {
         let id = self.id_of(target);
         id.is_some_and(|id| {
@@ -145,7 +145,7 @@ impl<'a> Cluster<'a> {
         let (view, other) = (self.last_view()?, self.two_node_peer()?);
         let acts = || view.quorum.quorate || self.ignores_quorum();
         let state = self.state_of(other);
-        // One that was added and has not come yet has no quorum, and is not fenced.
+        // A node that was added and has never joined has no quorum, and is not fenced.
         let was_here = || self.quorum_memory().met.contains(&other) || lists(self.cib(), other);
         let is_lost = !view.members.contains_key(&other)
             && state.map_or_else(was_here, |state| state.expected && !state.fenced && !state.detached);

@@ -1,4 +1,4 @@
-//! A corosync.conf that was changed while the node was stopped.
+//! Handles a corosync.conf that was changed while the node was stopped.
 //!
 //! The other nodes may still use the old file, so both files must give quorum until a quorate view has used the new
 //! one. A file written by a command is trusted further than a manually edited one: the command has reached all nodes,
@@ -12,11 +12,11 @@ use crate::config::CorosyncConf;
 use crate::coverage::cover;
 use rhapsody_protocol::EventData;
 
-/// An attribute: the node also needs quorum by its previous file.
+/// An attribute that is set while the node also needs quorum by its previous file.
 pub(super) const EDITED_CONF: &str = "#edited-corosync-conf";
 
 impl Membership {
-    /// `edited`: see [`Start`](crate::Start).
+    /// Compares corosync.conf with the file of the last quorate view. See [`Start`](crate::Start) for `edited`.
     pub fn compare_corosync_confs(&mut self, cx: &mut Context, edited: bool) {
         cx.emit(Effect::Flag(OTHER_CONF, false));
         cx.emit(Effect::Flag(EDITED_CONF, false));
@@ -47,8 +47,8 @@ impl Membership {
     }
 }
 
-/// The old file with the numbers that its nodes have in the new one. A node whose number has gone to another
-/// of them has none (0), and is never here.
+/// The old file with the ids that its nodes have in the new one, matched by name. A node whose id has passed to another
+/// of them gets the id 0, and so never counts as present.
 fn numbered_as(mut old: CorosyncConf, new: &CorosyncConf) -> CorosyncConf {
     let named = |name: &str| new.nodes.iter().find(|peer| peer.name == name).map(|peer| peer.id);
     let taken: Vec<_> = old.nodes.iter().filter_map(|peer| named(&peer.name)).collect();

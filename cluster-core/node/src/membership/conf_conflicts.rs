@@ -14,24 +14,24 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Membership {
-    /// A peer has sent its file because it considers ours outdated.
+    /// Handles the file that a peer has sent because it considers this node's outdated.
     pub fn handle_corosync_conf_of(&mut self, cx: &mut Context, from: NodeId, corosync: &CorosyncConf) {
-        let held = cx.config.corosync.version;
+        let own_version = cx.config.corosync.version;
         let beacon = self.net.rows.get(&from).map(|row| &row.beacon);
-        // Its heartbeats may be behind; it sends the file again.
+        // The peer's heartbeats may not show this version yet. It will send the file again.
         let beacon = beacon.filter(|beacon| beacon.corosync == corosync.version);
         let is_agreed = beacon.is_some_and(|beacon| !beacon.unagreed);
-        let counts = match corosync.version.cmp(&held) {
+        let counts = match corosync.version.cmp(&own_version) {
             Ordering::Greater => {
                 is_agreed || corosync.found || !(self.is_quorate_by_own_conf(cx) || self.has_rolled_back(cx))
             }
             Ordering::Equal => self.yields_to(cx, corosync),
             Ordering::Less => self.conf_is_unagreed(cx) && beacon.is_some_and(|beacon| beacon.quorate),
         };
-        cover!(RolledBackConfRefused, !counts && corosync.version > held && self.conf.rolled_back);
+        cover!(RolledBackConfRefused, !counts && corosync.version > own_version && self.conf.rolled_back);
         if counts && corosync.nodes.iter().any(|peer| peer.id == cx.me()) {
-            cover!(SameVersionConfReplaced, corosync.version == held);
-            cover!(UnagreedConfRolledBack, corosync.version < held);
+            cover!(SameVersionConfReplaced, corosync.version == own_version);
+            cover!(UnagreedConfRolledBack, corosync.version < own_version);
             self.adopt_corosync_conf(cx, corosync, is_agreed);
         }
     }
@@ -39,10 +39,10 @@ impl Membership {
     /// Whether this node has rolled back for a cluster that is still connected and quorate. It must not accept the
     /// newer file again from another peer.
     fn has_rolled_back(&self, cx: &Reads) -> bool {
-        let held = cx.config.corosync.version;
+        let own_version = cx.config.corosync.version;
         let peers = self.connected_peers(cx).into_iter().filter(|id| *id != cx.me());
         let rows = peers.filter_map(|id| Some((id, self.net.rows.get(&id)?)));
-        let counting = rows.filter(|(_, row)| row.beacon.counted && row.beacon.corosync == held);
+        let counting = rows.filter(|(_, row)| row.beacon.counted && row.beacon.corosync == own_version);
         let mut cluster: BTreeSet<NodeId> =
             counting.flat_map(|(id, row)| row.hears.iter().copied().chain([id, cx.me()])).collect();
         cluster.retain(|id| !self.shows_unagreed_conf(cx, *id));
@@ -50,7 +50,7 @@ impl Membership {
         self.conf.rolled_back && quorum::judge(&cx.config, &memory, &cluster).quorate
     }
 
-    /// Whether a peer is to take the file of this node.
+    /// Whether the peer has to adopt this node's file.
     pub(super) fn overrules_conf_of(&self, cx: &Reads, id: NodeId) -> bool {
         (self.corosync_conf_of(cx, id) < cx.config.corosync.version && !self.withholds_conf_from(cx, id))
             || (self.contradicts(cx, id) && self.prevailing(cx).0 == self.conf.mark)
@@ -65,7 +65,7 @@ impl Membership {
             return false;
         }
         let connected = self.connected_peers(cx);
-        let may_miss_one = cx.now.mono_ms < self.all_heard_at(cx)
+        let may_miss_one = cx.now.mono_ms < self.all_connected_at(cx)
             && cx
                 .config
                 .corosync
@@ -79,12 +79,12 @@ impl Membership {
         withholds
     }
 
-    /// By then a starting node is connected to the peers that run.
-    pub(super) fn all_heard_at(&self, cx: &Reads) -> u64 {
+    /// The time by which a starting node is connected to all running peers.
+    pub(super) fn all_connected_at(&self, cx: &Reads) -> u64 {
         self.begun_at + cx.token_ms() / 2
     }
 
-    /// No quorate view has ordered the file in force here, or counted by it.
+    /// Whether no quorate view has sequenced or used this node's file.
     pub(super) fn conf_is_unagreed(&self, cx: &Reads) -> bool {
         let corosync = &cx.config.corosync;
         let is_agreed = self.conf.agreed || self.quorum.corosync == corosync.version;
@@ -104,10 +104,10 @@ impl Membership {
     /// Whether the view is quorate without the members that returned with a newer file.
     fn is_quorate_by_own_conf(&self, cx: &Reads) -> bool {
         let view = self.view.as_ref().filter(|view| view.quorum.quorate);
-        let Some(view) = view.filter(|_| !self.tenure.quorum_lost) else { return false };
+        let Some(view) = view.filter(|_| !self.view_state.quorum_lost) else { return false };
         let mut members = view.ids();
         members.retain(|id| !self.shows_unagreed_conf(cx, *id));
-        // The witness would give its vote to the others, as it does when such a member is away for longer.
+        // The witness would give its vote to the others, as it does when such a member is absent for longer.
         let with_vote = || quorum::judge_with(&cx.config, &self.quorum, &members, DeviceVote::Cast).quorate;
         self.have_quorum(cx, &members) || (self.held_vote().is_some() && with_vote())
     }
@@ -134,7 +134,7 @@ impl Membership {
         first.map_or((own.mark, false), |(mark, side)| (mark, side.0))
     }
 
-    /// It has another file than this node, of the same version.
+    /// Whether the peer has a different file with the same version.
     pub(super) fn contradicts(&self, cx: &Reads, id: NodeId) -> bool {
         let beacon = self.net.rows.get(&id).filter(|_| id != cx.me()).map(|row| &row.beacon);
         beacon.is_some_and(|b| {
@@ -145,7 +145,7 @@ impl Membership {
     /// Whether this file of the same version beats ours. After a start, all nodes first get one `token` to appear.
     fn yields_to(&self, cx: &Reads, corosync: &CorosyncConf) -> bool {
         let (mark, in_force) = self.prevailing(cx);
-        let heard_all = cx.now.mono_ms >= self.begun_at + cx.token_ms();
-        mark != self.conf.mark && mark == corosync.mark() && (in_force || heard_all)
+        let has_waited = cx.now.mono_ms >= self.begun_at + cx.token_ms();
+        mark != self.conf.mark && mark == corosync.mark() && (in_force || has_waited)
     }
 }

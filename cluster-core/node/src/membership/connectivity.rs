@@ -27,9 +27,9 @@ impl Membership {
         self.log_incompatible_peers(cx);
         self.peers.stand_ins.update(cx, &self.net);
         self.invalidate_target();
-        let heard = self.connected_peers(cx);
+        let connected = self.connected_peers(cx);
         for (id, row) in self.net.rows.clone() {
-            if id == cx.me() || !heard.contains(&id) {
+            if id == cx.me() || !connected.contains(&id) {
                 continue;
             }
             if row.beacon.incarnation > cx.transport.peer_incarnation(id) {
@@ -41,7 +41,7 @@ impl Membership {
             }
             self.peers.suspected.remove(&id);
         }
-        for id in before.difference(&heard) {
+        for id in before.difference(&connected) {
             self.suspect(cx, *id);
         }
         self.check_quorum(cx);
@@ -56,7 +56,7 @@ impl Membership {
         lost_after_ms(cx.token_ms(), self.net.consensus_ms)
     }
 
-    /// By then the matrix no longer shows a peer that falls silent now.
+    /// The time by which the matrix drops a peer that falls silent now.
     pub(super) fn out_of_matrix_at(&self, cx: &Env) -> u64 {
         cx.now.mono_ms + 2 * cx.token_ms() + self.net.consensus_ms
     }
@@ -70,17 +70,17 @@ impl Membership {
             self.log_loss(cx, id);
         }
         if self.net.powered_off.contains_key(&id) {
-            // It needs no time to reconnect, however recently it has started.
+            // A node that is off gets no time to reconnect, however recently it has started.
             self.peers.first_seen.remove(&id);
         }
-        // Messages queued for it are dropped, which breaks the view's sequence.
+        // The messages queued for the peer are dropped, so a member would miss entries of the view.
         cx.emit(Effect::PeerLost(id));
         if self.is_member(id) {
             self.break_view();
         }
     }
 
-    /// A peer has announced that it leaves, so no timeout is needed.
+    /// Handles a peer's announcement that it leaves, which makes the timeout unnecessary.
     pub fn handle_leave(&mut self, cx: &mut Context, from: NodeId) {
         let incarnation = cx.transport.peer_incarnation(from);
         cx.event(format!("{} leaves", cx.name(from)), EventData::Left { node: cx.name(from) });
@@ -98,14 +98,14 @@ impl Membership {
         }
     }
 
-    /// This process did not run for longer than `token`: the others may have gone on without it.
+    /// Handles a stall of this process for longer than `token`. The other nodes may have continued without it.
     pub fn handle_stall(&mut self, cx: &mut Context, late_ms: u64) {
         cx.event(format!("this node did not run for {late_ms} ms"), EventData::Stalled { late_ms });
         self.leave_view(cx);
-        self.tenure.stalled = true;
-        self.tenure.broken = true;
+        self.view_state.stalled = true;
+        self.view_state.broken = true;
         // The peers' next heartbeats show whether they are still connected.
-        let beat = interval_ms(cx.token_ms());
-        self.target.awake_from = cx.now.mono_ms + 2 * beat;
+        let interval = interval_ms(cx.token_ms());
+        self.target.awake_from = cx.now.mono_ms + 2 * interval;
     }
 }

@@ -13,21 +13,21 @@ use crate::{Config, NodeId, Output, quorum};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 
-/// A peer that shows an older one is sent ours this often.
+/// How often this node's file is resent to a peer that advertises an older one.
 const RESEND_MS: u64 = 500;
 
-/// An attribute: the file on the node's disk is not the one in force.
+/// An attribute that is set while the file on the node's disk is not the one in force.
 pub(super) const OTHER_CONF: &str = "#other-corosync-conf";
 
 #[derive(Default)]
 pub(crate) struct ConfState {
     /// The version that each peer was sent last, and when.
-    told: BTreeMap<NodeId, (u64, u64)>,
-    /// Of the file in force.
+    last_sent: BTreeMap<NodeId, (u64, u64)>,
+    /// The [mark](CorosyncConf::mark) of the file in force.
     pub mark: u16,
-    /// A quorum has taken it, or the disk says that one has counted by it.
+    /// A quorum has accepted the file, or the disk records that a quorate view has used it.
     pub agreed: bool,
-    /// It has replaced a newer one.
+    /// The file has replaced a newer one.
     pub rolled_back: bool,
 }
 
@@ -39,8 +39,8 @@ impl ConfState {
 
 impl Membership {
     pub(super) fn apply_corosync_conf(&mut self, cx: &mut Context, corosync: &CorosyncConf) {
-        if let Some(stays) = self.cluster(cx).blocked_removal(corosync) {
-            let text = format!("corosync.conf is not applied: {}", stays.why());
+        if let Some(blocked) = self.cluster(cx).blocked_removal(corosync) {
+            let text = format!("corosync.conf is not applied: {}", blocked.why());
             cx.event(text, EventData::CorosyncConf { version: corosync.version, taken: false });
             return;
         }
@@ -58,21 +58,21 @@ impl Membership {
     }
 
     pub(super) fn adopt_corosync_conf(&mut self, cx: &mut Context, corosync: &CorosyncConf, agreed: bool) {
-        let held = cx.config.corosync.version;
+        let own_version = cx.config.corosync.version;
         self.conf.agreed = agreed;
-        self.conf.rolled_back = corosync.version < held;
-        let text = if corosync.version > held {
+        self.conf.rolled_back = corosync.version < own_version;
+        let text = if corosync.version > own_version {
             self.quorum.before = self.cluster(cx).replaced_by(corosync);
             format!("corosync.conf version {} is applied", corosync.version)
         } else {
             format!(
-                "corosync.conf here (config_version {held}) differs from that of the other nodes ({}): theirs is used; run 'rhapsody cluster sync corosync' on the node with the right file",
+                "corosync.conf here (config_version {own_version}) differs from that of the other nodes ({}): theirs is used; run 'rhapsody cluster sync corosync' on the node with the right file",
                 corosync.version
             )
         };
-        cx.emit(Effect::Flag(OTHER_CONF, corosync.version <= held));
+        cx.emit(Effect::Flag(OTHER_CONF, corosync.version <= own_version));
         for new in corosync.nodes.iter().filter(|peer| cx.config.peer(peer.id).is_none()) {
-            // It may have the number of one that was taken out.
+            // The new node may have the id of a removed one.
             self.quorum.met.remove(&new.id);
             if self.view.is_none() {
                 // Added nodes get the time to appear before the first view, too.
@@ -88,14 +88,14 @@ impl Membership {
         self.invalidate_target();
         self.break_view();
         if !matches!(self.phase, Phase::Installed { .. }) {
-            // The view that is being made counts by the old one.
+            // The pending view change is based on the old file, so it is abandoned.
             self.phase = Phase::Out;
         }
         cx.event(text, EventData::CorosyncConf { version: corosync.version, taken: true });
         cx.output(Output::CorosyncConf(Box::new(corosync.clone())));
     }
 
-    /// The version that a node shows with its heartbeats.
+    /// The version that a node advertises in its heartbeats.
     pub(super) fn corosync_conf_of(&self, cx: &Reads, id: NodeId) -> u64 {
         if id == cx.me() {
             return cx.config.corosync.version;
@@ -104,31 +104,31 @@ impl Membership {
     }
 
     pub fn tick_corosync_confs(&mut self, cx: &mut Context) {
-        let (now, held) = (cx.now.mono_ms, cx.config.corosync.version);
+        let (now, own_version) = (cx.now.mono_ms, cx.config.corosync.version);
         let due = |id: &NodeId| {
-            let told = self.conf.told.get(id);
+            let last_sent = self.conf.last_sent.get(id);
             self.overrules_conf_of(cx, *id)
-                && told.is_none_or(|(version, at)| *version != held || now >= at + RESEND_MS)
+                && last_sent.is_none_or(|(version, at)| *version != own_version || now >= at + RESEND_MS)
         };
         let connected = self.net.rows.get(&cx.me()).into_iter().flat_map(|own| &own.hears);
         let older: Vec<NodeId> = connected.copied().filter(due).collect();
         for id in older {
-            self.conf.told.insert(id, (held, now));
+            self.conf.last_sent.insert(id, (own_version, now));
             let corosync = Box::new(cx.config.corosync.clone());
             cx.send(id, Message::CorosyncConf(corosync));
         }
     }
 
     pub fn conf_deadline(&self, cx: &Reads) -> Option<u64> {
-        let resends = self.conf.told.values().map(|(_, at)| at + RESEND_MS);
-        resends.chain([self.all_heard_at(cx)]).filter(|at| *at > cx.now.mono_ms).min()
+        let resends = self.conf.last_sent.values().map(|(_, at)| at + RESEND_MS);
+        resends.chain([self.all_connected_at(cx)]).filter(|at| *at > cx.now.mono_ms).min()
     }
 }
 
-/// A node that a corosync.conf does not list and that cannot go yet.
+/// A node that a new corosync.conf omits, but that cannot be removed yet.
 pub(crate) struct BlockedRemoval {
     pub name: String,
-    /// Otherwise it is lost, and what it had may run still.
+    /// The node is a member. Otherwise it is lost, and its resources may still be running.
     pub runs: bool,
 }
 
@@ -147,18 +147,19 @@ impl BlockedRemoval {
 }
 
 impl Cluster<'_> {
-    /// A removed node would not be fenced, and its resources would start a second time.
+    /// The first node whose removal by this file is unsafe. It would not be fenced, and its resources would start a
+    /// second time.
     pub fn blocked_removal(&self, corosync: &CorosyncConf) -> Option<BlockedRemoval> {
         let view = self.view()?;
         let leaves = |id: &NodeId| corosync.nodes.iter().all(|peer| peer.id != *id);
-        let stays = |id: &NodeId, runs| BlockedRemoval { name: self.name(*id), runs };
+        let blocked = |id: &NodeId, runs| BlockedRemoval { name: self.name(*id), runs };
         if let Some(id) = view.members.keys().find(|id| leaves(id)) {
-            return Some(stays(id, true));
+            return Some(blocked(id, true));
         }
-        self.needs_fencing(leaves).map(|id| stays(&id, false))
+        self.needs_fencing(leaves).map(|id| blocked(&id, false))
     }
 
-    /// No quorum by the file in force, nor would the new one come into force here.
+    /// Whether this partition has no quorum, and would not have it with the new file either.
     pub fn would_stay_without_quorum(&self, corosync: &CorosyncConf) -> bool {
         let Some(view) = self.view() else { return false };
         // A node that is being removed has only just left, so the others may still wait for the witness.
@@ -180,7 +181,7 @@ impl Cluster<'_> {
             return Vec::new();
         }
         let mut before = self.quorum_memory().before.clone();
-        // One that expects more votes than it lists can never agree.
+        // A file that expects more votes than it lists could never give quorum, so it is not required to.
         if !corosync.counts_as(&self.config.corosync) && quorum::can_be_had(&self.config.corosync) {
             let mut old = CorosyncConf { text: String::new(), ..self.config.corosync.clone() };
             let stays = |id: NodeId| corosync.nodes.iter().any(|peer| peer.id == id);

@@ -5,14 +5,15 @@ use std::collections::HashMap;
 
 /// The shortest run that is looked for in the base.
 const BLOCK: usize = 64;
-/// As for any other message.
+/// The maximum size of a decoded message, which is the same as for any other message.
 const DECODED_MAX: usize = 64 << 20;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Delta {
     #[serde(with = "serde_bytes")]
     literals: Vec<u8>,
-    /// How many literals come first, then the start and length of a run of the base. The remaining literals end it.
+    /// For each run: the number of literals before it, and its start and length in the base. The remaining literals
+    /// follow the last run.
     runs: Vec<(usize, usize, usize)>,
 }
 

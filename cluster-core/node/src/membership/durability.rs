@@ -1,4 +1,4 @@
-//! What the members' disks must have before a view is relied on.
+//! Tracks whether the members' disks have recorded a view, which they must before it is relied on.
 //!
 //! A view is installed without waiting for any disk, so that a slow one cannot delay a failover. But a member that
 //! loses power without the view's number could later promise a lower one, and a change acknowledged there would lose
@@ -19,11 +19,11 @@ impl Membership {
     pub(super) fn check_durability(&mut self, cx: &mut Context) {
         let is_open = self.cluster(cx).awaits_disks() || self.quorum.tie_unnoted;
         let Some(view) = self.view().filter(|view| is_open && view.quorum.quorate) else { return };
-        let owing = self.cluster(cx).members_not_durable(view);
-        if cx.is_quorum_without(view, &owing, self.cluster(cx).device_votes()) {
+        let lagging = self.cluster(cx).members_not_durable(view);
+        if cx.is_quorum_without(view, &lagging, self.cluster(cx).device_votes()) {
             self.mark_view_durable(cx);
         }
-        if owing.is_empty() && std::mem::take(&mut self.quorum.tie_unnoted) {
+        if lagging.is_empty() && std::mem::take(&mut self.quorum.tie_unnoted) {
             self.remember_boot(cx);
         }
     }
@@ -38,7 +38,7 @@ impl Membership {
 }
 
 impl Cluster<'_> {
-    /// Members that have not said yet that their disks have the view.
+    /// The members that have not yet reported that their disks have the view.
     pub fn members_not_durable(&self, view: &View) -> BTreeSet<NodeId> {
         let is_durable = |b: &Beacon| b.view == (view.id.counter, view.id.proposer) && !b.owes_note;
         let has_persisted = |id: &NodeId| match *id == self.me() {
@@ -52,13 +52,14 @@ impl Cluster<'_> {
 impl Reads<'_> {
     /// Whether too few disks have a new view's number. Two nodes without a witness do not merge by view numbers.
     pub(super) fn starts_without_disks(&self, view: &View, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
-        let owing = flushes.iter().filter(|(_, state)| state.owes_note).map(|(id, _)| *id).collect();
+        let lagging = flushes.iter().filter(|(_, state)| state.owes_note).map(|(id, _)| *id).collect();
         let device = if view.needs_vote() { view.quorum.device } else { 0 };
         let merges_by_number = self.two_node_peer().is_none() || view.witness.is_some();
-        view.quorum.quorate && merges_by_number && !self.is_quorum_without(view, &owing, device)
+        view.quorum.quorate && merges_by_number && !self.is_quorum_without(view, &lagging, device)
     }
 
-    /// The witness has stored the number before it gave its `device` votes.
+    /// Whether the view has quorum without `these` members. The `device` votes count, because the witness stores the
+    /// view's number before it gives them.
     fn is_quorum_without(&self, view: &View, these: &BTreeSet<NodeId>, device: u32) -> bool {
         let votes = quorum::votes(&self.config);
         let others = view.members.keys().filter(|id| !these.contains(id));

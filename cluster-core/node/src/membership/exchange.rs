@@ -1,4 +1,4 @@
-//! Exchanges the status in a view change, as differences to what the receiver has.
+//! Exchanges the status in a view change, as differences to the receiver's copy.
 
 use super::Reads;
 use super::view::ViewId;
@@ -25,31 +25,31 @@ impl Status {
     }
 
     /// Encodes the status for a receiver that has these marks.
-    pub(crate) fn told_to(&self, has: impl Fn(NodeId) -> Option<Mark>) -> Status {
-        let mut told = self.clone();
-        for (id, state) in &mut told.nodes {
+    pub(crate) fn encode_for(&self, has: impl Fn(NodeId) -> Option<Mark>) -> Status {
+        let mut encoded = self.clone();
+        for (id, state) in &mut encoded.nodes {
             state.facts = state.facts.told_to(has(*id));
         }
-        told
+        encoded
     }
 
-    /// Decodes it against the status that this node flushed. `None`: a base is missing.
-    pub(crate) fn heard(mut self, shown: &Status) -> Option<Status> {
+    /// Decodes the status against the one that this node flushed. Returns `None` if a base is missing.
+    pub(crate) fn decode(mut self, flushed: &Status) -> Option<Status> {
         for (id, state) in &mut self.nodes {
-            state.facts = state.facts.heard(shown.nodes.get(id).map(|mine| &mine.facts))?;
+            state.facts = state.facts.heard(flushed.nodes.get(id).map(|mine| &mine.facts))?;
         }
         Some(self)
     }
 }
 
 impl Reads<'_> {
-    /// What a view change would send in full to a node that has these versions. A proposer sends all that differ, and a
-    /// joining node only its own and newer ones.
+    /// The states that a view change would send in full to a node that has these versions. A proposer sends all that
+    /// differ, and a joining node only its own and newer ones.
     pub(super) fn facts_lacking_in(&self, known: &Known, is_joining: bool) -> Vec<&Facts> {
         let is_lacking = |(id, state): &(&NodeId, &NodeState)| {
             let differs = |seen: &Seen| match is_joining {
                 true => state.freshness() > seen.freshness,
-                // That of a member may change before the view does.
+                // A member's state may change before the view does.
                 false => state.member || state.mark != seen.mark,
             };
             **id != self.me() && known.get(id).is_none_or(differs)
@@ -59,7 +59,7 @@ impl Reads<'_> {
     }
 
     /// This node's own state and its copy of the whole status, each with a mark.
-    pub(super) fn shown(&self, view: ViewId) -> (NodeState, Status) {
+    pub(super) fn status_to_flush(&self, view: ViewId) -> (NodeState, Status) {
         let me = self.me();
         let mark = (view, u64::MAX - u64::from(me));
         let mut others = self.status().clone();
@@ -78,7 +78,7 @@ impl Reads<'_> {
 }
 
 impl FlushState {
-    /// Encodes the flush for a proposer. States of which that has a newer version are reduced to their marks.
+    /// Encodes the flush for a proposer. Where the proposer has a newer state, only the mark is sent.
     pub(super) fn shorten(&mut self, known: &Known, me: NodeId) {
         let mark = |id: &NodeId| known.get(id).and_then(|seen| seen.mark);
         self.state.facts = self.state.facts.told_to(mark(&me));
@@ -109,10 +109,10 @@ impl FlushState {
     }
 
     /// The base for decoding the view's status.
-    pub(super) fn shown(&self, me: NodeId) -> Status {
-        let mut shown = self.others.clone();
-        shown.nodes.insert(me, self.state.clone());
-        shown
+    pub(super) fn flushed_status(&self, me: NodeId) -> Status {
+        let mut flushed = self.others.clone();
+        flushed.nodes.insert(me, self.state.clone());
+        flushed
     }
 
     /// The mark of this member's copy of a node's state.

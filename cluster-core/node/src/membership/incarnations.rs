@@ -12,14 +12,14 @@ use std::collections::BTreeMap;
 
 impl Membership {
     /// Peers that advertise an outdated incarnation, with the highest known one.
-    pub(super) fn later_lives(&self, cx: &Reads) -> BTreeMap<NodeId, Incarnation> {
-        let beating = self.net.rows.get(&cx.me()).into_iter().flat_map(|own| &own.hears);
+    pub(super) fn later_incarnations(&self, cx: &Reads) -> BTreeMap<NodeId, Incarnation> {
+        let connected = self.net.rows.get(&cx.me()).into_iter().flat_map(|own| &own.hears);
         let later = |id: &NodeId| {
             let in_status = cx.state_of(*id).map(|state| state.incarnation);
             let known = in_status.unwrap_or(0).max(cx.transport.peer_incarnation(*id));
             (known > self.net.rows.get(id)?.beacon.incarnation).then_some((*id, known))
         };
-        self.net.later_lives.clone().into_iter().chain(beating.filter_map(later)).collect()
+        self.net.later_lives.clone().into_iter().chain(connected.filter_map(later)).collect()
     }
 
     pub(super) fn restart_if_outdated(&mut self, cx: &mut Context) {
@@ -65,12 +65,12 @@ impl Membership {
             let others = flushes.values().filter_map(|flush| flush.others.nodes.get(id));
             others.into_iter().any(|state| state.fenced && state.incarnation >= born)
         };
-        let held: Vec<(NodeId, Incarnation)> = flushes
+        let fenced_members: Vec<(NodeId, Incarnation)> = flushes
             .iter()
             .filter(|(id, flush)| known(id, flush.state.born) || is_fabric_fenced(**id, flushes))
             .map(|(id, flush)| (*id, flush.state.incarnation))
             .collect();
-        for (id, incarnation) in &held {
+        for (id, incarnation) in &fenced_members {
             if *id == cx.me() {
                 cx.emit(Effect::DeclaredFenced("the other nodes have declared this node fenced".to_owned()));
             } else {
@@ -78,7 +78,7 @@ impl Membership {
                 self.leave_out(cx, *id);
             }
         }
-        !held.is_empty()
+        !fenced_members.is_empty()
     }
 }
 

@@ -1,4 +1,4 @@
-//! What a member flushes into a view change, and how the proposer builds the view from it.
+//! Builds the state that a member flushes into a view change, and the view that the proposer installs from the flushes.
 
 use super::agreement::{self, Agreement};
 use super::view::{View, ViewId};
@@ -13,8 +13,9 @@ use rhapsody_protocol::EventData;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Membership {
-    /// A prepared change is offered only if it may have been acknowledged: it is on this disk, and no fence race is
-    /// open. In a two-node cluster the peer's disk alone may have been enough.
+    /// The configuration that this node brings into a view. A prepared change is offered only if it may have been
+    /// acknowledged: it is on this disk, and no fence race is open. In a two-node cluster the peer's disk alone may
+    /// have been enough.
     pub fn offered_configuration<'a>(&self, cx: &Reads<'a>) -> &'a Configuration {
         let relies = cx.replica.disk_is_failing()
             && self.cluster(cx).has_both_nodes()
@@ -26,23 +27,23 @@ impl Membership {
         cx.replica.staged().filter(may_count).unwrap_or(cx.replica.committed())
     }
 
-    /// `known`: the configuration that the receiver has already.
+    /// `known` is the configuration that the receiver already has.
     pub(super) fn flush_state(
         &mut self,
         cx: &mut Context,
         into: ViewId,
         known: Option<&Stamp>,
     ) -> FlushState {
-        let (state, others) = cx.shown(into);
+        let (state, others) = cx.status_to_flush(into);
         // Sharing the facts with the status saves comparing them again.
         cx.emit(Effect::Flushed(state.facts.clone()));
         let ballot = self.ballot(cx);
         let newest = self.offered_configuration(cx);
         let view = self.view.as_ref();
         // The others may have continued while this node was stalled.
-        let awake = !self.tenure.stalled;
+        let awake = !self.view_state.stalled;
         cover!(StalledNodeNotActive, !awake);
-        let was_quorate = awake && view.is_some_and(|v| v.quorum.quorate) && !self.tenure.quorum_lost;
+        let was_quorate = awake && view.is_some_and(|v| v.quorum.quorate) && !self.view_state.quorum_lost;
         cover!(
             FormerDcReportsRollback,
             cx.replica.rolled_back().is_some() && view.is_some_and(|v| v.dc != cx.me())
@@ -91,22 +92,22 @@ impl Membership {
                     return;
                 }
             };
-        let (mut install, held) = self.compose(cx, view, &members, &flushes, agreed);
+        let (mut install, merged) = self.compose(cx, view, &members, &flushes, agreed);
         install.awaits_disks = cx.starts_without_disks(&install.view, &flushes);
         cover!(ViewAwaitsDisks, install.awaits_disks);
         let holds = |s: &FlushState| s.stored && s.stamp == install.stamp;
         install.stored = flushes.iter().filter(|(_, s)| holds(s)).map(|(id, _)| *id).collect();
         let have = |flush: &FlushState| flush.stamp == install.stamp;
-        let xml = (!flushes.values().all(have)).then(|| held.cib.to_xml());
+        let xml = (!flushes.values().all(have)).then(|| merged.cib.to_xml());
         let me = cx.me();
         let status = std::mem::take(&mut install.status);
         for (id, flush) in flushes.iter().filter(|(id, _)| **id != me) {
             let xml = xml.clone().filter(|_| flush.stamp != install.stamp);
-            let status = status.told_to(|state| flush.mark_of(state, *id));
+            let status = status.encode_for(|state| flush.mark_of(state, *id));
             let message = Message::Install(Box::new(Install { xml, status, ..install.clone() }));
             self.send_encoded(cx, me, *id, message);
         }
-        cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), Some(Box::new(held))));
+        cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), Some(Box::new(merged))));
     }
 
     fn compose(
@@ -153,21 +154,21 @@ impl Membership {
     }
 
     pub fn handle_install(&mut self, cx: &mut Context, from: NodeId, mut install: Install) {
-        let Phase::Flushed { view, proposer, shown, .. } = &self.phase else { return };
+        let Phase::Flushed { view, proposer, flushed, .. } = &self.phase else { return };
         if (*view, *proposer) != (install.view.id, from)
             || install.view.corosync != cx.config.corosync.version
         {
             return;
         }
-        match std::mem::take(&mut install.status).heard(shown) {
+        match std::mem::take(&mut install.status).decode(flushed) {
             Some(status) => cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), None)),
             None => self.phase = Phase::Out,
         }
     }
 }
 
-/// The incumbent while it is a member; of two the one that was quorate, then the later view. A
-/// node that cannot persist or is leaving only if there is no other.
+/// Chooses the DC. The incumbent is preferred; among several, the one that was quorate, then the one from the later
+/// view. A node that cannot persist, or that is shutting down and is not the incumbent, is the last choice.
 fn choose_dc(flushes: &BTreeMap<NodeId, FlushState>) -> NodeId {
     let rank = |(id, s): &(&NodeId, &FlushState)| {
         let incumbent = s.was_dc;
@@ -184,7 +185,7 @@ fn choose_dc(flushes: &BTreeMap<NodeId, FlushState>) -> NodeId {
 }
 
 impl Reads<'_> {
-    /// If only one node ignores quorum, that setting may have been forced.
+    /// Whether all members' configurations ignore quorum. If only one does, that setting may have been forced.
     fn all_ignore_quorum(&self, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
         let ignores =
             |xml: &str| crate::Cib::parse(xml).is_ok_and(|cib| quorum::is_ignored(&cib, self.wall_s()));

@@ -1,4 +1,4 @@
-//! Logs what has ended the wait for a silent peer: the timeout, the power check, or its next boot.
+//! Logs how the loss of a peer was detected: by the timeout, by the power check, or by its next boot.
 
 use super::view::View;
 use super::{Context, Membership};
@@ -21,7 +21,7 @@ impl Membership {
         cx.event(text, EventData::PeerSuspected { node, silent_ms, ended_by: Some(ended_by) });
     }
 
-    /// Members of the previous view that are in the new one from a later boot, and did not announce a shutdown.
+    /// Logs the members of the previous view that have rebooted without announcing a shutdown.
     pub(super) fn log_reboots(&self, cx: &mut Context, previous: Option<&View>) {
         for (id, incarnation) in previous.iter().flat_map(|view| &view.members) {
             let has_left = self.peers.excluded.get(id).is_some_and(|(_, left)| left >= incarnation);

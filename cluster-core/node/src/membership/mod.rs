@@ -1,8 +1,8 @@
 //! Agreement on views: propose, flush, install.
 //!
-//! The target membership is what [`clique`] makes of the connectivity matrix. When it differs from the view, or a
-//! member asks for a new view, one node proposes it. Each member that promises leaves its old view and flushes its
-//! state to the proposer, which installs the view with one configuration, one status and one DC.
+//! [`clique`] derives the target membership from the connectivity matrix. When it differs from the view, or a member
+//! asks for a new view, one node proposes it. Each member that promises leaves its old view and flushes its state to
+//! the proposer, which installs the view with one configuration, one status and one DC.
 
 mod agreement;
 pub(crate) mod catch_up;
@@ -50,10 +50,10 @@ use corosync_conf::ConfState;
 use std::collections::{BTreeMap, BTreeSet};
 use view::{View, ViewId};
 
-/// Joins are collected for so long, so that nodes that boot together come in together.
+/// Joins are collected for this long, so that nodes that boot together join in one view.
 const SETTLE_MS: u64 = 60;
 
-/// Entries that may arrive before their view is installed here.
+/// The maximum number of entries that may arrive before their view is installed here.
 const EARLY_MAX: usize = 10_000;
 
 type Members = BTreeMap<NodeId, Incarnation>;
@@ -63,7 +63,7 @@ pub(crate) struct Membership {
     phase: Phase,
     /// The view installed last. It is in force only in [`Phase::Installed`].
     view: Option<View>,
-    tenure: Tenure,
+    view_state: ViewState,
     /// The highest view that this node has promised.
     promised: ViewId,
     promises: promises::Promises,
@@ -100,7 +100,7 @@ enum Phase {
         proposer: NodeId,
         deadline: u64,
         /// The status that this node sent; the view's status arrives as a difference to it.
-        shown: Box<Status>,
+        flushed: Box<Status>,
         early: Early,
     },
     Installed {
@@ -117,9 +117,9 @@ pub(crate) struct Early {
     pub submissions: Vec<(NodeId, Submission)>,
 }
 
-/// What has happened since the last view was installed.
+/// The state that is reset when a view is installed.
 #[derive(Default)]
-struct Tenure {
+struct ViewState {
     installed_at: u64,
     /// A new view is needed even if the members stay the same.
     broken: bool,
@@ -133,10 +133,10 @@ struct Tenure {
 struct Peers {
     /// Incarnations that are left out of the target, and until when.
     excluded: BTreeMap<NodeId, (u64, Incarnation)>,
-    /// Those excluded for not answering proposals. A view that contains them ends the exclusion.
+    /// The peers that were excluded for not answering proposals. A view that contains them ends the exclusion.
     unresponsive: BTreeSet<NodeId>,
     suspected: BTreeSet<NodeId>,
-    /// When each was last sent [`Message::YouWereFenced`].
+    /// When each peer was last sent `Message::YouWereFenced`.
     notified_fenced: BTreeMap<NodeId, u64>,
     /// Incarnations with no protocol version in common with this node.
     incompatible: BTreeMap<NodeId, Incarnation>,
@@ -166,12 +166,12 @@ struct Target {
 struct Demand {
     needed_since: Option<u64>,
     attempts: u32,
-    /// Those that a member did not answer.
+    /// The number of attempts that a member did not answer.
     timeouts: u32,
-    /// It is this node's turn, but joining nodes are catching up.
+    /// This node is due to propose, but joining nodes are still catching up.
     awaits_joiners: bool,
     /// The last proposal's number was too low. This node proposes again, because the others wait for it.
-    insists: bool,
+    must_repropose: bool,
 }
 
 pub(crate) struct Reads<'a> {
@@ -240,14 +240,14 @@ impl Membership {
             .is_some_and(|((until, left), incarnation)| cx.now.mono_ms < *until && left >= incarnation)
     }
 
-    /// Quorate as far as this node can tell now.
+    /// Whether the installed view is quorate, and its connected members still are.
     pub fn quorate(&self) -> bool {
-        !self.tenure.quorum_lost && self.view().is_some_and(|v| v.quorum.quorate)
+        !self.view_state.quorum_lost && self.view().is_some_and(|v| v.quorum.quorate)
     }
 
     /// During a view change, the node still counts as a member of its last view.
     fn left_view(&self) -> (u64, NodeId) {
-        let last = self.view.as_ref().filter(|_| self.view().is_none() && !self.tenure.stalled);
+        let last = self.view.as_ref().filter(|_| self.view().is_none() && !self.view_state.stalled);
         last.map_or((0, 0), |view| (view.id.counter, view.id.proposer))
     }
 
@@ -257,7 +257,7 @@ impl Membership {
             incarnation: cx.config.incarnation,
             view: view.map_or((0, 0), |v| (v.id.counter, v.id.proposer)),
             left: self.left_view(),
-            broken: self.tenure.broken,
+            broken: self.view_state.broken,
             dc: view.map_or(0, |v| v.dc),
             quorate: self.quorate(),
             corosync: cx.config.corosync.version,
@@ -271,11 +271,12 @@ impl Membership {
         }
     }
 
-    /// What the heartbeat advertises. `is_idle`: no resource is active here, and no operation runs.
+    /// The beacon for this node's heartbeats. `is_idle` returns whether no resource is active here and no operation
+    /// runs.
     pub fn beacon(&self, cx: &Reads, is_idle: impl FnOnce() -> bool) -> Beacon {
         Beacon {
             empty: self.view().is_none() && is_idle(),
-            later_lives: self.later_lives(cx),
+            later_lives: self.later_incarnations(cx),
             ..self.own_beacon(cx)
         }
     }
@@ -298,7 +299,7 @@ impl Membership {
 
     /// Asks for a new view, even one of the same members.
     pub fn break_view(&mut self) {
-        self.tenure.broken |= self.view().is_some();
+        self.view_state.broken |= self.view().is_some();
     }
 
     /// A DC that cannot persist hands over if another member can.
@@ -390,7 +391,7 @@ impl Membership {
                 has_me(&view.members) && view.members.contains_key(&view.dc),
                 "a view contains this node and its DC",
             )?;
-            ensure(view.quorum.quorate || !self.tenure.quorum_lost, "only a quorate view loses quorum")?;
+            ensure(view.quorum.quorate || !self.view_state.quorum_lost, "only a quorate view loses quorum")?;
         }
         match &self.phase {
             Phase::Out => Ok(()),
@@ -403,7 +404,7 @@ impl Membership {
                 ensure(*view == self.promised, "only the latest promise is awaited")
             }
             Phase::Installed { .. } => {
-                ensure(self.view.is_some() && !self.tenure.stalled, "a stall ends the view")
+                ensure(self.view.is_some() && !self.view_state.stalled, "a stall ends the view")
             }
         }
     }

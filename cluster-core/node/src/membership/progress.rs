@@ -1,7 +1,7 @@
 //! The timeouts of a view change, which run only while it makes no progress.
 //!
-//! Only the proposer sees all transfers. It tells the other nodes that the view is still pending, so that they do not
-//! interrupt it with proposals of their own.
+//! Only the proposer sees all transfers. It announces to the other nodes that the view is still pending, so that they
+//! do not interrupt it with proposals of their own.
 
 use super::catch_up::VERSION;
 use super::{Context, Members, Membership, Phase, Reads};
@@ -17,7 +17,7 @@ const ATTEMPTS_MAX: u32 = 3;
 pub(super) struct Pending {
     /// When this node next sends [`Message::ViewPending`].
     pub announce_at: Option<u64>,
-    /// The node that sent it last, and until when that counts.
+    /// The node that last sent that message, and until when it is valid.
     announced: Option<(NodeId, u64)>,
 }
 
@@ -67,7 +67,7 @@ impl Membership {
 
     /// Until when a member's heartbeats need not show the installed view.
     pub(super) fn install_deadline(&self, cx: &Reads) -> u64 {
-        let least = self.tenure.installed_at + cx.token_ms() / 2;
+        let least = self.view_state.installed_at + cx.token_ms() / 2;
         least.max(self.install_advances_until(cx)).max(self.pending_until(cx))
     }
 
@@ -99,12 +99,12 @@ impl Membership {
         }
     }
 
-    /// These members have not answered this node's proposal.
+    /// Handles the members that have not answered this node's proposal.
     pub(super) fn handle_silent(&mut self, cx: &mut Context, silent: &[NodeId]) {
         self.demand.attempts += 1;
         self.demand.timeouts += 1;
         for &id in silent {
-            // It has to catch up again, and the next proposal does not wait for that.
+            // The node has to catch up again, and the next proposal does not wait for that.
             if self.catch_up.forget(cx.me(), id) {
                 self.fail_join(
                     cx,

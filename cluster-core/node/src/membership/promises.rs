@@ -1,7 +1,7 @@
 //! The members of the views that this process has promised last.
 //!
 //! A quorate view without a node needs the promise of a member of each quorum. So members that have promised no such
-//! view can still renew that node's watchdog lease while a view change takes its time.
+//! view can still renew that node's watchdog lease during a long view change.
 
 use super::view::ViewId;
 use super::{Cluster, Members};
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_promise_without_a_node_ends_it_for_all_earlier_views() {
+    fn a_promise_without_a_node_excludes_it_for_all_earlier_views() {
         let view = |counter| ViewId { counter, proposer: 1 };
         let mut promises = Promises::default();
         for (counter, members) in [(1, &[1, 2, 3][..]), (2, &[1, 2]), (4, &[1, 2, 3])] {

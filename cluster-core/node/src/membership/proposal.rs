@@ -1,4 +1,4 @@
-//! A view is proposed, and each member promises it or refuses.
+//! Proposes a view, and promises or refuses the proposals of other nodes.
 
 use super::view::ViewId;
 use super::{Context, Demand, Early, Members, Membership, Phase, Reads};
@@ -50,9 +50,9 @@ impl Membership {
         {
             return;
         }
-        let heard = self.connected_peers(cx);
+        let connected = self.connected_peers(cx);
         let unreachable: Vec<NodeId> =
-            members.keys().copied().filter(|id| *id != cx.me() && !heard.contains(id)).collect();
+            members.keys().copied().filter(|id| *id != cx.me() && !connected.contains(id)).collect();
         let is_old = view <= self.promised && !planted!(cx.config, AcceptsOldView);
         let same_corosync_conf = corosync == cx.config.corosync.version && !self.contradicts(cx, from);
         if is_old || !unreachable.is_empty() || !same_corosync_conf {
@@ -65,7 +65,7 @@ impl Membership {
         self.promises.add(view, &members);
         self.catch_up.proposed.clone_from(&members);
         let mut state = Box::new(self.flush_state(cx, view, Some(&config)));
-        let shown = Box::new(state.shown(cx.me()));
+        let flushed = Box::new(state.flushed_status(cx.me()));
         state.shorten(&known, cx.me());
         if let Some(next) = quorum::promise(&cx.config, &self.quorum, view, &members.into_keys().collect()) {
             self.quorum = next;
@@ -73,7 +73,7 @@ impl Membership {
         }
         self.send_encoded(cx, from, from, Message::Flush { view, state });
         let deadline = cx.now.mono_ms + cx.token_ms();
-        self.phase = Phase::Flushed { view, proposer: from, deadline, shown, early: Early::default() };
+        self.phase = Phase::Flushed { view, proposer: from, deadline, flushed, early: Early::default() };
     }
 
     pub fn handle_refuse(
@@ -91,16 +91,16 @@ impl Membership {
         self.phase = Phase::Out;
         // Continue above the highest promise. The delay differs by node, to avoid another collision.
         self.promised.counter = self.promised.counter.max(promised.counter);
-        self.demand.insists = promised > view;
+        self.demand.must_repropose = promised > view;
         self.demand.attempts += 1;
         let wait = if unreachable.is_empty() { 10 } else { cx.token_ms() / 10 };
-        let spread = u64::from(cx.me() % 16) * 7;
+        let stagger = u64::from(cx.me() % 16) * 7;
         let tries = u64::from(self.demand.attempts.min(8));
         // A gap this large comes from numbers reserved on disk, not from a competing proposal.
         let is_only_low = tries == 1 && unreachable.is_empty() && promised.counter > view.counter + 1;
-        self.target.next_try = cx.now.mono_ms + if is_only_low { 0 } else { wait + spread + tries * 5 };
+        self.target.next_try = cx.now.mono_ms + if is_only_low { 0 } else { wait + stagger + tries * 5 };
         if self.demand.attempts > 20 {
-            // It keeps refusing although the matrix says otherwise: leave it out for a while.
+            // The peer keeps refusing although the matrix shows it as connected, so it is excluded for a while.
             let incarnation = self.incarnation_of(cx, from);
             self.peers.excluded.insert(from, (cx.now.mono_ms + cx.token_ms(), incarnation));
             self.peers.unresponsive.insert(from);
@@ -181,7 +181,7 @@ impl Membership {
         if now < hold || now < self.target.settle_until || now < self.target.next_try {
             return;
         }
-        if self.demand.insists || now >= self.turn_at(cx, since) {
+        if self.demand.must_repropose || now >= self.propose_at(cx, since) {
             match self.admit_joiners(cx, target) {
                 Some(members) => self.propose(cx, members),
                 None => self.demand.awaits_joiners = true,
@@ -189,8 +189,8 @@ impl Membership {
         }
     }
 
-    /// When this node proposes a view that has been needed `since` then.
-    fn turn_at(&self, cx: &Reads, since: u64) -> u64 {
+    /// When this node proposes a view that has been needed from the time `since`.
+    fn propose_at(&self, cx: &Reads, since: u64) -> u64 {
         let target = &self.target.members;
         if self.catch_up.is_led_by(cx.me()) || self.preferred_proposer(cx, target) == cx.me() {
             return 0;
@@ -204,10 +204,10 @@ impl Membership {
             _ => None,
         };
         let needed = self.demand.needed_since.filter(|_| !self.demand.awaits_joiners).map(|since| {
-            let turn = self.turn_at(cx, since);
-            turn.max(self.target.settle_until).max(self.target.hold_until).max(self.target.next_try)
+            let earliest = self.propose_at(cx, since);
+            earliest.max(self.target.settle_until).max(self.target.hold_until).max(self.target.next_try)
         });
-        // A view that a member did not reach is noticed after the grace.
+        // Wake up when the members' time to install the view ends, to notice one that has missed it.
         let grace = matches!(self.phase, Phase::Installed { .. }).then(|| self.install_deadline(cx));
         let grace = grace.filter(|at| *at > cx.now.mono_ms);
         let excluded = self.peers.excluded.values().map(|e| e.0).filter(|at| *at > cx.now.mono_ms).min();

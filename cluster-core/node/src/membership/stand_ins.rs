@@ -1,7 +1,7 @@
-//! The heartbeats of a detached node, which a small process sends while the core is away.
+//! The heartbeats of a detached node, which a small stand-in process sends while the core is not running.
 //!
-//! They name a protocol version that no node speaks, so the sender is in no view and counts for no quorum.
-//! Every member notes when they end, because it may become the DC.
+//! They advertise a protocol version that no node supports, so the sender is in no view and counts for no quorum. Every
+//! member notes when they end, because it may become the DC.
 
 use super::{Cluster, Context};
 use crate::format::Versions;
@@ -9,9 +9,10 @@ use crate::heartbeat::{Beacon, Connectivity, Heartbeat};
 use crate::{Config, Incarnation, NodeId, Start, kept};
 use std::collections::BTreeMap;
 
-/// The least silence that counts. It covers the change from the stand-in to the new core, and a new view's first heartbeats.
+/// The shortest silence after which a stand-in is lost. It covers the handover from the stand-in to the new core, and a
+/// new view's first heartbeats.
 const GRACE_MS: u64 = 2000;
-/// The stand-ins that this node has heard, for its next process.
+/// The key under which the known stand-ins are saved for the next process.
 const KEY: &str = "stand-ins";
 const SPEAKS_NONE: Versions = Versions(u16::MAX, u16::MAX);
 
@@ -38,16 +39,17 @@ pub(super) struct StandIns(BTreeMap<NodeId, StandIn>);
 
 struct StandIn {
     incarnation: Incarnation,
-    /// Since when it has been silent for as long as makes a member lost, or is known to be off.
+    /// Since when the stand-in has been missing from the matrix, because it is silent or known to be off.
     lost_since: Option<u64>,
 }
 
 impl StandIns {
-    /// One that has died while this node was detached too will never be heard. It counts as lost from `silent_by`.
+    /// Restores the known stand-ins. One that died while this node was detached too will never send again, so each
+    /// counts as lost from `silent_by` unless its heartbeats arrive.
     pub fn restore(&mut self, start: &Start, silent_by: u64) {
-        let heard: Option<BTreeMap<NodeId, Incarnation>> =
+        let saved: Option<BTreeMap<NodeId, Incarnation>> =
             start.remembered.get(KEY).and_then(|bytes| kept::read(bytes));
-        for (id, incarnation) in heard.unwrap_or_default() {
+        for (id, incarnation) in saved.unwrap_or_default() {
             self.0.insert(id, StandIn { incarnation, lost_since: Some(silent_by) });
         }
     }
@@ -76,8 +78,8 @@ impl StandIns {
 }
 
 impl Cluster<'_> {
-    /// When a node that detached in this incarnation counts as lost, if it has sent heartbeats and no longer does.
-    /// Without quorum, it may be this node that is cut off.
+    /// When a node that detached in this incarnation counts as lost, if its stand-in has fallen silent. `None` without
+    /// quorum, because this node may be the one that is cut off.
     ///
     /// A stand-in does not follow a new corosync.conf, but one that changes its last working link is refused.
     pub fn stand_in_lost_at(&self, id: NodeId, incarnation: Incarnation) -> Option<u64> {
@@ -89,7 +91,7 @@ impl Cluster<'_> {
         Some((since + GRACE_MS.saturating_sub(self.lost_after_ms())).max(self.installed_at() + GRACE_MS))
     }
 
-    /// Whether the node was last heard as a stand-in. Its next core has no quorum until it has met this node.
+    /// Whether the node's last heartbeats came from a stand-in. Its next core has no quorum until it has met this node.
     pub fn cannot_fence(&self, id: NodeId) -> bool {
         self.membership.peers.stand_ins.0.contains_key(&id)
             && self.config.corosync.quorum.waits_for_all()

@@ -1,4 +1,4 @@
-//! The members that the next view should have, which node proposes it, and when.
+//! Decides which members the next view should have, which node proposes it, and when.
 
 use super::{Members, Membership, Reads, SETTLE_MS, clique};
 use crate::context::Env;
@@ -102,8 +102,8 @@ impl Membership {
         let drops_peer = self.connected_peers(cx).into_iter().any(|id| {
             !target.contains_key(&id) && clique::linked(&hears, me, id) && !self.is_declared_fenced(cx, id)
         });
-        let beat = interval_ms(cx.token_ms());
-        if drops_peer { self.peers.matrix_changed + beat + beat / 2 } else { 0 }
+        let interval = interval_ms(cx.token_ms());
+        if drops_peer { self.peers.matrix_changed + interval + interval / 2 } else { 0 }
     }
 
     /// A starting node may miss a member of a quorate view that has only paused. If it runs nothing, it waits as long
@@ -118,7 +118,8 @@ impl Membership {
         if waits { self.begun_at + self.lost_after_ms(cx) } else { 0 }
     }
 
-    /// The heartbeats of a member may be older than the view that it has just agreed on.
+    /// Delays dropping a connected member, because its heartbeats may be older than the view that it has just agreed
+    /// on.
     pub(super) fn await_members(&self, cx: &Reads, target: &Members) -> u64 {
         let is_dropped = |id: NodeId| {
             !target.contains_key(&id)
@@ -126,9 +127,9 @@ impl Membership {
                 && !self.has_left(cx, id)
                 && !self.is_declared_fenced(cx, id)
         };
-        let beat = interval_ms(cx.token_ms());
+        let interval = interval_ms(cx.token_ms());
         if self.connected_peers(cx).into_iter().any(is_dropped) {
-            self.tenure.installed_at + 2 * beat
+            self.view_state.installed_at + 2 * interval
         } else {
             0
         }
@@ -137,13 +138,13 @@ impl Membership {
     /// Gives members with another corosync.conf time to adopt the same one.
     pub(super) fn await_corosync_conf(&self, cx: &Reads, target: &Members, since: u64) -> u64 {
         let held = cx.config.corosync.version;
-        let one = target.keys().all(|id| self.corosync_conf_of(cx, *id) == held);
-        if one { 0 } else { since + cx.token_ms() / 2 }
+        let all_agree = target.keys().all(|id| self.corosync_conf_of(cx, *id) == held);
+        if all_agree { 0 } else { since + cx.token_ms() / 2 }
     }
 
     pub(super) fn needs_view(&self, cx: &Reads, target: &Members) -> bool {
         let Some(view) = self.view() else { return true };
-        if self.tenure.broken || view.members != *target {
+        if self.view_state.broken || view.members != *target {
             return true;
         }
         let mine = (view.id.counter, view.id.proposer);
@@ -156,7 +157,8 @@ impl Membership {
         })
     }
 
-    /// A quorate DC first, then any DC, then a node that has had quorum and so has the status, then the lowest number.
+    /// The node that should propose: a quorate DC first, then any DC, then a node that has had quorum and so has the
+    /// status, then the lowest id.
     pub(super) fn preferred_proposer(&self, cx: &Reads, target: &Members) -> NodeId {
         let own = self.own_beacon(cx);
         let catches_up = self.version_of(cx, target) >= super::catch_up::VERSION;

@@ -1,3 +1,5 @@
+//! Tests of the membership part alone, and a constructor for the fixture.
+
 use super::*;
 use crate::fixture::{Fixture, effects};
 use crate::wire::Proposal;

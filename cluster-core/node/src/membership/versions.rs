@@ -10,7 +10,7 @@ use crate::format::VERSION_0;
 use rhapsody_protocol::EventData;
 
 impl Membership {
-    /// The newest version that all of them understand.
+    /// The newest protocol version that all these members support.
     pub(super) fn version_of(&self, cx: &Reads, members: &Members) -> u16 {
         let own = cx.config.speaks;
         // A member without a current heartbeat is assumed to have the oldest version.
@@ -78,7 +78,7 @@ impl Membership {
         let blocks = |speaks| {
             speaks == VERSION_0 && self.net.rows.values().all(|row| row.beacon.view == Default::default())
         };
-        // They have started together with this node, and are about to form a quorate view.
+        // These peers have started together with this node, and are about to form a quorate view.
         let starting = incompatible_peers.iter().filter(|id| self.net.rows[id].beacon.view == (0, 0));
         let are_majority = 2 * starting.count() > cx.config.corosync.nodes.len();
         are_majority || beacons.any(|b| b.quorate || newer(b.speaks.1) || blocks(b.speaks))

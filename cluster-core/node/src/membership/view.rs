@@ -32,12 +32,12 @@ pub struct View {
     pub members: BTreeMap<NodeId, Incarnation>,
     pub dc: NodeId,
     pub quorum: Verdict,
-    /// Version of the corosync.conf that it counts by.
+    /// The version of the corosync.conf by which the view's quorum is computed.
     #[serde(rename = "layout")]
     pub corosync: u64,
-    /// The newest [version](crate::format) that all members understand: what is newer waits.
+    /// The newest [protocol version](crate::format) that all members support. Newer messages are not sent in this view.
     pub version: u16,
-    /// Their disks do not take configuration changes.
+    /// The members whose disks cannot store configuration changes.
     pub cannot_persist: BTreeSet<NodeId>,
     /// `None` unless all members count a quorum device.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -57,7 +57,7 @@ pub struct Arbitration {
 }
 
 impl View {
-    /// Its members are a quorum only together with the witness.
+    /// Whether the members have quorum only with the witness's vote.
     pub fn needs_vote(&self) -> bool {
         self.witness.is_some_and(|arbitration| arbitration.need == Need::Decisive)
     }

@@ -2,7 +2,7 @@
 
 use super::conf_at_start::EDITED_CONF;
 use super::view::{View, ViewId};
-use super::{Context, Demand, Early, Effect, Membership, Phase, Tenure, agreement};
+use super::{Context, Demand, Early, Effect, Membership, Phase, ViewState, agreement};
 use crate::coverage::cover;
 use crate::replica::config::PersistentState;
 use crate::replica::status::NodeState;
@@ -11,7 +11,7 @@ use crate::{Incarnation, NodeId, quorum};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeSet;
 
-/// What the other parts need to know about a new view, beyond the view itself.
+/// The facts about a new view that the other parts need, beyond the view itself.
 #[derive(Default)]
 pub(crate) struct ViewInstalled {
     pub previous: Option<View>,
@@ -32,7 +32,7 @@ impl Membership {
                 Phase::Flushed { early, .. } => early,
                 _ => Early::default(),
             };
-        self.tenure = Tenure { installed_at: now, ..Tenure::default() };
+        self.view_state = ViewState { installed_at: now, ..ViewState::default() };
         (self.demand, self.pending) = (Demand::default(), Default::default());
         self.catch_up.on_view(&members);
         for id in &members {
@@ -54,10 +54,10 @@ impl Membership {
         }
         self.enter_witnessed_view(cx, install);
         let known = &cx.status().nodes;
-        let is_news = |(id, state): (&NodeId, &NodeState)| {
+        let has_later_incarnation = |(id, state): (&NodeId, &NodeState)| {
             !state.member && known.get(id).is_some_and(|known| known.incarnation < state.incarnation)
         };
-        if install.status.nodes.iter().any(is_news) {
+        if install.status.nodes.iter().any(has_later_incarnation) {
             cover!(ReportedIncarnationAwaited);
             self.joiner_reported_at = now;
         }
@@ -67,12 +67,12 @@ impl Membership {
         (ViewInstalled { previous, follows: install.since, stored, at_rest }, early)
     }
 
-    /// The agreed view cannot be entered.
+    /// Abandons an agreed view that cannot be entered.
     pub fn abandon_view(&mut self) {
         self.phase = Phase::Out;
     }
 
-    /// What is written with the configuration of this view.
+    /// The state that is written with the configuration of this view.
     pub fn persistent_state_for(&mut self, cx: &mut Context, install: &Install) -> PersistentState {
         if install.view.quorum.quorate {
             cx.emit(Effect::Flag(EDITED_CONF, false));
@@ -86,18 +86,18 @@ impl Membership {
         let names = |view: &View| view.members.keys().map(|id| cx.name(*id)).collect::<Vec<String>>();
         let (members, before) = (names(view), was.map(names).unwrap_or_default());
         let dc = cx.name(view.dc);
-        // These restarted without a view in between.
+        // Finds the members that have restarted without a view in between.
         let has_restarted = |(id, incarnation): &(&NodeId, &Incarnation)| {
             was.and_then(|was| was.members.get(*id)).is_some_and(|before| before != *incarnation)
         };
-        let anew: Vec<String> =
+        let restarted: Vec<String> =
             view.members.iter().filter(has_restarted).map(|(id, _)| cx.name(*id)).collect();
         let text = format!("view {}: {}", view.id, members.join(", "));
         let data = EventData::ViewInstalled {
             view: Some(view.id.to_string()),
             members,
             before: Some(before),
-            anew: Some(anew),
+            anew: Some(restarted),
             dc: Some(dc.clone()),
             version: Some(view.version),
         };

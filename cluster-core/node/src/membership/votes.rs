@@ -1,4 +1,4 @@
-//! Changes to what the quorum calculation remembers, which survives a restart of the node process.
+//! Updates the quorum [`Memory`], which survives a restart of the node process.
 
 use super::view::ViewId;
 use super::{Context, Effect, Membership, Reads};
@@ -9,7 +9,7 @@ use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// Remembered under `boot`.
+/// The state that is saved in the executor under the key `boot`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Boot {
@@ -26,7 +26,8 @@ impl Membership {
         self.peers.stand_ins.restore(start, cx.now.mono_ms + 3 * cx.token_ms());
         if let Some(boot) = start.remembered.get("boot").and_then(|value| kept::read::<Boot>(value)) {
             self.quorum = boot.quorum;
-            // If its configuration is gone, this node alone would put an empty one in force.
+            // A node that has lost its configuration must wait for the others again, or it would put an empty one in
+            // force.
             self.quorum.waited &= cx.replica.committed().stamp.version() != (0, 0);
             self.promised = promised.max(boot.promised);
         }
@@ -73,21 +74,21 @@ impl Membership {
     /// S2: quorum is lost as soon as the connected members lack it, without any agreement.
     pub(super) fn check_quorum(&mut self, cx: &mut Context) {
         let Some(view) = &self.view else { return };
-        if self.tenure.quorum_lost || !view.quorum.quorate {
+        if self.view_state.quorum_lost || !view.quorum.quorate {
             return;
         }
-        let heard = self.connected_peers(cx);
+        let connected = self.connected_peers(cx);
         // A view that this node has not promised does not contain it.
         let promised = (self.promised.counter, self.promised.proposer);
         let has_moved_on = |id: &NodeId| self.net.rows.get(id).is_some_and(|row| row.beacon.view > promised);
         // After a new corosync.conf, the next view will count all connected nodes.
         let mut here = match view.corosync == cx.config.corosync.version {
-            true => view.ids().intersection(&heard).copied().filter(|id| !has_moved_on(id)).collect(),
-            false => heard,
+            true => view.ids().intersection(&connected).copied().filter(|id| !has_moved_on(id)).collect(),
+            false => connected,
         };
         here.insert(cx.me());
         if !self.have_quorum(cx, &here) {
-            self.tenure.quorum_lost = true;
+            self.view_state.quorum_lost = true;
             if self.await_vote(cx, &here) {
                 return;
             }

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The first protocol version that counts a quorum device.
 const VERSION: u16 = 2;
-/// corosync-qdevice's heartbeat where corosync.conf has no `timeout`, and ours.
+/// The default heartbeat intervals of corosync-qdevice and of this program, where corosync.conf has no `timeout`.
 const DEFAULT_HEARTBEAT_MS: (u64, u64) = (8000, 1000);
 
 #[derive(Default)]
@@ -52,7 +52,7 @@ impl Witness {
         self.client.configure(corosync.quorum.device.as_ref(), identity);
     }
 
-    /// The vote would continue a quorum, so no partition has healed.
+    /// Whether the awaited vote would continue an earlier quorum, which means that no partition has healed.
     pub fn bridges_quorum(&self) -> bool {
         self.hold_until.is_some() && self.was_quorate
     }
@@ -85,7 +85,8 @@ impl Membership {
 
     pub fn tick_witness(&mut self, cx: &mut Context) {
         if cx.declared_fenced {
-            // It joins no view any more, and its last one would keep the witness from deciding for the others.
+            // A fenced node joins no more views, and its last report would keep the witness from deciding for the
+            // others.
             self.witness.client.configure(None, Identity::default());
         }
         self.report_to_witness(cx);
@@ -98,8 +99,8 @@ impl Membership {
                 self.check_quorum(cx);
                 self.break_view();
             }
-            // A vote that returns does not bring back the quorum of this view.
-            Some(true) if self.tenure.quorum_lost => self.break_view(),
+            // A regained vote does not restore the quorum of this view, so a new one is needed.
+            Some(true) if self.view_state.quorum_lost => self.break_view(),
             Some(false) if grant != self.witness.offered => self.break_view(),
             _ => {}
         }
@@ -188,8 +189,8 @@ impl Membership {
             && cx.options().flag("startup-fencing")
     }
 
-    /// Whether the resources can be held while the witness is silent, because no other node can start them before it has
-    /// switched this one off.
+    /// Whether the resources can be held while the witness is silent, because no other node can start them before it
+    /// has switched this one off.
     fn may_outwait_silence(&self, cx: &Reads) -> bool {
         let cib = cx.cib();
         let is_safe = |(_, e): (&str, Element)| {
@@ -206,14 +207,16 @@ impl Membership {
         self.is_unopposed(cx) || is_switched_off_first()
     }
 
-    /// How much longer the wait for a peer would last without the power check. The vote would not be needed before then.
+    /// How much longer the wait for a peer would last without the power check. The vote would not be needed before
+    /// then.
     fn wait_saved_ms(&self, cx: &Reads) -> u64 {
         let last_heard = self.net.powered_off.keys().filter_map(|id| self.net.last_heard.get(id));
         last_heard.map(|at| (at + self.lost_after_ms(cx)).saturating_sub(cx.now.mono_ms)).max().unwrap_or(0)
     }
 
-    /// Where that is safe, members outlast as much silence as corosync-qdevice: two of its heartbeats. With a watchdog, the wait
-    /// ends before another node can have counted them as fenced.
+    /// How long the resources are held while the vote is awaited. Where it is safe, members outlast as much silence as
+    /// corosync-qdevice: two of its heartbeats. With a watchdog, the wait ends before another node can have counted
+    /// them as fenced.
     fn hold_ms(&self, cx: &Reads) -> u64 {
         let usual_ms = cx.vote_wait_ms();
         if usual_ms > 0 && self.wait_saved_ms(cx) > 0 && !self.may_outwait_silence(cx) {
@@ -246,7 +249,7 @@ impl Membership {
         self.witness.offered = self.witness.client.grant();
         let hold_ms = match (&self.view, self.witness.hold_until) {
             (_, Some(until)) => until.saturating_sub(cx.now.mono_ms),
-            (Some(view), None) if !view.quorum.quorate || self.tenure.quorum_lost => 0,
+            (Some(view), None) if !view.quorum.quorate || self.view_state.quorum_lost => 0,
             // Without any view yet, this may be a restarted process whose resources are running.
             _ => self.hold_ms(cx),
         };
@@ -328,7 +331,7 @@ pub(super) fn is_unordered(flushes: &BTreeMap<NodeId, FlushState>) -> bool {
 }
 
 impl CorosyncConf {
-    /// Without its text, and without a quorum device that the view ignores.
+    /// The file as the view uses it: without its text, and without a quorum device that the view ignores.
     pub(super) fn as_counted_in(&self, view: &View) -> CorosyncConf {
         let mut counted = CorosyncConf { text: String::new(), ..self.clone() };
         counted.quorum.device.take_if(|_| view.witness.is_none());
@@ -342,10 +345,12 @@ impl Reads<'_> {
         device.filter(|_| !self.ignores_quorum()).map_or(0, |device| device.vote_wait_ms)
     }
 
-    /// Absent nodes that may have had the vote since they were reported as down. They would have fenced a member that
-    /// saw them all go down, and of two nodes neither has a report from a third.
+    /// The absent nodes that may have had the vote since they were reported as down. Such nodes would have fenced a
+    /// member that saw them all go down, so that member's presence rules them out. In a two-node cluster, every report
+    /// is first-hand.
     ///
-    /// But a watchdog spares a member that runs nothing, so that one can have been fenced and still remember.
+    /// A watchdog does not reset a member that runs nothing, so such a member may have been fenced and still have its
+    /// memory.
     pub(super) fn possible_holders(&self, flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
         let all = self.config.corosync.nodes.iter().map(|peer| peer.id);
         let absent: BTreeSet<NodeId> = all.filter(|id| !flushes.contains_key(id)).collect();
@@ -360,7 +365,7 @@ impl Reads<'_> {
 }
 
 impl<'a> Cluster<'a> {
-    /// This node has no quorum, but holds its resources because the witness may yet give it.
+    /// Whether this node has no quorum, but holds its resources because the witness may still give its vote.
     pub fn awaits_vote(&self) -> bool {
         self.membership.witness.hold_until.is_some()
     }
@@ -376,7 +381,7 @@ impl<'a> Cluster<'a> {
         &self.membership.witness.client
     }
 
-    /// The witness lets only one side of a split act.
+    /// Whether a witness ensures that only one side of a split acts.
     pub fn witness_decides(&self) -> bool {
         self.last_view().is_some_and(|view| view.witness.is_some()) && !self.ignores_quorum()
     }
@@ -395,13 +400,13 @@ impl<'a> Cluster<'a> {
 
     /// Why the quorum device cannot change as in this file now.
     pub fn device_change_refusal(&self, next: &CorosyncConf) -> Option<&'static str> {
-        let (view, held) = (self.view()?, &self.config.corosync.quorum);
+        let (view, current) = (self.view()?, &self.config.corosync.quorum);
         if next.quorum.device.is_some() && view.version < VERSION {
             return Some(
                 "a member runs a version that cannot count a quorum device; upgrade all nodes first",
             );
         }
-        if held.has_same_witness(&next.quorum) {
+        if current.has_same_witness(&next.quorum) {
             return None;
         }
         if view.needs_vote() {

@@ -1,4 +1,4 @@
-//! Where the effects of each part go. They are carried out in order, each with all its consequences before the next.
+//! Routes the effects of each part. They are carried out in order, each with all its consequences before the next.
 
 use super::{Lifecycle, Node};
 use crate::context::Emitted;
@@ -25,8 +25,8 @@ impl Node {
     }
 
     fn carry_out_each<E>(&mut self, emitted: Vec<Emitted<E>>, route: fn(&mut Node, E)) {
-        for one in emitted {
-            match one {
+        for item in emitted {
+            match item {
                 Emitted::Output(output) => self.output(output),
                 Emitted::Send(to, message) => self.send(to, &message),
                 Emitted::Submit(entry) => self.submit(entry),

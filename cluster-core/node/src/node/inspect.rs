@@ -11,18 +11,18 @@ use crate::replica::snapshot::CibSnapshot;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// What a node believes, for checkers outside of it.
+/// A node's own idea of the cluster's state, for external checkers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Belief {
-    /// The view in force: number, proposer, members, DC. `None`: none is.
+    /// The view in force, if there is one.
     pub view: Option<View>,
     pub quorate: bool,
-    /// (admin_epoch, epoch) and digest of the configuration that counts.
+    /// The version (`admin_epoch`, `epoch`) and the digest of the committed configuration.
     pub config: (u64, u64),
     pub digest: String,
-    /// It is the DC and has nothing left to do.
+    /// The node is the DC and has nothing left to do.
     pub idle: bool,
-    /// Version of the corosync.conf that it counts by.
+    /// The version of its corosync.conf.
     pub corosync: u64,
 }
 
@@ -48,7 +48,7 @@ impl Node {
         self.membership.quorate()
     }
 
-    /// It has no quorum, but holds its resources because the witness may yet give it.
+    /// Whether the node has no quorum, but holds its resources because the witness may still give its vote.
     pub fn awaits_vote(&self) -> bool {
         self.cluster().awaits_vote()
     }
@@ -67,7 +67,7 @@ impl Node {
         self.picture().write()
     }
 
-    /// Whether the history of any node tells of this resource.
+    /// Whether any node has a history of this resource.
     pub fn has_history_of(&self, resource: &str) -> bool {
         self.replica.status().nodes.values().any(|state| state.resources.contains_key(resource))
     }
@@ -94,7 +94,7 @@ impl Node {
         &self.env.config.corosync
     }
 
-    /// The configuration that counts here.
+    /// The committed configuration.
     pub fn configuration(&self) -> &crate::Cib {
         &self.replica.committed().cib
     }
@@ -112,27 +112,27 @@ impl Node {
         is_new && self.membership.view().is_some() && !self.membership.quorate()
     }
 
-    /// As long as this stays, [`Node::picture`] does: the version, and what counts the changes that
-    /// no entry makes (a view, a lost quorum, a peer that leaves). The lowest bit: there is no view.
+    /// A cache key for [`Node::picture`]: the CIB's version, and a counter for the changes that no entry makes (a view,
+    /// a lost quorum, a peer that leaves). The counter's lowest bit is set while there is no view.
     pub fn cib_key(&self) -> (u64, u64, u64, u64) {
         let (admin_epoch, epoch) = self.replica.committed().stamp.version();
         let others = self.counters.views_installed + self.counters.events;
         (admin_epoch, epoch, self.replica.updates(), 2 * others + u64::from(self.membership.view().is_none()))
     }
 
-    /// What the scheduler would be given now.
+    /// The input that the scheduler would get at this moment.
     pub fn to_plan_for(&self) -> CibSnapshot {
         self.controller_reads().scheduler_input(self.controller.as_ref())
     }
 
-    /// What this node does for each resource.
+    /// The state that this node maintains for each resource.
     pub fn tended(&self) -> BTreeMap<String, Tended> {
         self.local.tended()
     }
 
     /// The entries that would bring the view's copy of this node's status up to date.
     pub fn untold(&self) -> Vec<Entry> {
-        self.local.untold(&self.local_reads())
+        self.local.unsent_entries(&self.local_reads())
     }
 
     /// Why this node's watchdog does not fit the settings in force.

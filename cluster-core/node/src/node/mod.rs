@@ -9,8 +9,8 @@
 //! Replica
 //! ```
 //!
-//! This file has the inputs, and the order in which the parts see timers, entries and views. [`wiring`] has what
-//! each part may read, and [`effects`] where its effects go.
+//! This file has the inputs, and the order in which the parts see timers, entries and views. [`wiring`] gives each part
+//! its read access, and [`effects`] routes its effects.
 
 mod effects;
 mod inspect;
@@ -47,7 +47,7 @@ use std::collections::VecDeque;
 /// The attribute with the program's version, from which status reports mixed versions.
 const PROGRAM: &str = "#program";
 
-/// Rounds of work for one input; each may cause another. The bound keeps a call short.
+/// The maximum rounds of work for one input, each of which may cause another. The bound keeps a call short.
 const ROUNDS_MAX: usize = 1000;
 
 /// One cluster node. See the crate's documentation for how to drive it.
@@ -66,11 +66,11 @@ pub struct Node {
     log: Log,
     capacities: Capacities,
     outputs: VecDeque<Output>,
-    /// As advertised last.
+    /// The beacon that was advertised last.
     beacon: Beacon,
     /// The number of the last transition of this process.
     transitions: u32,
-    /// For the current input.
+    /// The number of messages sent for the current input.
     messages_sent: usize,
     counters: Counters,
 }
@@ -82,7 +82,7 @@ enum Lifecycle {
     Exited,
 }
 
-/// For statistics.
+/// Counters for the `Statistics` request.
 #[derive(Debug, Clone, Copy, Default, serde::Serialize)]
 pub struct Counters {
     pub views_installed: u64,
@@ -123,7 +123,7 @@ impl Node {
         }
     }
 
-    /// Takes one input. Time never goes back.
+    /// Handles one input. The monotonic time must never decrease.
     pub fn handle(&mut self, now: Now, input: Input) {
         if self.lifecycle == Lifecycle::Exited {
             return;
@@ -172,12 +172,12 @@ impl Node {
         self.replica.free_some();
     }
 
-    /// The next thing to do; drain it after each [`handle`](Self::handle).
+    /// The next output. Drain the outputs after each [`handle`](Self::handle).
     pub fn next_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When to come back with [`Input::Timer`] at the latest (monotonic milliseconds).
+    /// The latest time for the next [`Input::Timer`], in monotonic milliseconds.
     pub fn deadline(&self) -> Option<u64> {
         if self.lifecycle != Lifecycle::Running {
             return None;
@@ -337,7 +337,7 @@ impl Node {
         for (from, number, entry) in early.entries {
             self.route_entry(from, (view, number), entry);
         }
-        // 1. The controller, which must be ready for what the other parts submit.
+        // 1. The controller comes first, because it must be ready for the other parts' submissions.
         let incumbent = self.controller.take();
         self.controller = self.cluster().is_dc().then(|| incumbent.unwrap_or_default());
         self.controller(|c, cx| c.on_view(cx, installed));
@@ -350,7 +350,7 @@ impl Node {
         for (from, submission) in early.submissions {
             self.route_submission(from, view, submission);
         }
-        // 3. The DC learns what happened here during the view change.
+        // 3. The DC receives this node's changes from during the view change.
         if !installed.stored.contains(&self.env.me()) {
             self.replica(Replica::report_stored);
         }
@@ -358,7 +358,7 @@ impl Node {
         self.local(LocalOperations::resend_own_status);
         self.local(|l, cx| l.catch_up_on_arrivals(cx, &installed.at_rest));
         self.report_capacity();
-        // 4. What may have been lost with the last view is sent again.
+        // 4. Messages that may have been lost with the last view are sent again.
         self.clients(Clients::on_view);
         self.fencer(Fencer::on_view);
         self.clients(Clients::retry_reloads);
@@ -421,7 +421,7 @@ impl Node {
             Message::Confirmed { view, sent, stored_detach, absent } => {
                 self.watchdog(|w, cx| w.handle_confirmed(cx, from, view, sent, stored_detach, absent))
             }
-            // It may overtake the installation of its view.
+            // A reset order may arrive before its view is installed here.
             Message::Reset { view } if self.view_id() == Some(view) || self.membership.promised() == view => {
                 self.watchdog(|w, cx| w.handle_reset(cx, from))
             }
@@ -497,7 +497,7 @@ impl Node {
                 self.clients_reads().attribute_values(&name, node.as_deref())
             }
             Request::Statistics => Response::Statistics { values: self.statistics() },
-            // The client repeats it, in case this process has been restarted.
+            // The client repeats the request, in case this process has been restarted.
             Request::Stop if self.local.is_leaving() => Response::Done,
             Request::Stop => {
                 self.fencer(|f, cx| f.freeze_slot_length(cx));

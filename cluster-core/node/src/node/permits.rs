@@ -16,7 +16,8 @@ impl Node {
         self.fencer.release_permit(id);
     }
 
-    /// Drain it before the outputs, so that a revoked query ends before a fencing begins.
+    /// The next grant or revocation. Drain these before the outputs, so that a revoked query ends before a fencing
+    /// begins.
     pub fn next_permit_event(&mut self) -> Option<PermitEvent> {
         self.fencer.next_permit_event()
     }

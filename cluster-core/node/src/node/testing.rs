@@ -1,5 +1,4 @@
-//! A cluster of one node with nothing around it, for tests of single steps: the test is the
-//! scheduler, the executor and the clock.
+//! A single-node cluster for tests of single steps. The test acts as the scheduler, the executor and the clock.
 
 use crate::Basis;
 use crate::local::{self, LocalOperations};
@@ -16,14 +15,14 @@ pub struct SingleNode {
     pub node: Node,
     pub mono_ms: u64,
     pub wall_ms: u64,
-    /// What the executor keeps.
+    /// The values that the node has saved in the executor.
     pub remembered: BTreeMap<String, Vec<u8>>,
-    pub executes: Vec<Operation>,
+    pub executing: Vec<Operation>,
     pub cancelled: Vec<u64>,
     pub fences: Vec<FenceRequest>,
     pub replies: Vec<Response>,
-    /// The last CIB that a transition was asked for, and when it is asked for again at the latest.
-    pub asked: Option<(u64, crate::Cib, i64)>,
+    /// The unanswered request to the scheduler: its number, its CIB, and its time in seconds since 1970.
+    pub schedule_request: Option<(u64, crate::Cib, i64)>,
     incarnation: u64,
     last_operation: u64,
     basis: Option<Box<Basis>>,
@@ -37,7 +36,7 @@ impl SingleNode {
         SingleNode::start(&xml, BTreeMap::new(), 1, 0, 1000)
     }
 
-    /// The node process dies and comes back; `running`: operations that the executor still has.
+    /// Restarts the node process as after a crash. `running` lists the operations that the executor still has.
     pub fn crash(self, running: &[u64]) -> SingleNode {
         let xml = self.node.configuration().to_xml();
         let mut next = SingleNode::start_with(
@@ -71,16 +70,16 @@ impl SingleNode {
         running: &[u64],
     ) -> SingleNode {
         let config = Config { incarnation, ..crate::fixture::config(1) };
-        let mut one = SingleNode {
+        let mut single = SingleNode {
             node: Node::new(config),
             mono_ms,
             wall_ms: 1_700_000_000_000,
             remembered,
-            executes: Vec::new(),
+            executing: Vec::new(),
             cancelled: Vec::new(),
             fences: Vec::new(),
             replies: Vec::new(),
-            asked: None,
+            schedule_request: None,
             basis: None,
             incarnation,
             last_operation: next_operation,
@@ -88,20 +87,20 @@ impl SingleNode {
         let document = Some(Document { xml: xml.to_owned(), meta: Vec::new(), admin_epoch: 0, epoch: 1 });
         let start = Start {
             document,
-            remembered: one.remembered.clone(),
+            remembered: single.remembered.clone(),
             running: running.to_vec(),
             next_operation,
             ..Start::default()
         };
-        one.give(Input::Start(Box::new(start)));
-        one.pass(2 * TOKEN_MS);
-        assert!(one.node.is_quorate(), "it is a cluster");
-        // It completes its configuration first.
-        one.settle();
-        one
+        single.handle(Input::Start(Box::new(start)));
+        single.advance(2 * TOKEN_MS);
+        assert!(single.node.is_quorate(), "a single node has quorum");
+        // The new DC first adds the missing nodes and properties to its configuration.
+        single.settle();
+        single
     }
 
-    pub fn give(&mut self, input: Input) {
+    pub fn handle(&mut self, input: Input) {
         self.node.handle(Now { mono_ms: self.mono_ms, wall_ms: self.wall_ms }, input);
         assert_eq!(self.node.check_invariants(), Ok(()));
         let mut stored = Vec::new();
@@ -115,21 +114,21 @@ impl SingleNode {
                 }
                 Output::Execute(operation) => {
                     self.last_operation = operation.id;
-                    self.executes.push(*operation);
+                    self.executing.push(*operation);
                 }
                 Output::Cancel(id) => self.cancelled.push(id),
                 Output::Fence(request) => self.fences.push(*request),
                 Output::Reply { response, .. } => self.replies.push(response),
                 Output::Schedule { request, picture, now, basis } => {
                     self.basis = Some(basis);
-                    self.asked = Some((request, picture.write(), now))
+                    self.schedule_request = Some((request, picture.write(), now))
                 }
                 Output::Persist { seq, .. } => stored.push(seq),
                 _ => {}
             }
         }
         for seq in stored {
-            self.give(Input::Persisted { seq, result: Ok(()) });
+            self.handle(Input::Persisted { seq, result: Ok(()) });
         }
     }
 
@@ -145,61 +144,61 @@ impl SingleNode {
         self.node.local(call)
     }
 
-    /// Time goes by, with all that is due in it.
-    pub fn pass(&mut self, ms: u64) {
+    /// Advances the clock, and fires all timers that become due.
+    pub fn advance(&mut self, ms: u64) {
         let end = self.mono_ms + ms;
         while let Some(at) = self.node.deadline().filter(|at| *at <= end) {
             let step = at.saturating_sub(self.mono_ms).max(1);
             self.mono_ms += step;
             self.wall_ms += step;
-            self.give(Input::Timer);
+            self.handle(Input::Timer);
         }
         self.wall_ms += end.saturating_sub(self.mono_ms);
         self.mono_ms = self.mono_ms.max(end);
-        self.give(Input::Timer);
+        self.handle(Input::Timer);
     }
 
-    /// Answers the transition that it asks for.
-    pub fn plan(&mut self, actions: Vec<Action>) {
-        self.plan_until(actions, None);
+    /// Makes the node call the scheduler, and answers with a transition of these actions.
+    pub fn run_transition(&mut self, actions: Vec<Action>) {
+        self.run_transition_until(actions, None);
     }
 
-    pub fn plan_until(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
+    pub fn run_transition_until(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
         self.settle();
         self.node.controller(|c, cx| c.abort_transition(cx, "the test has another transition"));
-        self.pass(1100);
+        self.advance(1100);
         self.answer(actions, recheck_at);
     }
 
     fn settle(&mut self) {
-        while self.asked.is_some() {
+        while self.schedule_request.is_some() {
             self.answer(Vec::new(), None);
-            self.pass(100);
+            self.advance(100);
         }
     }
 
     pub fn answer(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
-        let (request, ..) = self.asked.take().expect("it asks for a plan");
+        let (request, ..) = self.schedule_request.take().expect("the node has called the scheduler");
         let transition = Transition { actions, recheck_at, ..Transition::default() };
-        self.give(Input::Scheduled {
+        self.handle(Input::Scheduled {
             request,
             transition: Ok(self.basis.as_ref().unwrap().prepare(transition)),
         });
     }
 
-    /// The operation that was executed last, and ends so.
-    pub fn ends(&mut self, rc: i32) -> Operation {
-        let operation = self.executes.pop().expect("an operation runs");
-        self.ended(operation.id, OpStatus::Done, rc);
+    /// Ends the most recently started operation with this exit code, and returns it.
+    pub fn finish_last(&mut self, rc: i32) -> Operation {
+        let operation = self.executing.pop().expect("an operation runs");
+        self.finish(operation.id, OpStatus::Done, rc);
         operation
     }
 
-    pub fn ended(&mut self, id: u64, status: OpStatus, rc: i32) {
+    pub fn finish(&mut self, id: u64, status: OpStatus, rc: i32) {
         let executed = Executed { exec_ms: 1, ..Executed::synthetic(id, status, rc.into(), "") };
-        self.give(Input::Executed(executed));
+        self.handle(Input::Executed(executed));
     }
 
-    /// The entry of a history with this id: its attributes.
+    /// The attributes of the history entry with this id.
     pub fn history(&self, id: &str) -> Option<BTreeMap<String, String>> {
         let cib = self.node.cib();
         let status = cib.status()?;
@@ -208,7 +207,8 @@ impl SingleNode {
     }
 }
 
-/// `start`, `monitor 10000` of a resource of ocf:heartbeat:Dummy, with `name=value` parameters.
+/// An action on an `ocf:heartbeat:Dummy` resource. `task` is, for example, `start` or `monitor 10000`, and `params` has
+/// `name=value` pairs.
 pub fn action(id: u32, task: &str, resource: &str, params: &str) -> Action {
     let (task, interval) = task.split_once(' ').unwrap_or((task, "0"));
     let mut params: BTreeMap<String, String> = params

@@ -1,4 +1,4 @@
-//! What each part may read while it is called.
+//! Gives each part read access to the others for the duration of a call.
 
 use super::Node;
 use crate::clients::Clients;

@@ -28,12 +28,12 @@ pub fn change(
     if !memory.standing.is_empty() && !members.is_subset(&memory.standing) {
         return Some(Change::TakeBack(&memory.standing | members));
     }
-    // From two to one only a tie breaker may go.
+    // The set may shrink to a single node only with a tie breaker.
     let floor = if options.auto_tie_breaker { 1 } else { 2 };
     (floor..verdict.expected).contains(&verdict.total).then(|| Change::GiveUp(members.clone()))
 }
 
-/// No node is dropped from the expected votes, or about to be.
+/// Whether no node is dropped from the expected votes, or about to be.
 pub fn do_all_stand(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
     let are_all =
         |nodes: &BTreeSet<NodeId>| config.corosync.nodes.iter().all(|peer| nodes.contains(&peer.id));

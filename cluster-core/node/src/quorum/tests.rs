@@ -1,6 +1,8 @@
-//! A table in text: options and nodes, then steps. `12` is a partition that was installed,
-//! `12!` the same after the last_man_standing window, `boot` forgets, and `=` says what comes out
-//! (Q quorate, - not, w waiting; then the quorum).
+//! Tests of the quorum rules.
+//!
+//! Each row of `TABLE` has a number of nodes with options, and then steps. `12` installs the partition of nodes 1 and
+//! 2, `12!` does so after the `last_man_standing` window, and `boot` clears the memory. The expected result follows
+//! `=`: `Q` for quorate, `-` for not quorate or `w` for waiting, and then the quorum.
 
 use super::standing::Change;
 use super::*;
@@ -74,17 +76,17 @@ fn partitions_are_judged_as_votequorum_judges_them() {
                 memory = Memory::default();
                 continue;
             }
-            let (who, want) = step.split_once('=').unwrap();
-            if who.ends_with('!') {
-                let who: BTreeSet<NodeId> = who.chars().filter_map(|c| c.to_digit(10)).collect();
-                if let Some(Change::GiveUp(rest)) = standing::change(&config, &memory, &last, &who) {
+            let (partition, want) = step.split_once('=').unwrap();
+            if partition.ends_with('!') {
+                let partition: BTreeSet<NodeId> = partition.chars().filter_map(|c| c.to_digit(10)).collect();
+                if let Some(Change::GiveUp(rest)) = standing::change(&config, &memory, &last, &partition) {
                     memory.standing = rest;
                 }
             }
-            let members = who.chars().filter_map(|c| c.to_digit(10)).collect();
+            let members = partition.chars().filter_map(|c| c.to_digit(10)).collect();
             last = judge(&config, &memory, &members);
             let before = memory.clone();
-            // Every step is a partition of its own: what it learns counts only where it is kept.
+            // Each step is a separate partition, so its memory is carried over only if it is quorate.
             let learned = remember(&memory, &last, ViewId::default(), &members, 1);
             let state = if last.waiting {
                 "w"
@@ -106,14 +108,14 @@ fn partitions_are_judged_as_votequorum_judges_them() {
 }
 
 #[test]
-fn a_member_that_has_waited_ends_the_waiting() {
+fn a_member_that_has_seen_all_nodes_satisfies_wait_for_all() {
     let config = config("3 wfa");
     let members = BTreeSet::from([1, 2]);
     let verdict = judge(&config, &Memory::default(), &members);
     assert!(verdict.waiting);
     let seen = Memory { waited: true, ..Memory::default() };
-    let members_know = [(ViewId::default(), &Memory::default()), (ViewId::default(), &seen)];
-    let memory = together(members_know.into_iter(), 1);
+    let memories = [(ViewId::default(), &Memory::default()), (ViewId::default(), &seen)];
+    let memory = together(memories.into_iter(), 1);
     assert!(judge(&config, &memory, &members).quorate);
 }
 
@@ -121,13 +123,14 @@ fn a_member_that_has_waited_ends_the_waiting() {
 fn dropped_node_cannot_form_a_second_quorum() {
     let config = config("4 lms wfa");
     let view = |counter| ViewId { counter, proposer: 1 };
-    // 4 was lost and given up; then 3 was lost by 1 and 2, and meets 4, which knows nothing of all that.
+    // Node 4 was lost and dropped from the expected votes. Then 1 and 2 lose node 3, which meets 4. Node 4 knows of
+    // neither event.
     let three = Memory { waited: true, latest: view(5), standing: [1, 2, 3].into(), ..Memory::default() };
     let four = Memory { waited: true, latest: view(4), ..Memory::default() };
     let memory = together([(view(5), &three), (view(4), &four)].into_iter(), 0);
     assert!(judge(&config, &memory, &[1, 2].into()).quorate);
     assert!(!judge(&config, &memory, &[3, 4].into()).quorate);
-    // Those who went on take it back, and its vote counts again.
+    // When node 4 joins the nodes that continued, its vote counts again.
     let verdict = judge(&config, &memory, &[1, 2, 4].into());
     assert!(verdict.quorate);
     let standing = BTreeSet::from([1, 2, 3, 4]);
@@ -165,13 +168,13 @@ fn a_new_corosync_conf_counts_when_a_quorum_of_the_old_one_has_it() {
     let fresh = Memory { before: vec![old.clone()], corosync: old.version, ..Memory::default() };
     let alone = judge(&config, &fresh, &[1].into());
     assert!(!alone.quorate && alone.waiting, "{alone:?}");
-    assert!(!judge(&config, &fresh, &[2, 3].into()).quorate, "nor by the old one alone");
+    assert!(!judge(&config, &fresh, &[2, 3].into()).quorate, "the old file alone gives no quorum either");
     let two = [1, 2].into();
     let verdict = judge(&config, &fresh, &two);
     assert!(verdict.quorate);
     let settled = remember(&fresh, &verdict, ViewId { counter: 1, proposer: 1 }, &two, 2);
     assert!(judge(&config, &settled, &[1].into()).quorate);
-    // Whoever was in that view tells those who were not.
+    // A member of that view passes the result on to nodes that were not in it.
     let memory = together([(ViewId::default(), &fresh), (ViewId::default(), &settled)].into_iter(), 2);
     assert!(memory.before.is_empty());
 }
@@ -183,7 +186,7 @@ fn added_node_does_not_satisfy_wait_for_all() {
     assert!(judge(&grown, &booted, &[2, 3].into()).waiting, "n1 may have changed something alone");
     assert!(judge(&grown, &booted, &[1, 2].into()).quorate);
     assert!(judge(&grown, &Memory { waited: true, ..booted }, &[1, 3].into()).quorate);
-    // Nodes that find each other begin with a list of one.
+    // With node discovery, each node begins with a nodelist of only itself.
     let mut alone = config("1 two_node").corosync;
     alone.quorum.expected_votes = 2;
     let found = Memory { before: vec![alone], ..Memory::default() };
@@ -198,14 +201,14 @@ fn a_file_may_expect_more_than_it_lists() {
 }
 
 #[test]
-fn an_order_about_lost_nodes_ends_when_they_are_back() {
+fn manual_expected_votes_end_when_the_lost_nodes_return() {
     let config = config("3");
     let alone = [1].into();
     let memory = Memory { waited: true, ordered: 1, ..Memory::default() };
     let verdict = judge(&config, &memory, &alone);
     assert!(verdict.quorate);
     let memory = remember(&memory, &verdict, ViewId::default(), &alone, 0);
-    assert!(judge(&config, &memory, &alone).quorate, "they are not");
+    assert!(judge(&config, &memory, &alone).quorate, "the other nodes are still absent");
     let all = [1, 2, 3].into();
     let memory = remember(&memory, &judge(&config, &memory, &all), ViewId::default(), &all, 0);
     assert!(!judge(&config, &memory, &alone).quorate);
@@ -220,8 +223,8 @@ fn flags_are_spelled_as_quorumtool_spells_them() {
 
 #[test]
 fn two_node_quorum_ignores_votes() {
-    let mut pair = config("2 two_node wfa=0");
-    pair.corosync.nodes[1].votes = 2;
-    let verdict = judge(&pair, &Memory::default(), &[1].into());
+    let mut two_nodes = config("2 two_node wfa=0");
+    two_nodes.corosync.nodes[1].votes = 2;
+    let verdict = judge(&two_nodes, &Memory::default(), &[1].into());
     assert_eq!((verdict.quorate, verdict.quorum, verdict.expected), (true, 1, 3));
 }

@@ -1,4 +1,4 @@
-//! What the next process of this node must know about absent nodes, in case no other member remembers it.
+//! Saves the state of absent nodes for this node's next process, in case no other member remembers it.
 
 use super::status::NodeState;
 use super::{Context, Reads, Replica};
@@ -18,13 +18,14 @@ const DETACHED: &str = "away/";
 
 #[derive(Serialize, Deserialize)]
 struct DetachedNode {
-    /// When it counts as lost, on the monotonic clock.
+    /// When the node counts as lost, on the monotonic clock.
     until: u64,
     #[serde(rename = "part")]
     state: NodeState,
 }
 
-/// The other node of a two-node cluster has shut down or was fenced. Saved until it is seen again.
+/// The key for the state of a two-node cluster's peer that has shut down or was fenced. It is saved until the peer is
+/// seen again.
 const PARTNER_DOWN: &str = "partner-down";
 
 impl Replica {
@@ -35,11 +36,11 @@ impl Replica {
             .filter(|(_, state)| state.detached && !state.member)
             .map(|(id, state)| (*id, kept::write(&DetachedNode { until, state: state.clone() })))
             .collect();
-        let back: Vec<NodeId> =
+        let returned: Vec<NodeId> =
             self.detached.iter().copied().filter(|id| !detached.contains_key(id)).collect();
         self.detached = detached.keys().copied().collect();
-        let kept = detached.into_iter().map(|(id, state)| (id, Some(state)));
-        for (id, value) in kept.chain(back.into_iter().map(|id| (id, None))) {
+        let saved = detached.into_iter().map(|(id, state)| (id, Some(state)));
+        for (id, value) in saved.chain(returned.into_iter().map(|id| (id, None))) {
             cx.remember(format!("{KEPT}{DETACHED}{id}"), value);
         }
     }
@@ -91,7 +92,7 @@ impl Replica {
         }
     }
 
-    /// A peer has announced its shutdown.
+    /// Handles a peer's announcement of its shutdown.
     pub fn on_peer_left(&mut self, node: NodeId, incarnation: Incarnation) {
         if let Some(state) = self.status.nodes.get_mut(&node)
             && state.incarnation <= incarnation

@@ -46,9 +46,9 @@ impl Replica {
             }
             Entry::Attribute { node, name, value } => {
                 let state = self.status.nodes.entry(*node).or_default();
-                let is_news = state.attributes.get(name) != value.as_ref();
+                let has_changed = state.attributes.get(name) != value.as_ref();
                 state.change(touched, |state| state.set_attribute(name, value.as_deref()));
-                if is_news
+                if has_changed
                     && ![ARRIVING, DAMPENED, PROVISIONAL, REPORT_FAILURE]
                         .iter()
                         .any(|prefix| name.starts_with(prefix))
@@ -109,7 +109,7 @@ impl Replica {
             Entry::Withdraw { stamp } => {
                 self.staged.take_if(|s| s.stamp == *stamp);
                 self.save_rollback(cx, stamp);
-                // Where it is on disk already it has to go from there too.
+                // If the change is already on disk, it has to be overwritten there too.
                 self.persist_newest(cx);
             }
             Entry::StopWaiting => {
@@ -127,7 +127,7 @@ impl Replica {
     }
 
     fn prepare(&mut self, cx: &mut Context, stamp: &Stamp, change: &Change) {
-        // The DC made it and has it already.
+        // The DC has built the configuration, so it is already staged there.
         if self.staged.as_ref().is_none_or(|s| s.stamp != *stamp) {
             let made = match change {
                 Change::Whole(xml) => Cib::parse(xml).ok(),
@@ -189,7 +189,7 @@ impl Replica {
     }
 }
 
-/// What stands in the history while an operation runs.
+/// The history entry of an operation that is still running.
 pub(crate) fn pending_record(intent: &Intent) -> OpRecord {
     OpRecord {
         key: intent.key.clone(),

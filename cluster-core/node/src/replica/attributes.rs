@@ -11,17 +11,18 @@ use rhapsody_protocol::PRIVATE;
 /// The prefix of a dampened attribute. The value is the delay in milliseconds, then `=VALUE` unless it is a deletion.
 pub(crate) const DAMPENED: &str = "#held-";
 
-pub(crate) fn parse_dampened(held: &str) -> (u64, Option<&str>) {
-    let (delay, value) = held.split_once('=').map_or((held, None), |(delay, value)| (delay, Some(value)));
+pub(crate) fn parse_dampened(encoded: &str) -> (u64, Option<&str>) {
+    let (delay, value) =
+        encoded.split_once('=').map_or((encoded, None), |(delay, value)| (delay, Some(value)));
     (delay.parse().unwrap_or(0), value)
 }
 
 impl NodeState {
     pub(crate) fn dampened(&self, name: &str) -> Option<(u64, Option<&str>)> {
-        self.attributes.get(&format!("{DAMPENED}{name}")).map(|held| parse_dampened(held))
+        self.attributes.get(&format!("{DAMPENED}{name}")).map(|encoded| parse_dampened(encoded))
     }
 
-    /// The value that was set last, be it in the CIB or not.
+    /// The value that was set last, even if it has not reached the CIB.
     pub(crate) fn latest(&self, name: &str) -> Option<&str> {
         self.dampened(name).map_or(self.attributes.get(name).map(String::as_str), |(_, value)| value)
     }
@@ -61,7 +62,7 @@ impl Replicated<'_> {
                 record.task,
                 Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::ReportedFailure
             );
-        // Degraded: it is shown as a failure, and runs as it should.
+        // A degraded result is shown as a failure, but the resource is running in the expected role.
         let runs = record.status == ExecStatus::Done
             && matches!(
                 (record.rc, record.expected()),
@@ -85,7 +86,8 @@ impl Replicated<'_> {
             before if fatal || before == "INFINITY" => "INFINITY".to_owned(),
             before => before.parse::<u64>().unwrap_or(0).saturating_add(1).to_string(),
         };
-        // Not when it began: one that hangs for longer than its `failure-timeout` would never count.
+        // `last-failure` is the end of the operation. With its start, one that hangs for longer than its
+        // `failure-timeout` would never count.
         vec![(name, count), (format!("last-failure-{what}"), self.wall_s().to_string())]
     }
 

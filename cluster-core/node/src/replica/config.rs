@@ -1,4 +1,4 @@
-//! The replicated configuration: versions, which of two wins, and what it descends from.
+//! The replicated configuration, with its version, its rank and its ancestry.
 
 use crate::config::CorosyncConf;
 use crate::kept;
@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Which configuration this is.
+/// The identity of a configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Stamp {
     pub admin_epoch: u64,
     pub epoch: u64,
-    /// The view in which it was made. Of two with one version the later made is the one that may
-    /// have been acknowledged.
+    /// The view in which the configuration was made. Of two with the same version, only the later one may have been
+    /// acknowledged.
     pub made_in: ViewId,
-    /// Of the configuration section, independent of num_updates and of who holds it.
+    /// The digest of the configuration section. It is the same on all nodes, and independent of `num_updates`.
     pub digest: String,
 }
 
@@ -31,7 +31,7 @@ impl Stamp {
         Ancestor::of(self).revision()
     }
 
-    /// Greater wins: the version, then the view, then the smallest digest.
+    /// Compares two stamps; the greater wins. The higher version decides, then the later view, then the smaller digest.
     pub fn rank(&self, other: &Stamp) -> Ordering {
         (self.version(), self.made_in, &other.digest).cmp(&(other.version(), other.made_in, &self.digest))
     }
@@ -55,7 +55,7 @@ struct Ancestor {
 /// The node that proposed a cluster's first quorate view, and its incarnation.
 pub(crate) type Origin = (NodeId, Incarnation);
 
-/// Views remembered.
+/// The maximum number of ancestors in a lineage.
 const LINEAGE_MAX: usize = 100;
 
 impl Ancestor {
@@ -118,30 +118,31 @@ impl Lineage {
         self.0.iter().any(|one| one.made_in.counter > 0 && other.0.contains(one))
     }
 
-    /// The version that it had at the end of a view.
+    /// The configuration's version at the end of a view.
     pub fn version_in(&self, view: ViewId) -> Option<(u64, u64)> {
         self.0.iter().rev().find(|one| one.made_in <= view).map(|one| one.version)
     }
 
-    /// The same, without raises of the version that changed nothing else.
+    /// Like [`version_in`](Self::version_in), but ignores versions that changed nothing else.
     pub(crate) fn last_change_in(&self, view: ViewId) -> Option<(u64, u64)> {
         let mut ancestors = self.0.iter().rev().skip_while(|one| one.made_in > view).peekable();
         let digest = ancestors.peek()?.digest;
         ancestors.take_while(|one| one.digest == digest).last().map(|one| one.version)
     }
 
-    /// The revision that it had at the end of a view, for the witness.
+    /// The configuration's revision at the end of a view, for the witness.
     pub fn revision_in(&self, view: ViewId) -> Revision {
         self.0.iter().rev().find(|one| one.made_in <= view).map(Ancestor::revision).unwrap_or_default()
     }
 
-    /// Whether this was the last version of its view. An earlier one may have been rolled back.
+    /// Whether `stamp` is an ancestor and was the last version of its view. An earlier version may have been rolled
+    /// back.
     pub fn has_gone_on_from(&self, stamp: &Stamp) -> bool {
         self.0.contains(&Ancestor::of(stamp))
     }
 
-    /// Whether the holder of `other` only lags behind. A version older than anything remembered, or
-    /// the empty one of a new node, does.
+    /// Whether the holder of `other` only lags behind. That includes a version older than all recorded ancestors, and
+    /// the empty configuration of a new node.
     pub fn descends_from(&self, other: &Stamp) -> bool {
         other.version() == (0, 0)
             || self.contains(other)
@@ -153,24 +154,25 @@ fn short(digest: &str) -> u64 {
     u64::from_str_radix(digest.get(..16).unwrap_or("0"), 16).unwrap_or(0)
 }
 
-/// What must survive a power cut with the configuration.
+/// The state that is stored with the configuration, because it must survive a power cut.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PersistentState {
-    /// The latest quorate view in which it was in force here: of two copies the later one has
-    /// everything that was acknowledged.
+    /// The latest quorate view in which the configuration was in force here. Of two copies, the one with the later view
+    /// has all acknowledged changes.
     pub since: ViewId,
-    /// That view had its quorum from a witness that remembers nothing, so a later one may have a lower number.
+    /// That view had its quorum from a witness without persistent state, so a later view may have a lower number.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub unordered: bool,
     /// This disk has lost a newer configuration. The node must not vote until it has recovered it from a peer.
     pub lost: bool,
-    /// This node was added to the cluster and has been in no quorate view yet: such nodes alone know nothing.
+    /// This node was added to the cluster and has been in no quorate view yet. Such nodes cannot form a quorum by
+    /// themselves.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub added: bool,
     /// The nodes that have shared a quorate view with this one. It is empty on a new, erased or restored disk.
     pub holders: BTreeSet<NodeId>,
-    /// The corosync.conf that the last quorate view counted by, without its text.
+    /// The corosync.conf that the last quorate view used, without its text.
     #[serde(rename = "layout")]
     pub corosync: Option<CorosyncConf>,
     /// The highest view number that is reserved, and so may have been promised.
@@ -178,7 +180,8 @@ pub struct PersistentState {
     /// The latest view in which the `last_man_standing` set was to change.
     #[serde(rename = "gave_up_in", skip_serializing_if = "crate::format::is_default")]
     pub standing_changed_in: ViewId,
-    /// auto_tie_breaker: the latest view in which the tie went to another node. To which is known in memory only.
+    /// For `auto_tie_breaker`: the latest view in which the tie breaker moved to another node. That node is known only
+    /// in memory.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_moved_in: ViewId,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -191,7 +194,7 @@ pub struct PersistentState {
     pub fabric_fenced: BTreeMap<NodeId, u64>,
 }
 
-/// What the node keeps beside the XML on disk.
+/// The metadata that is stored on disk with the XML.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Meta {
@@ -207,7 +210,7 @@ pub fn digest(cib: &Cib) -> String {
     format!("{:032x}", fingerprint(text.as_bytes()))
 }
 
-/// FNV-1a, 128 bits: finds differences, keeps no secrets.
+/// FNV-1a with 128 bits. It detects differences, and is not cryptographic.
 fn fingerprint(bytes: &[u8]) -> u128 {
     bytes.iter().fold(0x6c62272e07bb014262b821756295c58d, |hash, byte| {
         (hash ^ u128::from(*byte)).wrapping_mul(0x0000000001000000000000000000013b)
@@ -226,7 +229,7 @@ pub type Held = Configuration;
 pub type Beside = PersistentState;
 
 impl Configuration {
-    /// Gives a configuration its identity; `before` is what it was made from.
+    /// Computes the identity of a configuration. `before` is the lineage of the one that it was made from.
     pub fn new(mut cib: Cib, made_in: ViewId, before: Option<&Lineage>) -> Configuration {
         strip(&mut cib);
         cib.release_unused();
@@ -249,7 +252,7 @@ impl Configuration {
         }
     }
 
-    /// From disk. A file without our meta (made manually, or by another tool) is taken as it is.
+    /// Parses a document from disk. A file without metadata, made manually or by another tool, is accepted as it is.
     pub fn load(document: &crate::Document) -> Result<(Configuration, PersistentState), String> {
         let cib = Cib::parse(&document.xml).map_err(|e| e.to_string())?;
         let meta: Meta = kept::read(&document.meta).unwrap_or_default();
@@ -257,7 +260,7 @@ impl Configuration {
     }
 }
 
-/// Status is not configuration: it is not kept here, and num_updates starts at 0.
+/// Removes the status, which is not part of the configuration, and resets `num_updates`.
 fn strip(cib: &mut Cib) {
     let mut version = cib.version();
     version.num_updates = 0;
@@ -297,12 +300,12 @@ mod tests {
             lineage.push(&stamp(n, n / 10, &digest(n)));
         }
         assert!(lineage.descends_from(&stamp(7, 0, &digest(7))));
-        assert!(!lineage.descends_from(&stamp(7, 0, &digest(8))), "nobody knows who made it");
+        assert!(!lineage.descends_from(&stamp(7, 0, &digest(8))), "it was made outside of any view");
         assert!(lineage.descends_from(&stamp(0, 0, "x")));
         assert!(lineage.descends_from(&stamp(12, 1, &digest(12))));
-        assert!(!lineage.descends_from(&stamp(12, 7, &digest(12))), "made by others");
+        assert!(!lineage.descends_from(&stamp(12, 7, &digest(12))), "it was made in another view");
         assert!(!lineage.descends_from(&stamp(20, 2, &digest(8))), "it was withdrawn");
-        // However much is changed in one view.
+        // Many changes in one view do not displace older ancestors.
         for n in 21..=900 {
             lineage.push(&stamp(n, 3, &digest(n)));
         }
@@ -316,15 +319,15 @@ mod tests {
 
     #[test]
     fn removed_resources_leave_no_memory_behind() {
-        let mut held = Configuration::new(Cib::empty(), ViewId::default(), None);
+        let mut configuration = Configuration::new(Cib::empty(), ViewId::default(), None);
         for n in 0..2000 {
-            let resources = held.cib.resources_mut();
-            held.cib.clear(resources);
-            let resource = held.cib.append(resources, "primitive");
-            held.cib.set_attr(resource, "id", &format!("a-resource-with-a-long-name-{n}"));
-            held = Configuration::new(held.cib, ViewId::default(), None);
+            let resources = configuration.cib.resources_mut();
+            configuration.cib.clear(resources);
+            let resource = configuration.cib.append(resources, "primitive");
+            configuration.cib.set_attr(resource, "id", &format!("a-resource-with-a-long-name-{n}"));
+            configuration = Configuration::new(configuration.cib, ViewId::default(), None);
         }
-        assert!(held.cib.memory() < 20_000, "{}", held.cib.memory());
+        assert!(configuration.cib.memory() < 20_000, "{}", configuration.cib.memory());
     }
 
     #[test]
@@ -339,16 +342,19 @@ mod tests {
     }
 
     #[test]
-    fn a_document_comes_back_as_it_was() {
+    fn a_document_round_trips() {
         let mut cib = Cib::empty();
         cib.set_version(rhapsody_cib::Version::new(1, 7, 3));
-        let held = Configuration::new(cib, ViewId { counter: 4, proposer: 2 }, None);
+        let configuration = Configuration::new(cib, ViewId { counter: 4, proposer: 2 }, None);
         let persistent =
             PersistentState { lost: true, holders: [1, 3].into(), views: 20, ..PersistentState::default() };
-        let document = held.document(&persistent);
-        let (again, beside_again) = Configuration::load(&document).unwrap();
-        assert_eq!((again.stamp, again.lineage), (held.stamp.clone(), held.lineage.clone()));
-        assert_eq!(beside_again, persistent);
+        let document = configuration.document(&persistent);
+        let (loaded, loaded_state) = Configuration::load(&document).unwrap();
+        assert_eq!(
+            (loaded.stamp, loaded.lineage),
+            (configuration.stamp.clone(), configuration.lineage.clone())
+        );
+        assert_eq!(loaded_state, persistent);
         assert!(Configuration::load(&crate::Document { xml: "<a/>".into(), ..document }).is_err());
     }
 }

@@ -14,33 +14,34 @@ pub const SLOW_MS: u64 = 2000;
 pub(crate) const STALL_MS: u64 = 50_000;
 /// How many view numbers each write reserves. After a power cut they count as promised.
 pub(crate) const VIEWS_AHEAD: u64 = 20;
-/// An attribute: the node cannot persist changes.
+/// An attribute that is set while the node cannot persist changes.
 pub(crate) const DISK_FAILING: &str = "#disk-refuses";
-/// A disk that refused is tried again after this.
+/// The delay before a failed write is retried.
 const RETRY_MS: u64 = 5000;
 /// The key under which the executor holds the committed configuration while the disk fails. A `two_node` peer keeps its
 /// quorum across a restart, and must not continue from an older configuration.
 const UNSTORED: &str = "unstored";
 /// The key for rolled-back changes, in case the process dies before the disk is rolled back too.
 const WITHDRAWN: &str = "withdrawn";
-/// The latest are kept, and the first, which a hung disk may still be writing.
+/// The maximum number of saved rollbacks. The latest are kept, and also the first, which a hung disk may still be
+/// writing.
 const WITHDRAWN_MAX: usize = 32;
 
 #[derive(Default)]
 pub(crate) struct Disk {
-    /// What is known to be on disk.
+    /// The configuration that is known to be on disk.
     stored: Option<Stamp>,
     /// The persistent state as it is on disk.
     pub(super) persisted: PersistentState,
     pub(super) persistent: PersistentState,
     writing: Option<Writing>,
     next_seq: u64,
-    /// It refuses, or it is slow.
+    /// Writes fail or are slow.
     broken: bool,
     retry_at: Option<u64>,
-    /// What is kept as [`UNSTORED`].
+    /// The configuration that is saved under [`UNSTORED`].
     unstored: Option<Stamp>,
-    /// And as [`WITHDRAWN`]: a slow disk may be behind by several.
+    /// The changes that are saved under [`WITHDRAWN`]. A slow disk may be behind by several.
     withdrawn: Vec<Stamp>,
 }
 
@@ -78,23 +79,25 @@ impl PersistentState {
 impl Replica {
     pub(super) fn load_unstored(&mut self, start: &Start) {
         let document = start.remembered.get(UNSTORED).and_then(|bytes| kept::read::<Document>(bytes));
-        let Some(Ok((held, persistent))) = document.as_ref().map(Configuration::load) else { return };
-        self.disk.unstored = Some(held.stamp.clone());
-        if held.stamp.version() > self.committed.stamp.version() {
-            self.committed = held;
+        let Some(Ok((configuration, persistent))) = document.as_ref().map(Configuration::load) else {
+            return;
+        };
+        self.disk.unstored = Some(configuration.stamp.clone());
+        if configuration.stamp.version() > self.committed.stamp.version() {
+            self.committed = configuration;
             self.disk.persistent = persistent;
         }
     }
 
     pub(super) fn load_rollbacks(&mut self, start: &Start) {
-        let kept =
+        let saved =
             start.remembered.get(WITHDRAWN).and_then(|bytes| kept::read::<(Vec<Stamp>, Document)>(bytes));
-        let Some((stamps, before)) = kept else { return };
-        if let Some((held, _)) =
+        let Some((stamps, before)) = saved else { return };
+        if let Some((configuration, _)) =
             Configuration::load(&before).ok().filter(|_| stamps.contains(&self.committed.stamp))
         {
             cover!(RollbackRestored);
-            self.committed = held;
+            self.committed = configuration;
         }
         self.disk.withdrawn = stamps;
     }
@@ -109,19 +112,20 @@ impl Replica {
     }
 
     fn save_rollbacks(&mut self, cx: &mut Context) {
-        let (held, disk) = (&self.committed, &self.disk);
+        let (configuration, disk) = (&self.committed, &self.disk);
         let value = (!disk.withdrawn.is_empty())
-            .then(|| kept::write(&(&disk.withdrawn, held.document(&disk.persistent))));
+            .then(|| kept::write(&(&disk.withdrawn, configuration.document(&disk.persistent))));
         cx.remember(WITHDRAWN, value);
     }
 
     pub(super) fn save_unstored(&mut self, cx: &mut Context) {
-        let (held, disk) = (&self.committed, &mut self.disk);
-        let lags = (disk.broken || disk.unstored.is_some()) && disk.stored.as_ref() != Some(&held.stamp);
-        let wanted = lags.then(|| held.stamp.clone());
+        let (configuration, disk) = (&self.committed, &mut self.disk);
+        let lags =
+            (disk.broken || disk.unstored.is_some()) && disk.stored.as_ref() != Some(&configuration.stamp);
+        let wanted = lags.then(|| configuration.stamp.clone());
         if wanted != disk.unstored {
             disk.unstored = wanted;
-            let value = lags.then(|| kept::write(&held.document(&disk.persistent)));
+            let value = lags.then(|| kept::write(&configuration.document(&disk.persistent)));
             cx.remember(UNSTORED, value);
         }
     }
@@ -131,16 +135,16 @@ impl Replica {
         self.disk.persistent.added = start.added;
         let Some(document) = &start.document else { return ViewId::default() };
         match Configuration::load(document) {
-            Ok((held, persistent)) => {
-                let made_in = held.stamp.made_in;
+            Ok((configuration, persistent)) => {
+                let made_in = configuration.stamp.made_in;
                 cover!(ViewNumbersRestored, persistent.views > made_in.counter);
                 let promised = ViewId { counter: made_in.counter.max(persistent.views), ..made_in };
                 let disk = &mut self.disk;
-                disk.stored = Some(held.stamp.clone());
+                disk.stored = Some(configuration.stamp.clone());
                 disk.persistent =
                     PersistentState { lost: start.lost || persistent.lost, ..persistent.clone() };
                 disk.persisted = persistent;
-                self.committed = held;
+                self.committed = configuration;
                 promised
             }
             Err(text) => {
@@ -153,7 +157,7 @@ impl Replica {
         }
     }
 
-    /// Puts the newest configuration on disk, unless it is there or on its way.
+    /// Writes the newest configuration, unless it is already on disk or being written.
     pub(super) fn persist_newest(&mut self, cx: &mut Context) {
         let stamp = self.newest().stamp.clone();
         // Drop rollbacks of a change that is current again, or superseded.
@@ -168,12 +172,12 @@ impl Replica {
         if promised + VIEWS_AHEAD / 2 > disk.persistent.views {
             disk.persistent.views = promised + VIEWS_AHEAD;
         }
-        let there = disk.stored.as_ref() == Some(&stamp) && !disk.persistent.differs(&disk.persisted);
-        let on_its_way = disk
+        let is_stored = disk.stored.as_ref() == Some(&stamp) && !disk.persistent.differs(&disk.persisted);
+        let is_being_written = disk
             .writing
             .as_ref()
             .is_some_and(|w| w.stamp == stamp && !disk.persistent.differs(&w.persistent));
-        if there || on_its_way {
+        if is_stored || is_being_written {
             return;
         }
         let persistent = self.disk.persistent.clone();
@@ -222,15 +226,16 @@ impl Replica {
     /// A node that lost data votes again once its disk has a quorum's configuration.
     pub fn finish_recovery(&mut self, cx: &mut Context) {
         let disk = &self.disk;
-        let has_it = [&self.committed, self.newest()].iter().any(|h| disk.stored.as_ref() == Some(&h.stamp));
-        if disk.persistent.lost && has_it && cx.quorate {
+        let has_configuration =
+            [&self.committed, self.newest()].iter().any(|h| disk.stored.as_ref() == Some(&h.stamp));
+        if disk.persistent.lost && has_configuration && cx.quorate {
             cover!(RecoveredNodeVotesAgain);
             self.disk.persistent.lost = false;
             self.persist_newest(cx);
         }
     }
 
-    /// This disk does not have the number of a view yet, or that the tie breaker has moved.
+    /// Whether this disk lacks the view's number, or a change of the tie breaker or of the `last_man_standing` set.
     pub fn lacks_view(&self, view: ViewId) -> bool {
         let Disk { persistent, persisted, .. } = &self.disk;
         persisted.views < view.counter
@@ -298,7 +303,7 @@ impl Replica {
         self.disk.broken
     }
 
-    /// The last write ended with an error.
+    /// Whether the last write ended with an error.
     pub fn disk_refuses(&self) -> bool {
         self.disk.retry_at.is_some()
     }

@@ -15,12 +15,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Entry {
-    /// The DC wants this done on a node: it is pending from here on, and the node begins
-    /// when it gets this.
+    /// The DC requests an operation on a node. It is pending from this entry on, and the node begins it when it applies
+    /// the entry.
     Intent(Box<Intent>),
-    /// An operation ended.
+    /// An operation has ended.
     Outcome(Box<Outcome>),
-    /// Forget history: a whole resource, or one slot.
+    /// Erases a resource's whole history on a node, or one slot of it.
     Forget {
         node: NodeId,
         resource: String,
@@ -32,7 +32,7 @@ pub enum Entry {
         name: String,
         value: Option<String>,
     },
-    /// Attributes of a ticket, or (without any) its end.
+    /// Sets attributes of a ticket. `None` deletes the ticket.
     Ticket {
         ticket: String,
         values: Option<BTreeMap<String, Option<String>>>,
@@ -52,7 +52,7 @@ pub enum Entry {
         key: fencings::Key,
         event: Option<Box<FenceEvent>>,
     },
-    /// `None`: for all targets.
+    /// The fencing history of a target was cleaned up; `None` stands for all targets.
     FenceHistoryCleaned {
         target: Option<String>,
     },
@@ -60,7 +60,7 @@ pub enum Entry {
     Dismiss {
         node: NodeId,
     },
-    /// This incarnation detaches and leaves its resources running, or no longer counts as detached.
+    /// This incarnation detaches and leaves its resources running, or stops counting as detached.
     Away {
         node: NodeId,
         incarnation: Incarnation,
@@ -84,7 +84,7 @@ pub enum Entry {
     Commit {
         stamp: Stamp,
     },
-    /// It is rolled back, because too few disks have it.
+    /// The prepared configuration is rolled back, because too few disks have it.
     Withdraw {
         stamp: Stamp,
     },
@@ -95,13 +95,13 @@ pub enum Entry {
     ExpectedVotes {
         votes: u32,
     },
-    /// last_man_standing: only the votes of these count from here on.
+    /// For `last_man_standing`: only the votes of these nodes count from this entry on.
     Standing {
         nodes: BTreeSet<NodeId>,
     },
     /// An administrator has cancelled `wait_for_all`, and any wait for nodes with newer data.
     StopWaiting,
-    /// This member's disk does not take changes (or does again).
+    /// This member's disk has failed to store a change, or works again.
     Persisting {
         node: NodeId,
         ok: bool,
@@ -122,14 +122,14 @@ pub struct Intent {
     pub params: BTreeMap<String, String>,
     pub transition_key: String,
     pub digest: String,
-    /// Written into the history (`notify` and `cancel` are not).
+    /// The operation is written into the history. `notify` and `cancel` are not.
     pub recorded: bool,
-    /// Seconds since 1970.
+    /// When the operation was requested, in seconds since 1970.
     pub ordered_at: i64,
 }
 
 impl Intent {
-    /// For an action of this node's transition `number`; `None` if it has no resource.
+    /// The intent for an action of this node's transition `number`; `None` if the action has no resource.
     pub(crate) fn of(
         env: &Env,
         number: u32,
@@ -158,7 +158,7 @@ impl Intent {
         })
     }
 
-    /// Since when the resource is to wait for this node, where the stop is for a shutdown.
+    /// For a stop that a shutdown causes: since when the resource is locked to this node.
     pub fn shutdown_lock(&self) -> Option<i64> {
         self.params.get("CRM_meta_shutdown_lock").and_then(|since| since.parse().ok())
     }
@@ -168,16 +168,16 @@ impl Intent {
         self.transition_key.split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0)
     }
 
-    /// `start-delay`, or what is left until the next multiple of `interval-origin`.
+    /// The `start-delay`, or the time until the next interval counted from `interval-origin`.
     pub fn delay_ms(&self) -> u64 {
         self.params.get("CRM_meta_start_delay").and_then(|ms| ms.parse().ok()).unwrap_or(0)
     }
 
-    /// From where to where, where this is a part of a live migration.
+    /// The source and the target, if the operation is part of a live migration.
     pub fn migration(&self) -> Option<(String, String)> {
         let of = |name: &str| self.params.get(name).cloned();
         let both = of("CRM_meta_migrate_source").zip(of("CRM_meta_migrate_target"));
-        // The stop and the start of a migration are told these names, too.
+        // The stop and the start around a migration have these parameters too.
         both.filter(|_| self.task.is_migration())
     }
 }
@@ -188,16 +188,16 @@ pub struct Outcome {
     pub incarnation: Incarnation,
     pub resource: ActionResource,
     pub record: OpRecord,
-    /// Not what was expected.
+    /// The result differs from the expected one.
     pub failed: bool,
     pub recorded: bool,
-    /// The answer to an intent (not a later result of a recurring operation).
+    /// This is the result of an intent, and not a later result of a recurring operation.
     pub answers: bool,
 }
 
 impl Outcome {
-    /// Whether what is ordered after the operation must not run. A notification only informs, so any end of its agent
-    /// will do.
+    /// Whether the actions that are ordered after the operation must not run. A notification only informs, so any
+    /// result of its agent is accepted.
     pub(crate) fn blocks_dependents(&self) -> bool {
         let was_delivered = self.record.task == Task::Notify
             && !matches!(self.record.status, ExecStatus::Error | ExecStatus::Cancelled);
@@ -219,7 +219,7 @@ pub struct Origin {
     pub request: u64,
 }
 
-/// `op-digest`.
+/// The `op-digest` of an operation with these parameters.
 pub(crate) fn digest_of(params: &BTreeMap<String, String>, interval_ms: u64) -> String {
     let recurring = interval_ms > 0;
     let params = params.iter().map(|(k, v)| (k.as_str(), v.as_str()));

@@ -11,21 +11,22 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
-/// When a state came to be: a view, and the number of an entry or, counted from the end, of a node.
+/// Identifies a version of a state: a view, and the number of an entry in it. A node marks its local changes with
+/// `u64::MAX` minus its id instead.
 pub type Mark = (ViewId, u64);
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Facts {
-    /// `None`: changed locally, so no other node has this version.
+    /// `None` if the state was changed locally, so that no other node has this version.
     pub mark: Option<Mark>,
     /// If set, this is a difference to that version, and `gone` lists the removed resources.
     base: Option<Mark>,
     gone: Vec<String>,
     pub resources: BTreeMap<String, Shared<History>>,
     pub attributes: BTreeMap<String, String>,
-    /// The same as a difference, for those who have the state before.
+    /// The same state as a difference, for receivers that have the previous version.
     #[serde(skip)]
-    short: Option<Shared<Facts>>,
+    difference: Option<Shared<Facts>>,
 }
 
 /// The empty state has the same mark on all nodes.
@@ -37,7 +38,7 @@ impl Default for Facts {
             gone: Vec::new(),
             resources: BTreeMap::new(),
             attributes: BTreeMap::new(),
-            short: None,
+            difference: None,
         }
     }
 }
@@ -51,42 +52,42 @@ impl PartialEq for Facts {
 impl Eq for Facts {}
 
 impl Shared<Facts> {
-    /// These facts with this mark, as what has become of `before`.
+    /// Returns these facts with the given mark, and with their difference to `before`.
     pub fn after(&self, before: &Shared<Facts>, mark: Mark) -> Shared<Facts> {
         let differs =
             |(id, history): &(&String, &Shared<History>)| before.resources.get(*id) != Some(*history);
         let resources = self.resources.iter().filter(differs).map(|(id, h)| (id.clone(), h.clone()));
-        let short = before.mark.map(|base| Facts {
+        let difference = before.mark.map(|base| Facts {
             mark: Some(mark),
             base: Some(base),
             gone: before.resources.keys().filter(|id| !self.resources.contains_key(*id)).cloned().collect(),
             resources: resources.collect(),
             attributes: self.attributes.clone(),
-            short: None,
+            difference: None,
         });
-        Facts { mark: Some(mark), short: short.map(Shared::from), ..Facts::clone(self) }.into()
+        Facts { mark: Some(mark), difference: difference.map(Shared::from), ..Facts::clone(self) }.into()
     }
 
     /// Whether no difference is available.
     pub fn is_whole_only(&self) -> bool {
-        self.short.is_none()
+        self.difference.is_none()
     }
 
-    /// Nothing but the mark.
+    /// An encoding that contains only the mark.
     pub fn named(&self) -> Shared<Facts> {
         Facts { mark: self.mark, base: self.mark, ..Facts::default() }.into()
     }
 
     /// The shortest encoding for a receiver that has this mark.
     pub fn told_to(&self, has: Option<Mark>) -> Shared<Facts> {
-        match &self.short {
+        match &self.difference {
             _ if has.is_some() && has == self.mark => self.named(),
-            Some(short) if has.is_some() && has == short.base => short.clone(),
+            Some(difference) if has.is_some() && has == difference.base => difference.clone(),
             _ => self.clone(),
         }
     }
 
-    /// Decodes against the local copy. `None`: that is not the base.
+    /// Decodes against the local copy. Returns `None` if that is not the base of the difference.
     pub fn heard(&self, mine: Option<&Shared<Facts>>) -> Option<Shared<Facts>> {
         let Some(base) = self.base else { return Some(self.clone()) };
         let mine = mine.filter(|mine| mine.mark == Some(base) && mine.base.is_none())?;
@@ -96,9 +97,9 @@ impl Shared<Facts> {
         let mut resources = mine.resources.clone();
         resources.retain(|id, _| !self.gone.contains(id));
         resources.extend(self.resources.iter().map(|(id, history)| (id.clone(), history.clone())));
-        let short = Some(self.clone());
+        let difference = Some(self.clone());
         let attributes = self.attributes.clone();
-        Some(Facts { mark: self.mark, resources, attributes, short, ..Facts::default() }.into())
+        Some(Facts { mark: self.mark, resources, attributes, difference, ..Facts::default() }.into())
     }
 }
 
@@ -115,13 +116,13 @@ impl DerefMut for NodeState {
     fn deref_mut(&mut self) -> &mut Facts {
         let facts = &mut *self.facts;
         facts.mark = None;
-        facts.short = None;
+        facts.difference = None;
         facts
     }
 }
 
 impl NodeState {
-    /// A change that all members make here.
+    /// Applies a change that all members make at the position `at`, so that the new version has a common mark.
     pub fn change(&mut self, at: Mark, change: impl FnOnce(&mut NodeState)) {
         let was_common = self.facts.mark.is_some();
         change(self);
@@ -131,7 +132,7 @@ impl NodeState {
         }
     }
 
-    /// Gives a state that only this node has its own mark.
+    /// Gives a mark to a state that only this node has.
     pub fn seal(&mut self, mark: Mark) {
         if self.facts.mark.is_none() {
             self.facts.mark = Some(mark);
@@ -169,23 +170,23 @@ mod tests {
     fn previous_version_gets_a_difference() {
         let before = state(&["a", "b", "c"], mark(1));
         let now = state(&["b", "c", "d"], mark(2)).facts.after(&before.facts, mark(2));
-        let told = now.told_to(Some(mark(1)));
-        assert_eq!((told.resources.len(), told.resources.contains_key("d")), (1, true));
-        assert_eq!(told.gone, ["a"]);
-        let heard = told.heard(Some(&before.facts)).unwrap();
-        assert!(heard == now && heard.mark == now.mark);
-        // Told on, it is as short.
-        assert_eq!(heard.told_to(Some(mark(1))).resources.len(), 1);
-        assert!(told.heard(Some(&state(&["a"], mark(5)).facts)).is_none());
-        assert!(told.heard(None).is_none());
+        let encoded = now.told_to(Some(mark(1)));
+        assert_eq!((encoded.resources.len(), encoded.resources.contains_key("d")), (1, true));
+        assert_eq!(encoded.gone, ["a"]);
+        let decoded = encoded.heard(Some(&before.facts)).unwrap();
+        assert!(decoded == now && decoded.mark == now.mark);
+        // The decoded facts can be passed on as the same difference.
+        assert_eq!(decoded.told_to(Some(mark(1))).resources.len(), 1);
+        assert!(encoded.heard(Some(&state(&["a"], mark(5)).facts)).is_none());
+        assert!(encoded.heard(None).is_none());
     }
 
     #[test]
     fn current_version_gets_only_the_mark() {
         let now = state(&["a", "b"], mark(1)).facts;
-        let told = now.told_to(Some(mark(1)));
-        assert!(told.resources.is_empty());
-        assert_eq!(told.heard(Some(&now)).unwrap(), now);
+        let encoded = now.told_to(Some(mark(1)));
+        assert!(encoded.resources.is_empty());
+        assert_eq!(encoded.heard(Some(&now)).unwrap(), now);
         assert_eq!(now.told_to(Some(mark(3))).resources.len(), 2);
     }
 
@@ -194,7 +195,7 @@ mod tests {
         let mut state = state(&["a"], mark(1));
         state.attributes.clear();
         assert_eq!(state.mark, None);
-        // Others who make the next change with all members have not made the one before.
+        // The state stays unmarked after a common change, because the other members lack the local one.
         state.change(mark(2), |state| state.forget("a", None));
         assert_eq!(state.mark, None);
         state.seal(mark(9));

@@ -7,9 +7,9 @@ use rhapsody_protocol::{FenceEvent, FenceState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The history has at most so many entries.
+/// The maximum number of entries in the history.
 pub const KEPT: usize = 100;
-/// Imported entries for one target that are at most so many seconds apart may describe the same operation.
+/// Imported entries for one target that are at most this many seconds apart may describe the same operation.
 pub const SAME_FENCING_S: i64 = 30;
 /// The owner of entries imported from format 0; no node has this id.
 const IMPORTED: NodeId = 0;
@@ -20,7 +20,7 @@ pub type Key = (NodeId, u64);
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fencings {
     events: BTreeMap<Key, FenceEvent>,
-    /// By target: what had ended by then (seconds since 1970) was cleaned up.
+    /// For each target, the time up to which its finished operations were cleaned up, in seconds since 1970.
     cleaned: BTreeMap<String, i64>,
 }
 
@@ -31,12 +31,12 @@ impl Fencings {
             Some(event) => self.events.insert(key, event.clone()),
             None => self.events.remove(&key),
         };
-        self.tidy();
+        self.prune();
     }
 
     pub fn import(&mut self, events: &BTreeMap<u64, FenceEvent>) {
         self.events.extend(events.iter().map(|(number, event)| ((IMPORTED, *number), event.clone())));
-        self.tidy();
+        self.prune();
     }
 
     pub fn has_imported(&self) -> bool {
@@ -55,17 +55,17 @@ impl Fencings {
         key.0 == IMPORTED && event.delegate.is_none() && self.events.iter().any(is_preferred)
     }
 
-    /// Without a target: of all.
+    /// Removes the finished operations of a target, or of all targets.
     pub fn clean(&mut self, target: Option<&str>) {
         let wanted = |event: &&FenceEvent| target.is_none_or(|target| target == event.target);
         for event in self.events.values().filter(wanted) {
             let until = self.cleaned.entry(event.target.clone()).or_default();
             *until = (*until).max(event.completed.unwrap_or(0));
         }
-        self.tidy();
+        self.prune();
     }
 
-    /// Takes over what another node knows.
+    /// Merges another node's copy into this one.
     pub fn merge(&mut self, other: &Fencings) {
         for (target, until) in &other.cleaned {
             let mine = self.cleaned.entry(target.clone()).or_default();
@@ -76,7 +76,7 @@ impl Fencings {
                 self.events.insert(*key, event.clone());
             }
         }
-        self.tidy();
+        self.prune();
     }
 
     pub(crate) fn has_pending(&self) -> bool {
@@ -92,12 +92,12 @@ impl Fencings {
         self.events.values().any(|event| event.target == target && event.completed >= Some(since))
     }
 
-    /// A view begins.
+    /// Drops the pending operations when a view begins. Their owners publish them again.
     pub fn forget_pending(&mut self) {
         self.events.retain(|_, event| event.state != FenceState::Pending);
     }
 
-    fn tidy(&mut self) {
+    fn prune(&mut self) {
         let cleaned = &self.cleaned;
         self.events
             .retain(|_, event| event.completed.is_none_or(|at| cleaned.get(&event.target) < Some(&at)));
@@ -108,7 +108,7 @@ impl Fencings {
         }
     }
 
-    /// What is under way first, then the newest.
+    /// Lists the pending operations first, and then the others from newest to oldest.
     pub fn list(&self) -> Vec<FenceEvent> {
         let mut all: Vec<_> =
             self.events.iter().filter(|(key, event)| !self.is_duplicate(**key, event)).collect();
@@ -126,7 +126,7 @@ mod tests {
         FenceEvent { target: target.into(), state, completed, ..FenceEvent::default() }
     }
 
-    fn told(fencings: &Fencings) -> Vec<(String, Option<i64>)> {
+    fn listed(fencings: &Fencings) -> Vec<(String, Option<i64>)> {
         fencings.list().into_iter().map(|event| (event.target, event.completed)).collect()
     }
 
@@ -139,21 +139,21 @@ mod tests {
         here.set((1, 3), Some(&event("n2", None)));
         here.clean(Some("n2"));
         here.merge(&there);
-        assert_eq!(told(&here), [("n2".to_owned(), None), ("n3".to_owned(), Some(20))]);
+        assert_eq!(listed(&here), [("n2".to_owned(), None), ("n3".to_owned(), Some(20))]);
         here.forget_pending();
         here.clean(None);
-        assert_eq!(told(&here), []);
+        assert_eq!(listed(&here), []);
         here.set((2, 1), Some(&event("n2", Some(11))));
-        assert_eq!(told(&here).len(), 1, "a later one is shown");
+        assert_eq!(listed(&here).len(), 1, "a later one is shown");
     }
 
     #[test]
-    fn the_oldest_goes_first() {
+    fn the_oldest_entry_is_dropped_first() {
         let mut all = Fencings::default();
         for n in 0..200 {
             all.set((1, n), Some(&event("n2", Some(1000 - n as i64))));
         }
-        assert_eq!((told(&all).len(), told(&all)[99].1), (KEPT, Some(901)));
+        assert_eq!((listed(&all).len(), listed(&all)[99].1), (KEPT, Some(901)));
     }
 
     #[test]
@@ -166,7 +166,7 @@ mod tests {
         let mut all = imported(100_200, event("n3", Some(100)));
         all.merge(&imported(101_100, event("n3", Some(101))));
         all.merge(&imported(900_000, event("n3", Some(900))));
-        assert_eq!(told(&all), [("n3".to_owned(), Some(900)), ("n3".to_owned(), Some(100))]);
+        assert_eq!(listed(&all), [("n3".to_owned(), Some(900)), ("n3".to_owned(), Some(100))]);
         let of_dc = FenceEvent { delegate: Some("n1".into()), ..event("n3", Some(102)) };
         all.merge(&imported(102_000, of_dc.clone()));
         assert_eq!(all.list()[1..], [of_dc]);

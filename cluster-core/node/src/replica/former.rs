@@ -1,4 +1,5 @@
-//! What still matters of earlier configurations: how deleted resources are stopped, and which maintenance has just ended.
+//! The facts of earlier configurations that are still needed: how deleted resources are stopped, and which maintenance
+//! has just ended.
 //!
 //! Every member keeps it, because any may become the DC or have to stop its resources alone.
 
@@ -18,16 +19,16 @@ const KEY: &str = "deleted";
 #[derive(Default)]
 pub(super) struct Former {
     deleted: Arc<Deleted>,
-    /// Before the last change. A view that brings no change clears it.
+    /// The resources that were unmanaged before the last change. A view that brings no change clears it.
     pub unmanaged: Unmanaged,
 }
 
-/// The scheduler gives a deleted resource no order and the default timeout.
+/// The stop settings of deleted resources, to which the scheduler gives no order and the default timeout.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Deleted {
-    /// For each deleted primitive; 0 if it had none.
+    /// The stop timeout of each deleted primitive; 0 if it had none.
     stop_timeouts_ms: BTreeMap<String, u64>,
-    /// Of the configurations that had them.
+    /// The stop order in the configurations that contained them.
     pub order: StopOrder,
 }
 
@@ -62,7 +63,7 @@ impl Replica {
 
         let configured: BTreeSet<&str> = primitives(&self.committed.cib).map(|(id, _)| id).collect();
         let has_history = |id: &str| {
-            // ';' follows the ':' of an instance.
+            // `;` follows `:` in ASCII, so the range covers the id and all its instances.
             let on = |state: &NodeState| {
                 state.resources.range(id.to_owned()..format!("{id};")).any(|(name, _)| base(name) == id)
             };
@@ -103,8 +104,8 @@ impl Replica {
 }
 
 impl<'a> Replicated<'a> {
-    /// The histories that say "stopped" and whose maintenance the last change has ended. Someone may have started the
-    /// service there, and no monitor would find it.
+    /// The histories of stopped resources whose maintenance the last change has ended. The service may have been
+    /// started there manually, and no monitor would find it.
     pub fn unverified_after_maintenance(&self) -> Vec<(NodeId, &'a String, &'a History)> {
         let (before, mut found) = (&self.replica.former.unmanaged, Vec::new());
         if *before == Unmanaged::default() {

@@ -17,11 +17,11 @@ pub struct Winner {
     pub held: Configuration,
     /// The latest quorate view that it is from.
     pub since: ViewId,
-    /// Members whose configuration was not an ancestor of the winner: kept and reported.
+    /// The members whose configuration is not an ancestor of the winner. Their copies are kept and reported.
     pub losers: Vec<(NodeId, Stamp)>,
 }
 
-/// What decides whose configuration wins before its version does.
+/// The criterion that ranks configurations before their versions are compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Rule {
     /// The latest quorate view. Each shares a member with the one before, so it has every acknowledged change.
@@ -37,7 +37,7 @@ pub enum Rule {
 pub fn winner(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<NodeId> {
     let (id, first) = highest_ranked(rule, flushes)?;
     // A node that was forced to work alone may know less than those that return.
-    let adds = |(_, s): &(&NodeId, &FlushState)| {
+    let extends_first = |(_, s): &(&NodeId, &FlushState)| {
         s.stamp != first.stamp
             && !is_withdrawn(s, flushes)
             && match has_same_history(s, first) {
@@ -45,7 +45,10 @@ pub fn winner(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<Node
                 false => s.lineage.has_gone_on_from(&first.stamp),
             }
     };
-    Some(best_of_history(rule, flushes.iter().filter(adds)).map_or(*id, |(heir, _)| *heir))
+    Some(
+        best_of_history(rule, flushes.iter().filter(extends_first))
+            .map_or(*id, |(descendant, _)| *descendant),
+    )
 }
 
 type Member<'a> = (&'a NodeId, &'a FlushState);
@@ -53,9 +56,9 @@ type Member<'a> = (&'a NodeId, &'a FlushState);
 /// The best copy of the best history.
 fn highest_ranked(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<Member<'_>> {
     let all_withdrawn = flushes.values().all(|s| is_withdrawn(s, flushes));
-    let standing = || flushes.iter().filter(move |(_, s)| all_withdrawn || !is_withdrawn(s, flushes));
-    let (_, mut leader) = standing().next()?;
-    if standing().any(|(_, s)| !has_same_history(s, leader)) {
+    let candidates = || flushes.iter().filter(move |(_, s)| all_withdrawn || !is_withdrawn(s, flushes));
+    let (_, mut leader) = candidates().next()?;
+    if candidates().any(|(_, s)| !has_same_history(s, leader)) {
         cover!(HistoriesCompared);
         let rank = |s: &&FlushState| {
             let since = s.persistent.since;
@@ -63,12 +66,13 @@ fn highest_ranked(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<
             let is_active = is_in_use && s.was_active && rule != Rule::LatestQuorum;
             (is_in_use, is_active, s.lineage.last_change_in(since), since)
         };
-        leader = standing().map(|(_, s)| s).max_by_key(rank)?;
+        leader = candidates().map(|(_, s)| s).max_by_key(rank)?;
     }
-    best_of_history(rule, standing().filter(|(_, s)| has_same_history(s, leader)))
+    best_of_history(rule, candidates().filter(|(_, s)| has_same_history(s, leader)))
 }
 
-/// By the rule, then the higher version, the later view and the smallest digest.
+/// The best copy among members of one history: by the rule, then the higher version, the later view and the smallest
+/// digest.
 fn best_of_history<'a>(rule: Rule, members: impl Iterator<Item = Member<'a>>) -> Option<Member<'a>> {
     let rank = |s: &FlushState| match rule {
         // A version that a merge without quorum has raised gains nothing.
@@ -86,8 +90,8 @@ fn has_rank(flush: &FlushState) -> bool {
     flush.persistent.since != ViewId::default()
 }
 
-/// Whether both copies come from the same first quorum, or neither from any. Only then do the numbers of their views
-/// say which is later.
+/// Whether both copies come from the same first quorum, or neither from any. Only then do their view numbers show which
+/// is later.
 fn has_same_history(one: &FlushState, other: &FlushState) -> bool {
     planted!(ComparesViewsOfAnyHistory)
         || match (one.lineage.origin(), other.lineage.origin()) {
@@ -98,7 +102,8 @@ fn has_same_history(one: &FlushState, other: &FlushState) -> bool {
         }
 }
 
-/// A member sends no text if the proposer has the same. A search is enough, where parsing would hold up the view.
+/// Whether the member's configuration has resources. A member sends no text if the proposer has the same, so any equal
+/// copy is used. A text search is enough, and parsing would hold up the view.
 fn has_resources(flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
     let mut copies = flushes.values().filter(|s| s.stamp == flush.stamp);
     copies.find_map(|s| s.xml.as_deref()).is_some_and(|xml| xml.contains("<primitive "))
@@ -107,18 +112,18 @@ fn has_resources(flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> 
 /// Whether the member missed the rollback of its change, and no later quorate view has committed it.
 fn is_withdrawn(flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
     let stamp = &flush.stamp;
-    let takes_back = |s: &FlushState| s.withdrawn.as_ref() == Some(stamp) && s.stamp != *stamp;
-    flush.persistent.since <= stamp.made_in && flushes.values().any(takes_back)
+    let rolled_back = |s: &FlushState| s.withdrawn.as_ref() == Some(stamp) && s.stamp != *stamp;
+    flush.persistent.since <= stamp.made_in && flushes.values().any(rolled_back)
 }
 
-/// Members that may have acknowledged changes which their disks no longer have. They do not vote before they have caught
-/// up; nor do added nodes that have met no old one.
+/// The members that may have acknowledged changes which their disks have lost. They do not vote before they have caught
+/// up. Neither do added nodes that have met no older member.
 pub fn doubtful(flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
     if flushes.values().all(|s| s.persistent.added) {
         cover!(AddedNodesDoNotVote);
         return flushes.keys().copied().collect();
     }
-    // A member that was away cannot know whether this node has been in a quorum meanwhile.
+    // A member that was absent cannot know whether this node has been in a quorum meanwhile.
     let had_quorum = flushes.values().any(|s| !s.persistent.holders.is_empty());
     let first = highest_ranked(Rule::LatestQuorum, flushes).map(|(_, first)| first);
     let has_lost = |s: &FlushState| match s.persistent.holders.is_empty() {

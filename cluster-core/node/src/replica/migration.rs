@@ -1,10 +1,13 @@
-//! A live migration is written down in two histories, and either may be lost or overwritten without the other.
+//! Tracks live migrations. Each is recorded in two histories, and either half may be lost or overwritten without the
+//! other.
 //!
-//! The scheduler pairs the halves by the names of the nodes and by their clocks, to the second. Left to itself it
-//! pairs halves of different migrations, and restarts a healthy resource with every transition; and where the source is
-//! fenced or has moved on it forgets that something has arrived at the target, which then runs twice. So the
-//! target says itself that something may be there, with an attribute, before the source begins; and the scheduler
-//! is shown only the halves that still tell something.
+//! The scheduler pairs the halves by the nodes' names and by their clocks, to the second. That fails in two ways. It
+//! may pair halves of different migrations, and then restarts a healthy resource in every transition. And if the source
+//! is fenced or has run later operations, it forgets that the resource has arrived at the target, so that it runs
+//! twice.
+//!
+//! So the target sets an attribute before the source begins, to show that the resource may be there. And the scheduler
+//! is shown only the halves that are still relevant.
 
 use super::Replicated;
 use super::render::Reader;
@@ -37,22 +40,22 @@ impl Replicated<'_> {
         })
     }
 
-    /// A migration to this node is under way, or has left a source that `remembers`. Without a history of the target
-    /// the scheduler takes the resource for one that is still at the source; the second half says what is there.
+    /// Whether a migration to this node is running, or has left a source for which `remembers` is true. Without the
+    /// target's history, the scheduler would assume that the resource is still on the source.
     pub fn is_migrating_to(&self, node: NodeId, resource: &str, remembers: impl Fn(NodeId) -> bool) -> bool {
         let nodes = &self.status().nodes;
         let arrives = || nodes.get(&node).is_some_and(|state| state.arrives_from(resource).is_some());
-        let comes = |(id, state): (&NodeId, &NodeState)| {
+        let is_incoming = |(id, state): (&NodeId, &NodeState)| {
             let to = state.resources.get(resource).and_then(|history| history.departure());
             let to =
                 to.filter(|to| to.migration.as_ref().is_some_and(|(_, there)| *there == self.name(node)));
             state.member
                 && to.is_some_and(|to| to.is_pending() || (!to.has_failed() && remembers(*id) && arrives()))
         };
-        nodes.iter().any(comes)
+        nodes.iter().any(is_incoming)
     }
 
-    /// It has left this node, or is on its way to it, and nothing was done with it there since.
+    /// Whether the resource has left this node or is migrating to it, and no later operation has run for it there.
     pub fn is_between_halves(&self, node: NodeId, resource: &str) -> bool {
         let state = self.state_of(node);
         state.is_some_and(|state| {
@@ -61,7 +64,7 @@ impl Replicated<'_> {
         })
     }
 
-    /// At any time that the history of this node knows of.
+    /// Whether the node's history has a migration away from it, however old.
     pub fn has_migrated_from(&self, node: NodeId, resource: &str) -> bool {
         let history = self.state_of(node).and_then(|state| state.resources.get(resource));
         history.is_some_and(|history| history.ops.contains_key(TO))
@@ -69,7 +72,8 @@ impl Replicated<'_> {
 }
 
 impl NodeState {
-    /// For a clean shutdown. Arrivals are kept, because in maintenance those resources were not stopped.
+    /// Clears the attributes after a clean shutdown. Arrivals are kept, because in maintenance those resources were not
+    /// stopped.
     pub(crate) fn forget_attributes(&mut self) {
         self.attributes.retain(|name, _| name.starts_with(ARRIVING));
     }
@@ -81,7 +85,7 @@ impl NodeState {
 }
 
 impl History {
-    /// The `migrate_to` after which nothing was done with the resource here.
+    /// The `migrate_to` record, if no later operation has run for the resource on this node.
     pub(crate) fn departure(&self) -> Option<&OpRecord> {
         let to = self.ops.get(TO)?;
         let is_later = |op: &OpRecord| match (op.is_pending(), &op.previous) {
@@ -109,7 +113,7 @@ impl<'a> Halves<'a> {
         to.migration.as_ref().is_some_and(|(_, there)| there == target).then_some(to)
     }
 
-    /// The history of a resource on the node that has this part.
+    /// The history of a resource on this node, as the reader should see it.
     pub fn history(
         self,
         node: &str,
@@ -131,19 +135,20 @@ impl<'a> Halves<'a> {
         }
         let Some(source) = arrives_from else { return shown };
         let ops = &mut shown.to_mut().ops;
-        // The scheduler looks for no half on a node that has left.
+        // The scheduler does not search for a half on a node that has left.
         let has_left = !(state.member || state.detached || state.expected);
         if let Some(to) = self.departure(resource, source, node).filter(|_| !has_left) {
-            // All that is known here is from before, whatever the two clocks say.
+            // All records here precede the migration, even if the two nodes' clocks disagree.
             ops.values_mut().for_each(|op| no_later_than(op, to.last_rc_change));
         } else {
-            let left = left_behind(resource, source, history);
+            let left = interrupted_record(resource, source, history);
             ops.insert(LAST.to_owned(), left);
         }
         shown
     }
 
-    /// It says nothing of the other node any more. A failure still counts, and people see all that has happened.
+    /// Keeps the scheduler from pairing this record with the other node's. A failure still counts, and tools still see
+    /// the record.
     fn unpair(self, history: &mut History, slot: &str) {
         match history.ops.get_mut(slot) {
             Some(op) if op.has_failed() || self.reader == Reader::Tools => op.migration = None,
@@ -159,8 +164,8 @@ fn no_later_than(op: &mut OpRecord, time: i64) {
     }
 }
 
-/// As after a probe that could not tell: it is stopped there before it is started anywhere.
-fn left_behind(resource: &str, source: &str, history: &History) -> OpRecord {
+/// A record like that of a failed probe, so that the resource is stopped on the target before it is started anywhere.
+fn interrupted_record(resource: &str, source: &str, history: &History) -> OpRecord {
     let known = history.ops.values().map(|op| op.previous.as_deref().unwrap_or(op));
     let last = known.max_by_key(|op| op.call_id).cloned().unwrap_or_default();
     OpRecord {

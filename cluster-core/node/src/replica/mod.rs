@@ -1,6 +1,6 @@
 //! The replicated CIB: the configuration (durable) and the status (in memory), changed by sequenced entries.
 //!
-//! This is the lowest part. It knows no other, and all others read it through [`Replicated`].
+//! This is the lowest part. It depends on no other, and all others read it through [`Replicated`].
 
 pub(crate) mod absent;
 pub mod apply;
@@ -41,15 +41,15 @@ use std::collections::BTreeSet;
 
 pub(crate) struct Replica {
     committed: Configuration,
-    /// The next one, prepared but not committed.
+    /// The next configuration, prepared but not committed.
     staged: Option<Configuration>,
     status: Status,
     spent: spent::Spent,
-    /// num_updates.
+    /// The CIB's `num_updates`.
     updates: u64,
     disk: Disk,
-    /// The last change that this node prepared as DC, if it rolled it back. A node that missed that may join many views
-    /// later.
+    /// The last change that this node prepared as DC, if it rolled it back. It is kept because a node that missed the
+    /// rollback may join many views later.
     rolled_back: Option<config::Stamp>,
     former: former::Former,
     /// Detached nodes whose state is saved for the next process.
@@ -63,7 +63,7 @@ pub(crate) struct Reads<'a> {
     pub quorate: bool,
     /// The other node of a two-node cluster is the DC, and needs only its own disk.
     pub peer_commits_alone: bool,
-    /// Of the other node of a two-node cluster; 0 if unknown.
+    /// The incarnation of the other node of a two-node cluster; 0 if it is unknown.
     pub peer_incarnation: Incarnation,
 }
 extends!(Reads, env: Env);
@@ -99,7 +99,7 @@ impl Replica {
         }
     }
 
-    /// Loads what earlier processes left. Returns the highest view that they may have promised.
+    /// Loads the state that earlier processes have left. Returns the highest view that they may have promised.
     pub fn restore(&mut self, cx: &mut Context, start: &Start) -> ViewId {
         let promised = self.load_stored(cx, start);
         self.load_rollbacks(start);
@@ -137,7 +137,7 @@ impl Replica {
         self.rolled_back.as_ref()
     }
 
-    /// The DC has built this configuration and is about to sequence it.
+    /// Stages a configuration that this node has built as DC, and is about to sequence.
     pub fn stage(&mut self, next: Configuration) {
         (self.staged, self.rolled_back) = (Some(next), None);
     }
@@ -196,7 +196,7 @@ impl<'a> Replicated<'a> {
         crate::quorum::is_ignored(self.cib(), self.wall_s())
     }
 
-    /// Also of a node that a new corosync.conf leaves out: it may have to be fenced yet.
+    /// The id of a node. It also finds one that only the CIB lists, because that may still have to be fenced.
     pub fn id_of(&self, name: &str) -> Option<NodeId> {
         let cib = self.cib();
         let listed = || {

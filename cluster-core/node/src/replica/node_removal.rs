@@ -1,4 +1,4 @@
-//! Nodes that are removed from corosync.conf or the CIB: which may not go yet, and what is kept of the others.
+//! Handles nodes that are removed from corosync.conf or the CIB: refuses unsafe removals, and prunes the status.
 
 use super::status::{NodeState, OpRecord};
 use super::{Reads, Replica, Replicated};
@@ -7,14 +7,14 @@ use crate::coverage::cover;
 use crate::{Cib, Incarnation, NodeId};
 
 impl Replicated<'_> {
-    /// One of `these` that is not here, may run something, and has to be fenced.
+    /// Finds a node that matches `these`, is absent, may be running resources, and has to be fenced.
     pub fn needs_fencing(&self, these: impl Fn(&NodeId) -> bool) -> Option<NodeId> {
         let (cib, nodes) = (self.cib(), &self.status().nodes);
         let fences_unseen = self.options().flag("startup-fencing");
         let unseen = NodeState { expected: true, ..NodeState::default() };
         let is_lost = |id: &NodeId| match nodes.get(id) {
             Some(state) => !state.member && self.is_lost(state),
-            // Not seen since all members booted.
+            // The node has not been seen since all members booted.
             None => fences_unseen && self.is_lost(&unseen),
         };
         let mut all = nodes.keys().copied().chain(listed(cib));
@@ -56,8 +56,8 @@ impl Replicated<'_> {
         self.config.peer(id).is_some() || lists(self.cib(), id)
     }
 
-    /// Numbers that this machine had by an earlier corosync.conf, with its last incarnation under each. A fencing goes by the
-    /// name, and ends those incarnations too.
+    /// The ids that this machine had in earlier versions of corosync.conf, with its last incarnation under each.
+    /// Fencing addresses a node by name, so it ends those incarnations too.
     pub(super) fn former_ids(&self, id: NodeId) -> Vec<(NodeId, Incarnation)> {
         let is_former = |other: NodeId| {
             other != id && self.config.peer(other).is_none() && self.name(other) == self.name(id)

@@ -1,5 +1,7 @@
-//! A member of version 0.2.0 marks the recovery from an early monitor as provisional, until it is complete or the regular
-//! monitor was due. It relies on the DC not to count the failures of that recovery. No newer node sets the mark.
+//! Supports provisional recoveries, which only members of version 0.2.0 announce.
+//!
+//! Such a member marks the recovery from an early monitor as provisional, until it is complete or the regular monitor
+//! was due. It relies on the DC not to count the failures of that recovery.
 
 use super::Replicated;
 use super::status::NodeState;
@@ -7,11 +9,12 @@ use crate::resources::base;
 use crate::resources::relations::families;
 use std::ops::Bound;
 
-/// With the failed resource, the name of a node attribute. Its value is the end, by that node's monotonic clock.
+/// The prefix of a node attribute that is named after the failed resource. Its value is the end of the provisional
+/// period, on that node's monotonic clock.
 pub(crate) const PROVISIONAL: &str = "#provisional-";
 
 impl NodeState {
-    /// The resources, each with the end.
+    /// The resources in a provisional recovery, each with the end of its period.
     pub(crate) fn provisional(&self) -> impl Iterator<Item = (&str, u64)> {
         let from = self.attributes.range::<str, _>((Bound::Included(PROVISIONAL), Bound::Unbounded));
         from.map_while(|(name, end)| Some((name.strip_prefix(PROVISIONAL)?, end.parse().unwrap_or(0))))
@@ -19,7 +22,8 @@ impl NodeState {
 }
 
 impl Replicated<'_> {
-    /// Also for the resources that are ordered with the failed one, because they are restarted with it.
+    /// Whether the resource is in a provisional recovery. That includes the resources that are ordered with the failed
+    /// one, because they are restarted with it.
     pub fn is_provisional(&self, resource: &str) -> bool {
         let members = self.status().nodes.values().filter(|state| state.member);
         let mut failed = members.flat_map(NodeState::provisional).peekable();

@@ -1,4 +1,4 @@
-//! Status as Pacemaker writes it.
+//! Renders the status as the XML that Pacemaker writes.
 
 use super::attributes::DAMPENED;
 use super::migration::Halves;
@@ -12,18 +12,18 @@ use std::collections::BTreeMap;
 /// Distinguishes a detached node from one that an administrator has put in maintenance.
 const DETACHED: &str = "#away";
 
-/// For whom status is written.
+/// The consumer for which the status is rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reader {
-    /// Everything as it is.
+    /// Tools see the status as it is.
     Tools,
-    /// A stop, demote, reload or promotion under way has not happened yet: the scheduler sees what was known
-    /// before, plans it again (and it is adopted), and lets everything that depends on it wait.
-    /// Taken for done, or for unknown, it would let the resource start elsewhere.
+    /// The scheduler sees the earlier record in place of a pending stop, demote, reload or promotion. It then schedules
+    /// the operation again, the running one is adopted, and all dependents wait. If the operation counted as done or
+    /// unknown, the resource could start elsewhere.
     Scheduler,
 }
 
-/// Writes `status` into the CIB, in place of what is there.
+/// Replaces the CIB's status section with `status`.
 pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, reader: Reader) {
     let root = cib.status_mut();
     cib.clear(root);
@@ -34,12 +34,12 @@ pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, 
 }
 
 fn as_read<'a>(op: &'a OpRecord, state: &NodeState, reader: Reader) -> &'a OpRecord {
-    // On a lost node it may have happened.
+    // On a lost node, the promotion may already have taken effect.
     let promotes = op.task == Task::Promote && state.member;
-    let stays =
+    let is_hidden =
         op.is_pending() && (matches!(op.task, Task::Stop | Task::Demote) || op.task.is_reload() || promotes);
     match &op.previous {
-        Some(previous) if stays && reader == Reader::Scheduler => previous,
+        Some(previous) if is_hidden && reader == Reader::Scheduler => previous,
         _ => op,
     }
 }
@@ -48,31 +48,31 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, hal
     let unknown = id.to_string();
     let name = halves.names.get(&id).unwrap_or(&unknown);
     // A detached node is in maintenance: its resources are left alone, and start nowhere else.
-    let there = state.member || state.detached;
+    let is_online = state.member || state.detached;
     let mut attributes = state.attributes.clone();
     attributes.retain(|name, _| !name.starts_with(DAMPENED));
     if state.detached {
         attributes.insert("maintenance".to_owned(), "true".to_owned());
         attributes.insert(DETACHED.to_owned(), "true".to_owned());
     }
-    // It was lost during its shutdown. The scheduler would fence it only for active resources, which a refresh may have
-    // erased.
-    if !there && state.expected {
+    // The node was lost during its shutdown. With the attribute, the scheduler would fence it only for active
+    // resources, which a refresh may have erased.
+    if !is_online && state.expected {
         attributes.remove("shutdown");
     }
     let e = cib.append(status, "node_state");
     for (key, value) in [
         ("id", unknown.as_str()),
         ("uname", name),
-        ("in_ccm", if there { "true" } else { "false" }),
-        ("crmd", if there { "online" } else { "offline" }),
+        ("in_ccm", if is_online { "true" } else { "false" }),
+        ("crmd", if is_online { "online" } else { "offline" }),
         ("crm-debug-origin", "rhapsody"),
-        ("join", if there { "member" } else { "down" }),
+        ("join", if is_online { "member" } else { "down" }),
         ("expected", if state.expected || state.detached { "member" } else { "down" }),
     ] {
         cib.set_attr(e, key, value);
     }
-    if !state.resources.is_empty() || there {
+    if !state.resources.is_empty() || is_online {
         let lrm = cib.append(e, "lrm");
         cib.set_attr(lrm, "id", &unknown);
         let resources = cib.append(lrm, "lrm_resources");
@@ -92,7 +92,7 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, hal
         cib.set_attr(set, "id", &set_id);
         for (key, value) in &attributes {
             let pair = cib.append(set, "nvpair");
-            // As attrd does: what cannot stand in an id becomes a dot or an underscore.
+            // As in attrd, characters that are not allowed in an id are replaced.
             let safe: String = key.chars().map(|c| if id_char(c) { c } else { '.' }).collect();
             cib.set_attr(pair, "id", &format!("{set_id}-{safe}"));
             cib.set_attr(pair, "name", key);
@@ -123,7 +123,7 @@ fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &st
     let e = cib.append(parent, "lrm_rsc_op");
     let magic = format!("{}:{};{}", op.status, op.rc, op.transition_key);
     cover!(PendingOperationIsNewest, op.is_pending());
-    // It gets its number when it has ended; until then it is later than all that have one.
+    // A pending operation has no call id yet. With -1, it counts as later than all finished ones.
     let call_id = if op.is_pending() { -1 } else { i64::from(op.call_id) };
     for (name, value) in [
         ("id", id),
@@ -208,7 +208,7 @@ mod tests {
         ] {
             assert!(text.contains(want), "{want}\n{text}");
         }
-        // Written twice it is the same.
+        // Rendering again gives the same result.
         status(&mut cib, &nodes, &BTreeMap::from([(2, "n2".to_owned())]), Reader::Tools);
         assert_eq!(cib.to_xml(), text);
     }
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stop_under_way_has_not_happened_for_the_scheduler() {
+    fn the_scheduler_does_not_see_a_pending_stop() {
         let resource = ActionResource {
             id: "a".into(),
             long_id: None,

@@ -9,12 +9,12 @@ use std::sync::Arc;
 pub struct Shared<T>(Arc<T>);
 
 impl<T> Shared<T> {
-    /// The very same one, not only an equal one.
+    /// Whether both point to the same allocation.
     pub fn is(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
-    /// `None`: it has other holders.
+    /// Returns the value, or `None` if it is still shared.
     pub fn into_inner(self) -> Option<T> {
         Arc::into_inner(self.0)
     }

@@ -5,12 +5,11 @@ use super::status::Status;
 use crate::{Cib, NodeId};
 use std::collections::BTreeMap;
 
-/// What the whole CIB is made of: configuration, status, and the attributes of the root that tools
-/// read.
+/// The sources of a whole CIB: the configuration, the status, and the attributes of the root that tools read.
 #[derive(Debug, Clone)]
 pub struct CibSnapshot {
     pub(crate) configuration: Cib,
-    /// Of the configuration.
+    /// The digest of the configuration.
     pub(crate) digest: String,
     pub(crate) status: Status,
     pub(crate) names: BTreeMap<NodeId, String>,

@@ -8,8 +8,8 @@ use super::shared::Shared;
 use super::status::{History, Status};
 use std::collections::btree_map::IntoValues;
 
-const HISTORIES_A_STEP: usize = 64;
-/// Of so many nodes at most; what views leave behind faster than it goes is freed at once.
+const HISTORIES_PER_STEP: usize = 64;
+/// The maximum number of node states that wait to be freed. Any further ones are freed at once.
 const WAITING_MAX: usize = 64;
 
 #[derive(Default)]
@@ -19,7 +19,7 @@ pub(crate) struct Spent {
 }
 
 impl Spent {
-    /// What `old` has and `new` has not.
+    /// Queues the states of `old` that `new` does not share.
     pub fn take(&mut self, old: Status, new: &Status) {
         for (id, state) in old.nodes {
             if new.nodes.get(&id).is_none_or(|new| !new.facts.is(&state.facts)) {
@@ -35,7 +35,7 @@ impl Spent {
             let next = std::iter::from_fn(|| self.facts.pop()).find_map(Shared::into_inner);
             self.histories = next.map(|facts| facts.resources.into_values()).unwrap_or_default();
         }
-        self.histories.by_ref().take(HISTORIES_A_STEP).for_each(drop);
+        self.histories.by_ref().take(HISTORIES_PER_STEP).for_each(drop);
     }
 }
 
@@ -45,7 +45,7 @@ mod tests {
     use crate::replica::status::NodeState;
 
     #[test]
-    fn the_histories_of_a_fenced_node_go_in_many_steps() {
+    fn the_histories_of_a_fenced_node_are_freed_in_several_steps() {
         let history = Shared::from(History {
             class: "ocf".into(),
             provider: None,
@@ -54,11 +54,11 @@ mod tests {
             ops: Default::default(),
         });
         let mut state = NodeState::default();
-        state.resources.extend((0..=2 * HISTORIES_A_STEP).map(|n| (n.to_string(), history.clone())));
+        state.resources.extend((0..=2 * HISTORIES_PER_STEP).map(|n| (n.to_string(), history.clone())));
         let old = Status { nodes: [(1, state)].into(), ..Status::default() };
         let mut spent = Spent::default();
         spent.take(old, &Status::default());
-        for left in [HISTORIES_A_STEP + 1, 1, 0] {
+        for left in [HISTORIES_PER_STEP + 1, 1, 0] {
             spent.free_some();
             assert_eq!(spent.histories.len(), left);
         }

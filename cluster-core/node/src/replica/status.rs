@@ -1,7 +1,7 @@
 //! The status section as data, in memory only.
 //!
-//! Each node is the authority for its own state (operation history and transient attributes); the others have what the
-//! view has sequenced. [`render`](super::render) turns it into Pacemaker's XML.
+//! Each node is the authority for its own state (operation history and transient attributes). The others have the copy
+//! that the view has sequenced. [`render`](super::render) turns it into Pacemaker's XML.
 
 use super::facts::{Facts, Mark};
 use super::fencings::Fencings;
@@ -27,28 +27,29 @@ pub struct Status {
     pub fencings: Fencings,
 }
 
-/// What is known of one node.
+/// The status of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeState {
     pub incarnation: Incarnation,
-    /// The first incarnation since the machine was switched on: what that one started may run still.
+    /// The first incarnation since the machine booted. Resources that it started may still be running.
     pub born: Incarnation,
-    /// In the present view.
+    /// The node is in the current view.
     pub member: bool,
-    /// Whether its absence is a surprise: `expected` is `member`, else `down`.
+    /// The node has not shut down or been fenced, so its absence is a failure. In the XML, `expected` is `member` or
+    /// `down`.
     pub expected: bool,
-    /// This incarnation left its resources running, for an upgrade: they are waited for.
+    /// This incarnation has exited for an upgrade and left its resources running. The cluster waits for its return.
     #[serde(rename = "away")]
     pub detached: bool,
-    /// This incarnation was fenced: nothing of it is left.
+    /// This incarnation was fenced, so none of its resources is running.
     pub fenced: bool,
-    /// When it was last changed, to find the newer of two.
+    /// The position of the last change, which decides the newer of two copies.
     pub touched: Mark,
     /// Its resources and attributes.
     pub facts: Shared<Facts>,
 }
 
-/// The greater one is newer.
+/// Orders copies of a node's state. The greater one is newer.
 pub type Freshness = (Incarnation, bool, Mark);
 
 /// The operations of one resource on one node.
@@ -57,10 +58,10 @@ pub struct History {
     pub class: String,
     pub provider: Option<String>,
     pub agent: String,
-    /// Stopped because the node shuts down (then, in seconds since 1970): it waits for this node.
+    /// When the resource was stopped for the node's shutdown, in seconds since 1970. It is locked to this node.
     #[serde(default, skip_serializing_if = "is_default")]
     pub shutdown_lock: Option<i64>,
-    /// By slot: `last_0`, `monitor_10000`, `last_failure_0`, ...
+    /// The records by slot, such as `last_0`, `monitor_10000` and `last_failure_0`.
     pub ops: BTreeMap<String, OpRecord>,
 }
 
@@ -68,7 +69,7 @@ pub struct History {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OpRecord {
-    /// `vip_monitor_10000`.
+    /// The operation key, such as `vip_monitor_10000`.
     pub key: String,
     pub task: Task,
     #[serde(skip_serializing_if = "is_default")]
@@ -82,29 +83,29 @@ pub struct OpRecord {
     pub exec_ms: u64,
     pub queue_ms: u64,
     pub digest: String,
-    /// What of the parameters cannot be changed by a reload.
+    /// The parameters that a reload cannot change, with their digest.
     #[serde(skip_serializing_if = "is_default")]
     pub restart: Option<Listed>,
-    /// What is left without the secret ones; these are listed.
+    /// The names of the secret parameters, with the digest of all others.
     #[serde(skip_serializing_if = "is_default")]
     pub secure: Option<Listed>,
-    /// Of a live migration: from where to where.
+    /// The source and the target of a live migration.
     #[serde(skip_serializing_if = "is_default")]
     pub migration: Option<(String, String)>,
     #[serde(skip_serializing_if = "is_default")]
     pub exit_reason: String,
-    /// Of a failed operation: the end of the agent's stderr.
+    /// The end of the agent's stderr, if the operation has failed.
     #[serde(skip_serializing_if = "is_default")]
     pub stderr: String,
-    /// Of a stop: since when the resource is to wait for the node that shuts down.
+    /// For a stop that a shutdown causes: since when the resource is locked to the node.
     #[serde(skip_serializing_if = "is_default")]
     pub shutdown_lock: Option<i64>,
-    /// While this is pending: what stood here before, which is still what is known for certain.
+    /// While this record is pending: the one that it replaced, which is the last certain result.
     #[serde(skip_serializing_if = "is_default")]
     pub previous: Option<Box<OpRecord>>,
 }
 
-/// Some of the parameters: their names, as the history spells lists, and a digest.
+/// A list of parameter names in the history's format, and a digest.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Listed {
     pub names: String,
@@ -133,19 +134,21 @@ impl OpRecord {
         )
     }
 
-    /// As Pacemaker: what was known of recurring monitors ends with the role that they watched.
+    /// Whether this result ends a role. As in Pacemaker, the records of that role's recurring monitors are then erased.
     pub fn ends_monitors(&self) -> bool {
         let changes_role = matches!(self.task, Task::Stop | Task::Demote | Task::Promote | Task::MigrateTo);
         changes_role && !self.is_pending() && self.rc == OcfCode::Success
     }
 
-    /// A probe that finds the resource active is not a failure.
+    /// Whether the operation has failed. A probe that finds the resource active has not.
     pub fn has_failed(&self) -> bool {
         let is_probe = self.task == Task::Monitor && self.interval_ms == 0;
-        let knows = is_probe
+        let is_conclusive = is_probe
             && self.status == ExecStatus::Done
             && (self.rc.is_active() || self.rc == OcfCode::NotRunning);
-        !self.is_pending() && !knows && (self.status != ExecStatus::Done || self.rc != self.expected())
+        !self.is_pending()
+            && !is_conclusive
+            && (self.status != ExecStatus::Done || self.rc != self.expected())
     }
 
     pub(crate) fn expected(&self) -> OcfCode {
@@ -158,7 +161,7 @@ impl OpRecord {
     }
 }
 
-/// Where an operation is kept in the history.
+/// The key under which an operation is stored in the history.
 pub fn slot(task: &str, interval_ms: u64) -> String {
     Task::from(task).slot(interval_ms)
 }
@@ -178,7 +181,7 @@ impl History {
         }
     }
 
-    /// What this is the history of.
+    /// The resource that this history belongs to.
     pub fn resource(&self, id: &str) -> ActionResource {
         ActionResource {
             id: id.to_owned(),
@@ -189,13 +192,13 @@ impl History {
         }
     }
 
-    /// Whether more than a failed probe says that the resource is active.
+    /// Whether the history shows the resource as active. A failed probe alone does not.
     pub fn shows_active(&self) -> bool {
         let recurring = self.ops.values().any(|op| op.interval_ms > 0 && !op.is_pending());
         recurring || self.ops.get("last_0").is_some_and(OpRecord::shows_active)
     }
 
-    /// The last operation has stopped the resource or found it stopped, and no monitor watches it.
+    /// Whether the last operation has stopped the resource or found it stopped, and no recurring monitor is recorded.
     pub(crate) fn shows_stopped(&self) -> bool {
         let is_stopped = |op: &OpRecord| {
             matches!((&op.task, op.rc), (Task::Stop, OcfCode::Success) | (Task::Monitor, OcfCode::NotRunning))
@@ -207,13 +210,12 @@ impl History {
                 .all(|(slot, op)| slot == "last_failure_0" || (op.interval_ms == 0 && !op.is_pending()))
     }
 
-    /// A probe would bring back all that it says.
+    /// Whether a probe would restore all of the history, because it has no failure and no lock.
     pub(crate) fn is_dispensable(&self) -> bool {
         self.shutdown_lock.is_none() && !self.ops.values().any(OpRecord::has_failed)
     }
 
-    /// The lock that an operation leaves: a stop brings it, a probe does not touch it, and whatever
-    /// else is done with the resource ends it.
+    /// The shutdown lock after an operation. A stop sets it, a probe keeps it, and any other operation ends it.
     fn lock_after(&self, record: &OpRecord) -> Option<i64> {
         match record.task {
             Task::Stop if record.is_pending() => self.shutdown_lock,
@@ -249,8 +251,8 @@ impl NodeState {
             && !record.is_pending()
             && (was_promoted || (record.status, record.rc) == (ExecStatus::Done, OcfCode::Success))
         {
-            // As Pacemaker: from here on it runs with these parameters, as after a start. But however it has ended, a
-            // promoted instance is that still: else another one would be promoted beside it.
+            // As in Pacemaker, a reload is recorded as a start with the new parameters. A promoted instance stays
+            // promoted whatever the result, because otherwise a second one would be promoted beside it.
             let task = if was_promoted { Task::Promote } else { Task::Start };
             record.key = format!("{}_{task}_0", resource.id);
             record.task = task;
@@ -258,8 +260,8 @@ impl NodeState {
         if record.is_pending() {
             record.previous = history.ops.get(&name).map(|old| {
                 // A repeated intent keeps the result from before the first one.
-                let again = old.is_pending() && old.key == record.key;
-                match (&old.previous, again) {
+                let is_repeated = old.is_pending() && old.key == record.key;
+                match (&old.previous, is_repeated) {
                     (Some(previous), true) => previous.clone(),
                     _ => Box::new(OpRecord { previous: None, ..old.clone() }),
                 }
@@ -282,8 +284,7 @@ impl NodeState {
         }
     }
 
-    /// Takes the locks over that are known of an earlier incarnation. Histories of this incarnation say themselves
-    /// what has become of theirs.
+    /// Adopts the shutdown locks of an earlier incarnation, except for resources that have a history in this one.
     pub fn inherit_locks(&mut self, earlier: &NodeState) {
         for (id, history) in &earlier.resources {
             if history.shutdown_lock.is_some() {
@@ -318,7 +319,7 @@ impl NodeState {
 }
 
 impl Status {
-    /// Takes over what another node knows where that is newer.
+    /// Merges another node's copy into this one. The newer state of each node wins.
     pub fn merge(&mut self, other: &Status) {
         for (id, state) in &other.nodes {
             let newer = self.nodes.get(id).is_none_or(|mine| state.freshness() > mine.freshness());
@@ -414,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_goes_with_the_whole_history_not_with_a_slot() {
+    fn a_lock_is_erased_with_the_whole_history_but_not_with_a_slot() {
         let mut state = NodeState::default();
         let stop = OpRecord { shutdown_lock: Some(1000), ..op("stop", 0, 0) };
         state.record(&resource("a"), stop, false);
@@ -425,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newer_knowledge_of_a_node_wins() {
+    fn the_newer_state_of_a_node_wins() {
         let state = |incarnation, fenced, counter| NodeState {
             incarnation,
             fenced,
@@ -439,10 +440,10 @@ mod tests {
             (state(2, true, 1), state(3, false, 1), true),
             (state(2, false, 3), state(2, false, 4), true),
         ];
-        for (mine, other, takes) in cases {
+        for (mine, other, is_newer) in cases {
             let mut status = Status { nodes: BTreeMap::from([(7, mine.clone())]), ..Status::default() };
             status.merge(&Status { nodes: BTreeMap::from([(7, other.clone())]), ..Status::default() });
-            assert_eq!(status.nodes[&7], if takes { other } else { mine });
+            assert_eq!(status.nodes[&7], if is_newer { other } else { mine });
         }
     }
 
@@ -457,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_probe_is_no_ground_to_start_something() {
+    fn a_failed_probe_does_not_show_the_resource_as_active() {
         let op = |task: &str, rc| op(task, 0, rc);
         let pending = |task: &str, previous: Option<OpRecord>| OpRecord {
             status: ExecStatus::Pending,

@@ -1,3 +1,5 @@
+//! Tests of the replica alone, and a constructor for the fixture.
+
 use super::entry::{Change, Entry};
 use super::*;
 use crate::fixture::{Fixture, effects};

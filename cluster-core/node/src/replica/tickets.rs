@@ -1,4 +1,5 @@
-//! Tickets of geo-clusters: granted and taken from outside, known to all members, kept until they stop.
+//! The tickets of geo-clusters. An external client grants and revokes them. All members hold them in memory, until the
+//! cluster stops.
 
 use super::{Context, Replica};
 use crate::coverage::cover;
@@ -11,7 +12,7 @@ use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tickets {
-    /// When they were last changed, to find the newer of two.
+    /// The position of the last change, which decides the newer of two copies.
     pub touched: (ViewId, u64),
     /// Attributes by ticket.
     states: BTreeMap<String, BTreeMap<String, String>>,
@@ -38,7 +39,7 @@ impl Restriction {
     }
 }
 
-/// What a change makes of `granted` and `standby`.
+/// The values that a change gives to `granted` and `standby`.
 fn flags(values: &Values) -> [Option<bool>; 2] {
     ["granted", "standby"].map(|name| Some(values.get(name)?.as_deref().is_some_and(boolean::is_true)))
 }
@@ -49,7 +50,7 @@ pub(crate) fn is_restriction(values: &Values) -> bool {
 }
 
 impl Tickets {
-    /// `touched` stays, because the rest of a minority's table may be out of date.
+    /// Applies a restriction. `touched` is not advanced, because the rest of a minority's table may be out of date.
     pub(super) fn restrict(&mut self, ticket: &str, values: &Values, made: (ViewId, u64)) {
         let new = Restriction { ticket: ticket.to_owned(), values: values.clone(), made };
         self.set(ticket, Some(values), self.touched);
@@ -75,7 +76,7 @@ impl Tickets {
         granted.is_some_and(|granted| flags(values) == [Some(boolean::is_true(granted)), None])
     }
 
-    /// Changes a ticket; without `values` it is forgotten.
+    /// Changes a ticket, or deletes it if `values` is `None`.
     pub fn set(
         &mut self,
         ticket: &str,
@@ -96,7 +97,7 @@ impl Tickets {
         }
     }
 
-    /// As Pacemaker writes them.
+    /// Renders the tickets as Pacemaker writes them.
     pub fn render(&self, cib: &mut Cib, status: Element) {
         if self.states.is_empty() {
             return;
@@ -115,7 +116,7 @@ impl Tickets {
 const KEY: &str = "tickets";
 
 impl Replica {
-    /// Call it before the change is applied.
+    /// Logs a change of a ticket, unless it is a renewal. Call it before the change is applied.
     pub(super) fn log_ticket(&self, cx: &mut Context, dc: NodeId, ticket: &str, values: Option<&Values>) {
         if !values.is_some_and(|values| self.status.tickets.is_renewal(ticket, values)) {
             let data = EventData::Ticket { ticket: ticket.to_owned(), values: values.cloned() };
@@ -123,7 +124,7 @@ impl Replica {
         }
     }
 
-    /// Saved in case the processes of all members restart at once.
+    /// Saves the tickets, in case the processes of all members restart at once.
     pub(super) fn save_tickets(&mut self, cx: &mut Context) {
         let tickets = &self.status.tickets;
         if *tickets != Tickets::default() {
@@ -133,11 +134,11 @@ impl Replica {
 
     pub(super) fn restore_tickets(&mut self, remembered: &BTreeMap<String, Vec<u8>>) {
         cover!(TicketsRestored, remembered.contains_key(KEY));
-        self.status.tickets = remembered.get(KEY).and_then(|kept| kept::read(kept)).unwrap_or_default();
+        self.status.tickets = remembered.get(KEY).and_then(|bytes| kept::read(bytes)).unwrap_or_default();
     }
 }
 
-/// What a change does to a ticket, for people.
+/// Describes a change of a ticket, for the log.
 pub fn told(values: Option<&BTreeMap<String, Option<String>>>) -> &'static str {
     let Some(values) = values else { return "is forgotten" };
     let value = |name: &str| values.get(name).and_then(Option::as_deref);
@@ -157,20 +158,20 @@ mod tests {
     use rhapsody_protocol::Request;
     use std::collections::BTreeMap;
 
-    fn set(one: &mut SingleNode, values: Option<&str>) -> String {
+    fn set(single: &mut SingleNode, values: Option<&str>) -> String {
         let pair = |text: &str| {
             let (name, value) = text.split_once('=').unwrap();
             (name.to_owned(), (!value.is_empty()).then(|| value.to_owned()))
         };
         let values = values.map(|text| text.split(' ').map(pair).collect::<BTreeMap<_, _>>());
-        one.give(Input::Request { id: 1, request: Request::SetTicket { ticket: "T".into(), values } });
-        let text = one.node.cib().to_xml();
+        single.handle(Input::Request { id: 1, request: Request::SetTicket { ticket: "T".into(), values } });
+        let text = single.node.cib().to_xml();
         let at = text.find("<ticket_state").unwrap_or(text.len());
         text[at..].split("/>").next().unwrap_or_default().to_owned()
     }
 
     #[test]
-    fn a_revocation_without_quorum_beats_only_the_grants_that_missed_it() {
+    fn a_revocation_without_quorum_overrides_only_the_grants_that_missed_it() {
         let granted = |value: &str| BTreeMap::from([("granted".to_owned(), Some(value.to_owned()))]);
         let view = |counter| (super::ViewId { counter, proposer: 1 }, 0);
         let merged = |a: &super::Tickets, b: &super::Tickets| {
@@ -197,20 +198,23 @@ mod tests {
 
     #[test]
     fn ticket_change_triggers_the_scheduler() {
-        let mut one = SingleNode::new("<resources/>");
-        one.plan(vec![action(1, "start", "a", "")]);
-        one.ends(0);
-        one.pass(100);
+        let mut single = SingleNode::new("<resources/>");
+        single.run_transition(vec![action(1, "start", "a", "")]);
+        single.finish_last(0);
+        single.advance(100);
         assert_eq!(
-            set(&mut one, Some("granted=true owner=x")),
+            set(&mut single, Some("granted=true owner=x")),
             "<ticket_state id=\"T\" granted=\"true\" owner=\"x\""
         );
-        assert!(one.asked.is_some());
-        assert_eq!(set(&mut one, Some("granted=false owner=")), "<ticket_state id=\"T\" granted=\"false\"");
-        // Another view of the same members knows it, too.
-        one.give(Input::Request { id: 2, request: Request::ExpectedVotes { votes: 1 } });
-        one.pass(1000);
-        assert!(one.node.cib().to_xml().contains("<ticket_state id=\"T\""));
-        assert_eq!(set(&mut one, None), "");
+        assert!(single.schedule_request.is_some());
+        assert_eq!(
+            set(&mut single, Some("granted=false owner=")),
+            "<ticket_state id=\"T\" granted=\"false\""
+        );
+        // The ticket survives a new view of the same members.
+        single.handle(Input::Request { id: 2, request: Request::ExpectedVotes { votes: 1 } });
+        single.advance(1000);
+        assert!(single.node.cib().to_xml().contains("<ticket_state id=\"T\""));
+        assert_eq!(set(&mut single, None), "");
     }
 }

@@ -1,7 +1,7 @@
 //! Finds nodes that a member reports as down, but that may not be.
 //!
-//! A fenced or stopped node may have rejoined and had quorum with others. Every later quorum contains one of those, but
-//! the status is in memory only, and that node may have rebooted.
+//! A fenced or stopped node may have rejoined and had quorum with others. Every later quorum contains one of those
+//! others, but the status is in memory only, and that member may have rebooted.
 
 use super::status::NodeState;
 use crate::NodeId;
@@ -11,18 +11,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type States = BTreeMap<NodeId, FlushState>;
 
-/// Nodes that are reported as down, and by no report that `counts`.
+/// The nodes that are reported as down, but only in reports for which `counts` is false.
 fn unconfirmed_down(
     flushes: &States,
     counts: impl Fn(NodeId, &NodeState, &FlushState) -> bool,
 ) -> BTreeSet<NodeId> {
     let known = flushes.values().flat_map(|s| s.others.nodes.iter().map(move |(id, state)| (*id, state, s)));
     let down = known.filter(|(id, state, _)| !state.expected && !flushes.contains_key(id));
-    let (sure, not): (Vec<_>, Vec<_>) = down.partition(|(id, state, s)| counts(*id, state, s));
-    let is_sure = |id, incarnation| {
-        sure.iter().any(|(other, state, _)| *other == id && state.incarnation >= incarnation)
+    let (trusted, untrusted): (Vec<_>, Vec<_>) = down.partition(|(id, state, s)| counts(*id, state, s));
+    let is_confirmed = |id, incarnation| {
+        trusted.iter().any(|(other, state, _)| *other == id && state.incarnation >= incarnation)
     };
-    not.iter().filter(|(id, state, _)| !is_sure(*id, state.incarnation)).map(|(id, ..)| *id).collect()
+    untrusted
+        .iter()
+        .filter(|(id, state, _)| !is_confirmed(*id, state.incarnation))
+        .map(|(id, ..)| *id)
+        .collect()
 }
 
 /// Nodes that were fenced or stopped without quorum, and of which some member knows nothing. A shutdown is trusted from

@@ -11,7 +11,8 @@ use rhapsody_protocol::EventData;
 impl Replica {
     /// Returns false, with nothing changed, if the view's configuration cannot be read.
     ///
-    /// `offered` is what this node brought into the view. Only the proposer has `merged`; the others parse the XML.
+    /// `offered` is the configuration that this node brought into the view. Only the proposer has `merged`; the others
+    /// parse the XML.
     pub fn adopt_configuration(
         &mut self,
         cx: &mut Context,
@@ -52,9 +53,9 @@ impl Replica {
             let Some(xml) = &install.xml else { return false };
             match crate::Cib::parse(xml) {
                 Ok(cib) => {
-                    let mut held = Configuration::new(cib, stamp.made_in, Some(&install.lineage));
-                    held.stamp = stamp.clone();
-                    Some(held)
+                    let mut parsed = Configuration::new(cib, stamp.made_in, Some(&install.lineage));
+                    parsed.stamp = stamp.clone();
+                    Some(parsed)
                 }
                 Err(e) => {
                     cx.event(

@@ -1,5 +1,5 @@
-//! What each node has announced about its watchdog. It is persisted, because a node may have to be fenced by members
-//! that have not seen it since they booted.
+//! Records each node's announcement of its watchdog. The records are persisted, because a node may have to be fenced by
+//! members that have not seen it since they booted.
 
 use super::facts::Mark;
 use super::status::NodeState;
@@ -9,16 +9,16 @@ use rhapsody_watchdog::{ATTRIBUTE, Announcement};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// A node that never had a watchdog has none.
+/// A node that never had a watchdog has no record.
 pub type Records = BTreeMap<NodeId, Record>;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Record {
-    /// When this became true; of two records the later one counts.
+    /// The incarnation and position of the announcement. Of two records, the later one counts.
     pub seen: (Incarnation, Mark),
     pub armed: Option<Announcement>,
-    /// Its watchdog may be fed for as long as a detached node is awaited.
+    /// The node is detached, so its watchdog may be fed for as long as a detached node is awaited.
     pub detached: bool,
 }
 
@@ -30,10 +30,10 @@ impl Replica {
     pub(super) fn record_watchdogs(&mut self, cx: &mut Context) {
         let changed = |(id, state): (&NodeId, &NodeState)| {
             let armed = state.attributes.get(ATTRIBUTE).and_then(|text| Announcement::parse(text));
-            let is_news = self.watchdogs().get(id).map_or(armed.is_some(), |known| {
+            let has_changed = self.watchdogs().get(id).map_or(armed.is_some(), |known| {
                 (known.seen.0, &known.armed, known.detached) != (state.incarnation, &armed, state.detached)
             });
-            is_news.then_some((
+            has_changed.then_some((
                 *id,
                 Record { seen: (state.incarnation, state.touched), armed, detached: state.detached },
             ))

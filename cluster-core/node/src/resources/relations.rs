@@ -1,19 +1,20 @@
-//! Which resources the configuration orders with each other.
+//! Finds the resources that the configuration orders relative to each other.
 
 use super::primitives;
 use crate::Cib;
 use rhapsody_cib::{Element, boolean, nvpair};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Whatever one group, clone or order names is one family.
+/// Numbers the families of related resources. All ids that one group, clone, tag or order constraint names are in one
+/// family.
 pub(crate) fn families(cib: &Cib) -> BTreeMap<String, usize> {
     let tags = cib.configuration().and_then(|all| cib.child(all, "tags"));
-    let wholes = [cib.resources(), tags].into_iter().flatten().flat_map(|all| cib.children(all));
-    // Each number points to a later one of its family, or to itself.
+    let parents = [cib.resources(), tags].into_iter().flatten().flat_map(|all| cib.children(all));
+    // A union-find: in `next`, each number points to a later one of its family, or to itself.
     let (mut numbers, mut next) = (BTreeMap::<String, usize>::new(), Vec::new());
-    for (number, tie) in wholes.chain(orders(cib)).enumerate() {
+    for (number, relation) in parents.chain(orders(cib)).enumerate() {
         next.push(number);
-        for e in cib.descendants(tie) {
+        for e in cib.descendants(relation) {
             let names: &[&str] = match cib.name(e) {
                 "rsc_order" => &["first", "then"],
                 "primitive" | "group" | "clone" | "master" | "resource_ref" | "tag" | "obj_ref" => &["id"],
@@ -34,7 +35,8 @@ pub(crate) fn families(cib: &Cib) -> BTreeMap<String, usize> {
     numbers
 }
 
-/// Resources whose operations exclude each other without depending on each other: by `Serialize`, or in an ordered clone.
+/// The resources whose operations exclude each other without depending on each other: by `Serialize`, or in an ordered
+/// clone.
 pub(crate) fn serialized(cib: &Cib) -> impl Iterator<Item = &str> {
     let orders =
         orders(cib).filter(|order| cib.descendants(*order).any(|e| cib.attr(e, "kind") == Some("Serialize")));
@@ -49,7 +51,7 @@ pub(crate) fn serialized(cib: &Cib) -> impl Iterator<Item = &str> {
     named.chain(clones.filter_map(|e| cib.attr(e, "id")))
 }
 
-/// For each primitive, those that are stopped directly before it.
+/// For each primitive, the primitives that are stopped directly before it.
 pub(crate) type StopOrder = BTreeMap<String, BTreeSet<String>>;
 
 pub(crate) fn stop_order(cib: &Cib) -> StopOrder {
@@ -61,7 +63,7 @@ pub(crate) fn stop_order(cib: &Cib) -> StopOrder {
     for order in orders(cib).filter(|e| cib.attr(*e, "kind") != Some("Serialize")) {
         let is_symmetrical = cib.attr(order, "symmetrical").and_then(boolean::parse) != Some(false);
         for (first, then) in steps(cib, order) {
-            match (first.goes_down, then.goes_down) {
+            match (first.is_stop, then.is_stop) {
                 (true, true) => pairs.push((first.id, then.id)),
                 (false, false) if is_symmetrical => pairs.push((then.id, first.id)),
                 _ => {}
@@ -81,12 +83,12 @@ pub(crate) fn stop_order(cib: &Cib) -> StopOrder {
 #[derive(Clone, Copy)]
 struct Step<'a> {
     id: &'a str,
-    goes_down: bool,
+    is_stop: bool,
 }
 
-/// The constraint as pairs of first and then.
+/// The constraint as pairs of a `first` and a `then` step.
 fn steps(cib: &Cib, order: Element) -> Vec<(Step<'_>, Step<'_>)> {
-    let step = |id, action| Step { id, goes_down: matches!(action, Some("stop" | "demote")) };
+    let step = |id, action| Step { id, is_stop: matches!(action, Some("stop" | "demote")) };
     let attr = |name| cib.attr(order, name);
     if let Some((first, then)) = attr("first").zip(attr("then")) {
         let action = attr("first-action");

@@ -7,7 +7,7 @@ use rhapsody_cib::rules::RuleContext;
 use rhapsody_cib::{ClusterOptions, Element, boolean, duration, nvpair};
 use std::collections::BTreeSet;
 
-/// A meta attribute. The innermost setting counts, then the defaults.
+/// A meta attribute of a primitive. The innermost setting wins, and the defaults come last.
 pub(crate) fn meta(cib: &Cib, primitive: Element, name: &str, now: i64) -> Option<String> {
     let template = devices::kind(cib, primitive);
     let part = |name| cib.attr(template, name).unwrap_or_default();
@@ -20,13 +20,13 @@ pub(crate) fn meta(cib: &Cib, primitive: Element, name: &str, now: i64) -> Optio
     })
 }
 
-/// The group, clone or bundle around it, innermost first.
+/// The group, clone or bundle that contains the primitive, innermost first.
 pub(crate) fn parents(cib: &Cib, primitive: Element) -> impl Iterator<Item = Element> {
     std::iter::successors(cib.parent(primitive), |e| cib.parent(*e))
         .take_while(|e| cib.name(*e) != "resources")
 }
 
-/// False if it may start while the node that last ran it is lost and not yet fenced.
+/// False if the resource may start while the node that last ran it is lost and not yet fenced.
 pub(crate) fn requires_fencing(cib: &Cib, primitive: Element, now: i64) -> bool {
     let requires = meta(cib, primitive, "requires", now).unwrap_or_default();
     !["quorum", "nothing"].iter().any(|weak| requires.eq_ignore_ascii_case(weak))
@@ -58,7 +58,7 @@ pub(crate) fn timeout_ms(cib: &Cib, primitive: Element, name: &str, now: i64) ->
     operations(cib, primitive, name).find_map(own).or_else(|| of_sets(cib.section("op_defaults")?))
 }
 
-/// What is in maintenance, or has `is-managed=false`.
+/// The nodes and resources that are in maintenance, or have `is-managed=false`.
 #[derive(Default, PartialEq)]
 pub(crate) struct Unmanaged {
     everything: bool,

@@ -13,7 +13,8 @@ use rhapsody_transition::{Action, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What a node knew beside the CIB when it asked for a transition. A transition is dropped if any of it has changed since.
+/// The state, other than the CIB, that a node had when it called the scheduler. The transition is dropped if any of it
+/// has changed since.
 #[derive(Debug, Clone)]
 pub struct Basis {
     nodes: BTreeMap<String, (NodeId, NodeState)>,
@@ -23,11 +24,12 @@ pub struct Basis {
 }
 
 impl Basis {
-    /// For [`Input::Scheduled`](crate::Input::Scheduled).
+    /// Adds this crate's orderings to the scheduler's graph, and builds the runner for
+    /// [`Input::Scheduled`](crate::Input::Scheduled).
     pub fn prepare(&self, mut transition: Transition) -> Box<Runner> {
-        instance_names::of_instances(&mut transition, |action| self.node(action).map(|(_, state)| state));
+        instance_names::apply(&mut transition, |action| self.node(action).map(|(_, state)| state));
         ordering::promotions(&mut transition);
-        ordering::promotions_beside(&mut transition, &self.of_unknown_role());
+        ordering::promotions_beside(&mut transition, &self.resources_of_unknown_role());
         ordering::shutdowns(&mut transition);
         ordering::migrations(&mut transition);
         ordering::stops(&mut transition, |action| self.is_under_way(action));
@@ -44,32 +46,35 @@ impl Basis {
         Box::new(Runner::new(transition))
     }
 
-    /// The primitives that have such a history on a member.
-    fn resources(&self, is_such: impl Fn(&History) -> bool) -> BTreeSet<&str> {
+    /// The primitives that have a matching history on a member.
+    fn resources(&self, matches: impl Fn(&History) -> bool) -> BTreeSet<&str> {
         let histories =
             self.nodes.values().filter(|(_, state)| state.member).flat_map(|(_, state)| &state.resources);
-        histories.filter(|(_, history)| is_such(history)).map(|(id, _)| base(id)).collect()
+        histories.filter(|(_, history)| matches(history)).map(|(id, _)| base(id)).collect()
     }
 
-    /// Resources whose probe has failed on a node in maintenance, where nobody stops them for that.
-    fn of_unknown_role(&self) -> BTreeSet<&str> {
+    /// The resources whose probe has failed on a node in maintenance, where the failure causes no stop.
+    fn resources_of_unknown_role(&self) -> BTreeSet<&str> {
         let nodes =
             self.nodes.values().filter(|(id, state)| state.detached || self.in_maintenance.contains(id));
-        // What is not installed, or not set up there, does not run.
-        let is_blind = |op: &OpRecord| {
+        // A resource that is not installed or not set up on the node cannot be running there.
+        let is_inconclusive = |op: &OpRecord| {
             op.task == Task::Monitor
                 && op.has_failed()
                 && !matches!(op.rc, OcfCode::InvalidArguments | OcfCode::NotInstalled)
         };
         let histories = nodes.flat_map(|(_, state)| &state.resources);
-        histories.filter(|(_, h)| h.ops.get("last_0").is_some_and(is_blind)).map(|(id, _)| base(id)).collect()
+        histories
+            .filter(|(_, h)| h.ops.get("last_0").is_some_and(is_inconclusive))
+            .map(|(id, _)| base(id))
+            .collect()
     }
 
     fn node(&self, action: &Action) -> Option<&(NodeId, NodeState)> {
         self.nodes.get(action.router_node.as_ref().or(action.node.as_ref())?)
     }
 
-    /// An earlier transition has begun it, and it has not ended.
+    /// Whether an earlier transition has started the action, and it has not ended.
     fn is_under_way(&self, action: &Action) -> bool {
         self.node(action)
             .is_some_and(|(id, _)| self.in_flight.contains(&(*id, op_key(&Task::of(action), &action.key))))

@@ -7,8 +7,8 @@ use crate::resources::base;
 use rhapsody_transition::{Action, ActionId, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Stops them in the order that they last had, and probes inactive resources only afterwards. One of those may be the
-/// same service under a new name: its probe would find it running just before the old name's stop ends it.
+/// Stops deleted resources in the order that they last had, and probes inactive resources only afterwards. One of those
+/// may be the same service under a new name: its probe would find it running just before the old name's stop ends it.
 ///
 /// `active` has the primitives that run somewhere, and `stuck` those whose stop has failed.
 pub(super) fn order(
@@ -22,9 +22,9 @@ pub(super) fn order(
     for action in actions.iter() {
         stopped_by(action).into_iter().for_each(|id| stops.entry(id.to_owned()).or_default().push(action.id));
     }
-    let of_deleted: Vec<ActionId> =
+    let deleted_stops: Vec<ActionId> =
         stops.iter().filter(|(id, _)| deleted.has(id)).flat_map(|(_, all)| all).copied().collect();
-    if of_deleted.is_empty() {
+    if deleted_stops.is_empty() {
         return;
     }
     let is_new = |action: &Action| {
@@ -45,16 +45,16 @@ pub(super) fn order(
         }
         let inputs: Vec<ActionId> =
             earlier.into_iter().filter_map(|other| stops.get(other)).flatten().copied().collect();
-        wait(action, &inputs, &mut after);
+        add_inputs(action, &inputs, &mut after);
     }
     blocked.extend(reached(&after, blocked.clone()));
     actions.retain(|action| !blocked.contains(&action.id));
     for probe in actions.iter_mut().filter(|action| is_new(action)) {
-        wait(probe, &of_deleted, &mut after);
+        add_inputs(probe, &deleted_stops, &mut after);
     }
 }
 
-/// The resource of a stop or demote. One that fencing implies has only its key.
+/// The resource of a stop or demote. It is taken from the key, because a stop that fencing implies has nothing else.
 fn stopped_by(action: &Action) -> Option<&str> {
     match Task::of(action) {
         Task::Stop => action.key.strip_suffix("_stop_0").map(base),
@@ -78,8 +78,8 @@ fn probes_of_renamed(
     actions.iter().filter(|action| is_new(action) && has_agent(action)).map(|action| action.id).collect()
 }
 
-/// What was stopped before `id`, however indirectly, where one of the two is deleted. The search ends at a resource that
-/// `waits_itself` for the rest.
+/// The resources that stop before `id`, directly or indirectly, where one of the two is deleted. The search does not
+/// continue past a resource that `waits_itself` for the rest.
 fn stopped_before<'a>(
     id: &str,
     deleted: &'a Deleted,
@@ -98,7 +98,7 @@ fn stopped_before<'a>(
 }
 
 /// Adds the inputs that close no cycle: the present configuration may order two resources the other way round.
-fn wait(action: &mut Action, inputs: &[ActionId], after: &mut BTreeMap<ActionId, Vec<ActionId>>) {
+fn add_inputs(action: &mut Action, inputs: &[ActionId], after: &mut BTreeMap<ActionId, Vec<ActionId>>) {
     if inputs.is_empty() {
         return;
     }

@@ -1,26 +1,22 @@
-//! An instance of a clone goes by one name from its start to its stop.
+//! Makes a clone instance keep one name from its start to its stop.
 //!
-//! A transition calls the instances of an anonymous clone by the clone's own name (`cx`). Where it was unique when
-//! they were started, or had several of them on a node, they have a number (`cx:2`): an agent that keeps its
-//! state by name finds nothing under another one, and neither does whoever compares parameters.
+//! A transition calls the instances of an anonymous clone by the plain name (`cx`). If the clone was unique when they
+//! were started, or had several instances on a node, they were started with a number (`cx:2`). Under another name, an
+//! agent that stores its state by name would find nothing, and neither would the comparison of parameters.
 
 use crate::ocf::Task;
 use crate::replica::status::NodeState;
 use rhapsody_transition::{Action, ActionKind, Transition};
 use std::collections::BTreeSet;
 
-/// Calls the instances in a transition as their agents and the history know them.
-pub(super) fn of_instances<'a>(
-    transition: &mut Transition,
-    state: impl Fn(&Action) -> Option<&'a NodeState>,
-) {
-    transition.actions.iter_mut().for_each(as_history_does);
-    as_started(transition, state);
+/// Renames the instances in a transition to the names that their agents and the history use.
+pub(super) fn apply<'a>(transition: &mut Transition, state: impl Fn(&Action) -> Option<&'a NodeState>) {
+    transition.actions.iter_mut().for_each(use_history_key);
+    use_started_names(transition, state);
 }
 
-/// Gives actions the names under which their resources were started; `part` tells what is known of the node
-/// where an action happens.
-fn as_started<'a>(transition: &mut Transition, state: impl Fn(&Action) -> Option<&'a NodeState>) {
+/// Gives actions the names under which their resources were started. `state` returns the status of an action's node.
+fn use_started_names<'a>(transition: &mut Transition, state: impl Fn(&Action) -> Option<&'a NodeState>) {
     let place = |action: &Action| Some((action.resource.as_ref()?.id.clone(), action.node.clone()?));
     let is_instance = |action: &Action| {
         action.kind == ActionKind::Resource && action.resource.as_ref().is_some_and(|r| r.long_id.is_some())
@@ -32,10 +28,10 @@ fn as_started<'a>(transition: &mut Transition, state: impl Fn(&Action) -> Option
         .filter_map(place)
         .collect();
     for action in transition.actions.iter_mut().filter(|action| is_instance(action)) {
-        // What follows a start is about the new instance.
-        let is_of_the_old = matches!(Task::of(action), Task::Stop | Task::Demote)
+        // Actions that follow a start apply to the new instance.
+        let is_old_instance = matches!(Task::of(action), Task::Stop | Task::Demote)
             || place(action).is_some_and(|place| !restarted.contains(&place));
-        let Some(resource) = action.resource.as_ref().filter(|_| is_of_the_old) else {
+        let Some(resource) = action.resource.as_ref().filter(|_| is_old_instance) else {
             continue;
         };
         let id = &resource.id;
@@ -44,19 +40,19 @@ fn as_started<'a>(transition: &mut Transition, state: impl Fn(&Action) -> Option
     }
 }
 
-/// The only numbered instance that is active while none is under the name itself.
+/// The name of the only active numbered instance, if no instance is active under the plain name.
 fn started_as<'a>(state: &'a NodeState, id: &str) -> Option<&'a String> {
     let is_active = |name: &str| state.resources.get(name).is_some_and(|history| history.shows_active());
-    // ';' follows ':'.
+    // `;` follows `:` in ASCII, so the range covers all instances.
     let numbered = state.resources.range(format!("{id}:")..format!("{id};"));
     let mut instances = numbered.map(|(name, _)| name).filter(|name| is_active(name));
     let only = instances.next().filter(|_| instances.next().is_none());
     only.filter(|_| !is_active(id))
 }
 
-/// The first operations of an anonymous clone are planned by instance (`redis:1_start_0`); in the
-/// history, and to its agents, it has one name on every node (`redis_start_0`).
-pub(super) fn as_history_does(action: &mut Action) {
+/// Removes the instance number from the key. The scheduler numbers the first operations of an anonymous clone
+/// (`redis:1_start_0`), but the history and the agents use one name on every node (`redis_start_0`).
+pub(super) fn use_history_key(action: &mut Action) {
     let Some(resource) = &action.resource else { return };
     let Some(long_id) = &resource.long_id else { return };
     let rest = action.key.strip_prefix(long_id.as_str()).filter(|rest| rest.starts_with('_'));
@@ -65,7 +61,7 @@ pub(super) fn as_history_does(action: &mut Action) {
     }
 }
 
-/// The action is about a resource by this name.
+/// Changes the action's resource name, also in its key.
 fn rename(action: &mut Action, name: &str) {
     let Some(resource) = &mut action.resource else { return };
     if let Some(rest) = action.key.strip_prefix(&resource.id).filter(|rest| rest.starts_with('_')) {

@@ -8,7 +8,8 @@ pub(crate) mod runner;
 
 use crate::ocf::Task;
 
-/// A cancel and the operation that it ends are two things.
+/// The key under which an action is tracked. A cancellation gets its own, to distinguish it from the operation that it
+/// ends.
 pub(crate) fn op_key(task: &Task, key: &str) -> String {
     if *task == Task::Cancel { format!("cancel {key}") } else { key.to_owned() }
 }

@@ -7,8 +7,8 @@ use crate::resources::base;
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Delays a stop until the pending start or unfencing that its resource's move depends on has finished. An address is
-/// so not removed from one node a minute before the other has its database.
+/// Delays a stop until the pending start or unfencing that its resource's move depends on has finished. That way, an
+/// address is not removed from one node a minute before the other has its database.
 pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
     let actions = &transition.actions;
     let begun: Vec<ActionId> = actions
@@ -30,12 +30,12 @@ pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) 
     for start in begun {
         let own = reached(&before, [start]);
         if !own.is_disjoint(&stops) {
-            // It is begun again after them.
+            // The start itself comes after stops, so it will be run again.
             continue;
         }
         let later = reached(&after, [start]);
-        let for_their_sake = reached(&before, later.iter().copied());
-        let held = for_their_sake.into_iter().filter(|id| !later.contains(id) && stops.contains(id));
+        let prerequisites = reached(&before, later.iter().copied());
+        let held = prerequisites.into_iter().filter(|id| !later.contains(id) && stops.contains(id));
         waits.extend(held.map(|stop| (stop, start)));
     }
     for (stop, start) in waits {
@@ -49,32 +49,33 @@ fn is_unfencing(action: &Action) -> bool {
     Task::of(action) == Task::Fence && !FenceAction::of(action).is_off_or_reboot()
 }
 
-/// The scheduler has only the start await an unfencing, and of a migration that is the last step and does nothing.
+/// Orders a migration after the unfencing of its target. The scheduler orders only the start after it, which in a
+/// migration is the last step and does nothing.
 pub(super) fn migrations(transition: &mut Transition) {
     let actions = &mut transition.actions;
     let unfencings: Vec<_> =
         actions.iter().filter(|a| is_unfencing(a)).map(|a| (a.id, a.node.clone())).collect();
     for (unfencing, node) in unfencings {
-        let goes_there =
+        let targets_node =
             |a: &Action| Task::of(a) == Task::MigrateTo && a.meta("migrate_target") == node.as_deref();
-        if actions.iter().any(goes_there) {
-            // Where two change places, one has to be first.
+        if actions.iter().any(targets_node) {
+            // If two resources swap nodes, one migration may precede the unfencing, and must not wait for it.
             let before = actions.iter().map(|action| (action.id, action.inputs.clone())).collect();
             let earlier = reached(&before, [unfencing]);
-            let later = actions.iter_mut().filter(|a| goes_there(a) && !earlier.contains(&a.id));
+            let later = actions.iter_mut().filter(|a| targets_node(a) && !earlier.contains(&a.id));
             later.for_each(|migration| migration.inputs.push(unfencing));
         }
     }
 }
 
-/// The scheduler has a promotion await probes only by way of a start. Where none is planned, as after a refresh of
-/// a node in maintenance, the instance that is being looked for may be the promoted one.
+/// Orders a promotion after all probes of its resource, since a probed instance may be the promoted one. The scheduler
+/// does that only through a start, and there may be none, as after a refresh of a node in maintenance.
 pub(super) fn promotions(transition: &mut Transition) {
     let actions = &mut transition.actions;
     let of = |action: &Action, task: Task| {
-        let is_it =
+        let matches =
             Task::of(action) == task && action.kind == ActionKind::Resource && action.interval_ms() == 0;
-        action.resource.as_ref().filter(|_| is_it).map(|resource| base(&resource.id).to_owned())
+        action.resource.as_ref().filter(|_| matches).map(|resource| base(&resource.id).to_owned())
     };
     for at in 0..actions.len() {
         let Some(resource) = of(&actions[at], Task::Promote) else { continue };
@@ -109,14 +110,14 @@ pub(super) fn promotions_beside(transition: &mut Transition, unknown: &BTreeSet<
 pub(crate) fn shutdowns(transition: &mut Transition) {
     let actions = &mut transition.actions;
     for at in 0..actions.len() {
-        let there = || actions.iter().filter(|a| a.node == actions[at].node);
-        if Task::of(&actions[at]) != Task::Shutdown || !there().any(Action::is_probe) {
+        let on_node = || actions.iter().filter(|a| a.node == actions[at].node);
+        if Task::of(&actions[at]) != Task::Shutdown || !on_node().any(Action::is_probe) {
             continue;
         }
-        let first = there().filter(|a| matches!(Task::of(a), Task::Shutdown | Task::Fence)).map(|a| a.id);
+        let first = on_node().filter(|a| matches!(Task::of(a), Task::Shutdown | Task::Fence)).map(|a| a.id);
         let later = reached(&followers(actions), first);
         let probes: Vec<ActionId> =
-            there().filter(|a| a.is_probe() && !later.contains(&a.id)).map(|a| a.id).collect();
+            on_node().filter(|a| a.is_probe() && !later.contains(&a.id)).map(|a| a.id).collect();
         actions[at].inputs.extend(probes);
     }
 }
@@ -132,14 +133,16 @@ pub(super) fn announce_once(transition: &mut Transition, is_under_way: impl Fn(&
     };
     let mut old: BTreeSet<(String, String)> = transition.actions.iter().filter_map(announced).collect();
     old.retain(|(id, task)| {
-        let is_it = |a: &&Action| a.task == *task && a.resource.as_ref().is_some_and(|r| r.id == *id);
-        let mut all = transition.actions.iter().filter(is_it).peekable();
+        let matches = |a: &&Action| a.task == *task && a.resource.as_ref().is_some_and(|r| r.id == *id);
+        let mut all = transition.actions.iter().filter(matches).peekable();
         all.peek().is_some() && all.all(&is_under_way)
     });
     if !old.is_empty() {
-        let again =
-            transition.actions.iter_mut().filter(|a| announced(a).is_some_and(|news| old.contains(&news)));
-        again.for_each(|action| action.kind = ActionKind::Pseudo);
+        let repeated = transition
+            .actions
+            .iter_mut()
+            .filter(|a| announced(a).is_some_and(|notification| old.contains(&notification)));
+        repeated.for_each(|action| action.kind = ActionKind::Pseudo);
     }
 }
 
@@ -151,7 +154,8 @@ pub(super) fn followers(actions: &[Action]) -> BTreeMap<ActionId, Vec<ActionId>>
     followers
 }
 
-/// All that can be reached from some actions, without these.
+/// The actions that can be reached over `edges` from the actions in `from`. Those are included only if they are reached
+/// too.
 pub(super) fn reached(
     edges: &BTreeMap<ActionId, Vec<ActionId>>,
     from: impl IntoIterator<Item = ActionId>,

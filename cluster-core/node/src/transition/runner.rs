@@ -1,7 +1,7 @@
 //! Tracks which actions of a transition are ready, and whether it is over.
 //!
-//! After an abort, actions in flight finish and waiting ones are dropped, except those with the priority [`COMPLETES`].
-//! The runner is queried after every input, so frequent queries do not scan the whole graph.
+//! After an abort, actions in flight finish and waiting ones are dropped, except those of [`ABORT_PROOF_PRIORITY`]. The
+//! runner is queried after every input, so frequent queries do not scan the whole graph.
 
 use crate::ocf::Task;
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// As in Pacemaker, actions of this priority run despite an abort: a pre-notification needs its post-notification.
-const COMPLETES: i32 = 1_000_000;
+const ABORT_PROOF_PRIORITY: i32 = 1_000_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
@@ -19,7 +19,7 @@ enum State {
     Failed,
 }
 
-/// Which of a node's limits an action counts against; each kind also against those before it.
+/// The limits of its node that an action counts against. Each kind also counts against the limits of those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Load {
     Nothing,
@@ -27,34 +27,34 @@ enum Load {
     Migration,
 }
 
-/// What is known of the action at the same place in the transition.
+/// The progress of the action with the same index in the transition.
 #[derive(Debug, Clone)]
 struct Step {
     state: State,
     load: Load,
-    /// Its place in [`Runner::lanes`].
+    /// The index in [`Runner::lanes`].
     lane: usize,
-    /// Inputs that are not confirmed yet.
+    /// The number of inputs that are not confirmed yet.
     missing: usize,
     followers: Vec<usize>,
 }
 
-/// The most important first, of equal priority in synapse order.
+/// Sorts actions by descending priority, and then in synapse order.
 type Rank = (Reverse<i32>, usize);
 
 /// The actions of one node.
 #[derive(Debug, Clone, Default)]
 struct Lane {
     node: String,
-    /// So many operations run there at once.
+    /// The maximum number of operations that run on the node at once.
     limit: Option<u32>,
-    /// Those that wait for nothing but room, by [`Load`].
+    /// The actions that wait only for the node's limits, by [`Load`].
     free: [BTreeSet<Rank>; 3],
     operations: u32,
     migrations: u32,
 }
 
-/// A transition as a node carries it out; [`Basis`](super::basis::Basis) makes it.
+/// A transition and its progress. [`Basis`](super::basis::Basis) builds it.
 #[derive(Debug, Clone)]
 pub struct Runner {
     transition: Transition,
@@ -63,7 +63,7 @@ pub struct Runner {
     index: BTreeMap<ActionId, usize>,
     lanes: Vec<Lane>,
     /// Pseudo actions whose inputs are confirmed.
-    passing: Vec<usize>,
+    ready_pseudo: Vec<usize>,
     in_flight: BTreeSet<usize>,
     /// Actions that wait only for a time, with that time.
     deferred: BTreeSet<(u64, usize)>,
@@ -98,23 +98,23 @@ impl Runner {
         for (node, lane) in nodes {
             node.unwrap_or_default().clone_into(&mut lanes[lane].node);
         }
-        let (passing, in_flight, deferred) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let (ready_pseudo, in_flight, deferred) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         let mut runner = Runner {
             transition,
             number: 0,
             steps,
             index,
             lanes,
-            passing,
+            ready_pseudo,
             in_flight,
             deferred,
             aborted: None,
         };
-        (0..runner.steps.len()).for_each(|i| runner.offer(i));
+        (0..runner.steps.len()).for_each(|i| runner.make_ready(i));
         runner
     }
 
-    /// From now on so many operations run at once on the node of each name.
+    /// Sets the number of operations that may run at once, for each node name.
     pub(crate) fn limit(&mut self, of: impl Fn(&str) -> u32) {
         self.lanes.iter_mut().for_each(|lane| lane.limit = Some(of(&lane.node)));
     }
@@ -127,14 +127,14 @@ impl Runner {
         (Reverse(self.transition.actions[i].priority), i)
     }
 
-    /// If it waits for no input any more, [`ready`](Self::ready) finds it from now on.
-    fn offer(&mut self, i: usize) {
+    /// Makes the action available to [`ready`](Self::ready), if all its inputs are confirmed.
+    fn make_ready(&mut self, i: usize) {
         let (step, rank) = (&self.steps[i], self.rank(i));
         if step.missing > 0 || step.state != State::Waiting {
             return;
         }
         if self.transition.actions[i].kind == ActionKind::Pseudo {
-            self.passing.push(i);
+            self.ready_pseudo.push(i);
         } else {
             self.lanes[step.lane].free[step.load as usize].insert(rank);
         }
@@ -163,13 +163,13 @@ impl Runner {
         } else if state == State::Confirmed {
             for follower in std::mem::take(&mut step.followers) {
                 self.steps[follower].missing -= 1;
-                self.offer(follower);
+                self.make_ready(follower);
             }
         }
     }
 
-    /// Actions to fire now, the most important first. Pseudo actions are confirmed on the way. The
-    /// caller says with [`mark_in_flight`](Self::flies) or [`confirm`](Self::confirm) what became of them.
+    /// The actions to initiate, highest priority first. Ready pseudo actions are confirmed as a side effect. The caller
+    /// reports each action's progress with [`mark_in_flight`](Self::mark_in_flight) or [`confirm`](Self::confirm).
     pub(crate) fn ready(&mut self) -> Vec<Action> {
         self.ready_ids().into_iter().filter_map(|id| self.action(id).cloned()).collect()
     }
@@ -178,10 +178,10 @@ impl Runner {
         self.index.get(&id).map(|i| &self.transition.actions[*i])
     }
 
-    /// As [`ready`](Self::ready), for one who may fire only some of them.
+    /// Like [`ready`](Self::ready), but returns only the ids, for a caller that may not initiate all actions.
     pub(crate) fn ready_ids(&mut self) -> Vec<ActionId> {
-        let at_least = if self.aborted.is_some() { COMPLETES } else { i32::MIN };
-        while let Some(i) = self.passing.pop() {
+        let at_least = if self.aborted.is_some() { ABORT_PROOF_PRIORITY } else { i32::MIN };
+        while let Some(i) = self.ready_pseudo.pop() {
             let action = &self.transition.actions[i];
             if action.priority >= at_least {
                 self.confirm(action.id);
@@ -232,11 +232,11 @@ impl Runner {
         self.deferred.first().map(|(at, _)| *at)
     }
 
-    /// Makes the deferred actions ready that are due.
+    /// Makes the deferred actions that are due ready again.
     pub(crate) fn resume(&mut self, now: u64) {
         while let Some(&(at, i)) = self.deferred.first().filter(|(at, _)| *at <= now) {
             self.deferred.remove(&(at, i));
-            self.offer(i);
+            self.make_ready(i);
         }
     }
 
@@ -251,27 +251,27 @@ impl Runner {
         self.in_flight.len()
     }
 
-    pub(crate) fn find_in_flight(&self, is_it: impl Fn(&Action) -> bool) -> Option<ActionId> {
-        self.in_flight.iter().map(|i| &self.transition.actions[*i]).find(|a| is_it(a)).map(|a| a.id)
+    pub(crate) fn find_in_flight(&self, matches: impl Fn(&Action) -> bool) -> Option<ActionId> {
+        self.in_flight.iter().map(|i| &self.transition.actions[*i]).find(|a| matches(a)).map(|a| a.id)
     }
 
-    /// Whether a [`COMPLETES`] action is in flight, or will follow one that is.
-    pub(crate) fn owes(&self) -> bool {
-        let completes = |i: &usize| self.transition.actions[*i].priority >= COMPLETES;
+    /// Whether an action of [`ABORT_PROOF_PRIORITY`] is in flight, or will follow one that is.
+    pub(crate) fn awaits_post_notification(&self) -> bool {
+        let completes = |i: &usize| self.transition.actions[*i].priority >= ABORT_PROOF_PRIORITY;
         let mut first = self.lanes.iter().flat_map(|lane| &lane.free).filter_map(BTreeSet::first);
         if first.any(|(_, i)| completes(i)) || self.in_flight.iter().any(completes) {
             return true;
         }
-        let mut comes: Vec<usize> = self.in_flight.iter().copied().collect();
-        comes.extend(self.passing.iter().filter(|i| completes(i)));
+        let mut upcoming: Vec<usize> = self.in_flight.iter().copied().collect();
+        upcoming.extend(self.ready_pseudo.iter().filter(|i| completes(i)));
         let mut missing = BTreeMap::new();
-        while let Some(i) = comes.pop() {
+        while let Some(i) = upcoming.pop() {
             for follower in self.steps[i].followers.iter().copied().filter(completes) {
                 let left = missing.entry(follower).or_insert(self.steps[follower].missing);
                 *left -= 1;
                 match self.transition.actions[follower].kind {
                     _ if *left > 0 => {}
-                    ActionKind::Pseudo => comes.push(follower),
+                    ActionKind::Pseudo => upcoming.push(follower),
                     _ => return true,
                 }
             }
@@ -279,12 +279,12 @@ impl Runner {
         false
     }
 
-    /// No action is in flight, deferred or ready.
+    /// Whether no action is in flight, deferred or ready.
     pub(crate) fn is_over(&mut self) -> bool {
         self.in_flight() == 0 && self.deferred.is_empty() && self.ready_ids().is_empty()
     }
 
-    /// Actions that were never carried out.
+    /// The number of actions that were never carried out.
     pub(crate) fn left_over(&self) -> usize {
         self.steps.iter().filter(|step| step.state == State::Waiting).count()
     }

@@ -1,5 +1,5 @@
-//! Settings that are in force although they do not fit this node's watchdog, as after an upgrade, each with the command
-//! that corrects it.
+//! Reports settings that do not fit this node's watchdog, for example after an upgrade, each with the command that
+//! corrects it.
 
 use crate::membership::Cluster;
 use rhapsody_cib::sbd;

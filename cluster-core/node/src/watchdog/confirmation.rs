@@ -1,7 +1,8 @@
 //! Confirms quorum by round trips among the members of the last installed view. They go on during a view change, between
 //! nodes that have promised no view without each other.
 //!
-//! An answer counts from the sending of the question, so neither a delayed packet nor a stall can make it look newer.
+//! A response counts from the time at which its request was sent, so neither a delayed packet nor a stall can make it
+//! look newer.
 
 use super::{Context, Effect, Reads, Watchdog};
 use crate::NodeId;
@@ -17,9 +18,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Confirmation {
     /// The latest time at which a quorum was in this node's view.
     at: Option<u64>,
-    /// The same for all nodes of the cluster.
+    /// The latest time at which all nodes of the cluster were in it.
     by_all_at: Option<u64>,
-    /// By member: when the last question that it has answered in this view was sent.
+    /// For each member, the sending time of the last request that it has answered in this view.
     answered: BTreeMap<NodeId, u64>,
     /// Members whose disks record that this node detaches.
     stored_detach: BTreeSet<NodeId>,
@@ -52,7 +53,7 @@ impl Confirmation {
         self.count(cx, cx.me(), sent);
     }
 
-    /// Returns true if that may extend the lease.
+    /// Records a member's response. Returns true if it may extend the lease.
     fn count(&mut self, cx: &Reads, member: NodeId, sent: u64) -> bool {
         self.answered.insert(member, sent);
         if cx.last_view().is_some_and(|view| view.version >= super::VERSION) {

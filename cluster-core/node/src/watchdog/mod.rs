@@ -1,4 +1,4 @@
-//! Grants the lease on which this node's watchdog is fed, and knows when a lost node's has fired.
+//! Grants the lease on which this node's watchdog is fed, and determines when a lost node's watchdog has fired.
 //!
 //! Both rest on [`confirmation`]: a node renews its lease only from a time at which a quorum was still in its view. Any
 //! quorate view without that node is installed later, so its members can count the wait from there.
@@ -25,10 +25,11 @@ use rhapsody_watchdog::{Announcement, LOST_DISKS_ATTRIBUTE, timing};
 /// The first protocol version whose nodes wait for two timeouts, and also after a pill in a two-node cluster.
 const VERSION: u16 = 3;
 
-/// Keys of what the next node process must know.
+/// The keys of the state that is saved for the next node process.
 const ENGAGED: &str = "watchdog-engaged";
 const RESET: &str = "watchdog-reset";
-/// The node shut down with active resources. The prefix [`crate::KEPT`] keeps it over that shutdown.
+/// This key is set if the node shut down with active resources. The prefix [`crate::KEPT`] makes it survive that
+/// shutdown.
 const LEFT_ACTIVE: &str = "kept/watchdog-engaged";
 
 #[derive(Default)]
@@ -51,7 +52,7 @@ extends!(Reads, cluster: Cluster<'a>);
 
 #[derive(Debug)]
 pub(crate) enum Effect {
-    /// What another member knows of absent nodes.
+    /// Another member's records of absent nodes' watchdogs.
     Learned(Records),
 }
 
@@ -66,7 +67,7 @@ impl Watchdog {
         self.reset = has(RESET);
     }
 
-    /// Must come before the view's first operation, so that the feeder no longer takes the node for idle.
+    /// Must be called before the view's first operation, so that the feeder stops treating the node as idle.
     pub fn on_view(&mut self, cx: &mut Context) {
         self.confirmation.on_view();
         self.renew_at = 0;
@@ -139,7 +140,7 @@ impl Watchdog {
         })
     }
 
-    /// The lease that outlasts this process, and what the next one must know.
+    /// The outputs for an exit: the lease that outlasts this process, and the state that the next one needs.
     pub fn last_outputs(&self, cx: &Reads, exit: &Exit) -> Vec<Output> {
         let Some(lease) = self.lease(cx) else { return Vec::new() };
         let mut lease = Lease { alive_until: cx.now.mono_ms + ABSENCE_MS, ..lease };
@@ -161,7 +162,7 @@ impl Watchdog {
         outputs
     }
 
-    /// A member that is to be fenced has quorum, so it has to be told.
+    /// Handles an order to reset. A member that is to be fenced has quorum, so its lease would not expire by itself.
     pub fn handle_reset(&mut self, cx: &mut Context, from: NodeId) {
         if self.armed.is_none() || std::mem::replace(&mut self.reset, true) {
             return;

@@ -1,4 +1,4 @@
-//! What watchdogs demand of the configuration and of the placement of resources. It has no state.
+//! The rules that watchdogs impose on the configuration and on the placement of resources. This module has no state.
 
 use crate::coverage::cover;
 use crate::fencing::devices;
@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 const HAVE_WATCHDOG: &str = "have-watchdog";
 
 impl<'a> Cluster<'a> {
-    /// What the node announced when it was last a member.
+    /// The watchdog that the node announced when it was last a member.
     pub fn watchdog_of(&self, id: NodeId) -> Option<&'a Announcement> {
         self.replica.watchdogs().get(&id)?.armed.as_ref()
     }
@@ -22,13 +22,13 @@ impl<'a> Cluster<'a> {
         self.watchdog_of(id).is_some_and(Announcement::is_diskless)
     }
 
-    /// Whether the node may be alive only because all others answer it.
+    /// Whether the node's watchdog may be fed only because all other nodes answer it.
     pub(super) fn needs_all_nodes(&self, id: NodeId) -> bool {
         self.state_of(id).is_some_and(|state| state.attributes.contains_key(LOST_DISKS_ATTRIBUTE))
             && self.shared_quorum(self.cib()).is_some()
     }
 
-    /// For how long a quorate view must have lacked a node with this timeout.
+    /// For how long a node with this watchdog timeout must have been outside a quorate view to count as fenced.
     pub fn computed_wait_ms(&self, timeout_s: u32) -> u64 {
         let device = self.config.corosync.quorum.device.as_ref();
         timing::wait_ms(timeout_s) + device.map_or(0, |device| device.lease_ms.max(self.token_ms()))
@@ -165,7 +165,8 @@ impl<'a> Cluster<'a> {
         configured.is_empty() || configured.iter().any(|device| !device.excludes(&name))
     }
 
-    /// Without the property, a replaced configuration would leave the scheduler with no means of fencing.
+    /// Sets `have-watchdog` again. Without it, a replaced configuration would leave the scheduler with no means of
+    /// fencing.
     pub fn keep_have_watchdog(&self, cib: &mut Cib) {
         if self.has_watchdog() && !ClusterOptions::at(cib, self.wall_s()).flag(HAVE_WATCHDOG) {
             const SET: &str = "cib-bootstrap-options";
@@ -189,7 +190,7 @@ impl<'a> Cluster<'a> {
             && !self.is_quorum(&self.member_ids().filter(stays).collect())
     }
 
-    /// Shows the scheduler as in standby the members on which a resource would not be safe.
+    /// Puts the members on which a resource would not be safe in standby, in the scheduler's copy of the status.
     pub fn standby_for_watchdogs(&self, status: &mut Status) {
         if !self.replica.watchdogs().keys().any(|id| self.resets_without_quorum(*id)) {
             return;
@@ -200,7 +201,7 @@ impl<'a> Cluster<'a> {
         for (id, state) in status.nodes.iter_mut().filter(|(_, state)| state.member) {
             let is_unarmed = waits && self.watchdog_of(*id).is_none() && self.is_waited_for(*id, self.cib());
             cover!(UnarmedNodeGetsNothing, is_unarmed);
-            // Its watchdog may be fed without quorum.
+            // An idle node's watchdog may be fed without quorum.
             let is_idle = !self.quorate() && self.resets_without_quorum(*id) && !state.has_active_service();
             if winds_down || is_unarmed || is_idle {
                 state.set_attribute("standby", Some("on"));

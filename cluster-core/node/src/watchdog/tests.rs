@@ -1,8 +1,10 @@
+//! Tests of the watchdog's lease.
+
 use super::*;
 use crate::fixture::Fixture;
 
 #[test]
-fn the_lease_needs_a_quorum_and_counts_from_the_question() {
+fn the_lease_needs_a_quorum_and_counts_from_the_request() {
     let mut fixture = Fixture::new("", &[1, 2, 3]);
     let armed = Some(Announcement { timeout_s: 5, disks: 0, slot: "n1".to_owned() });
     let mut watchdog = Watchdog { armed, ..Watchdog::default() };

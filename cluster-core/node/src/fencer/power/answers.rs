@@ -1,4 +1,4 @@
-//! What a device's answer means: trust in the device, or a member that is off.
+//! Evaluates the result of a power query: it verifies the device, or shows that a member is off.
 
 use super::{PowerCheck, Query, RESERVE_MS};
 use crate::FenceResult;
@@ -9,7 +9,7 @@ use rhapsody_protocol::EventData;
 
 /// Verifications are repeated, because cables and virtual machines move.
 const VERIFY_MS: u64 = 600_000;
-/// After a verification without an answer; it doubles up to [`VERIFY_MS`].
+/// The delay after a verification without a result. It doubles up to [`VERIFY_MS`].
 const RETRY_MS: u64 = 30_000;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl PowerCheck {
         }
     }
 
-    /// A verification, or a query about a silence that has ended meanwhile.
+    /// Handles the result of a verification, or of a query about a silence that has ended meanwhile.
     fn on_running_member(&mut self, cx: &mut Context, device: &str, query: Query, power: Power) {
         let outlet = self.watches.get_mut(&query.target).and_then(|watch| watch.outlets.get_mut(device));
         let Some(outlet) = outlet.filter(|_| cx.is_responsive(query.target)) else { return };

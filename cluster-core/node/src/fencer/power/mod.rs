@@ -1,4 +1,5 @@
-//! The power check: asks the fence devices of a silent member whether it is off, so that nobody waits for a dead node.
+//! The power check: asks the fence devices of a silent member whether it is off, so that no member waits for a dead
+//! node.
 //!
 //! The result goes into this node's heartbeats, and every node that misses the member too then counts it as lost. That
 //! only ends the detection: the member is fenced like any other (S6).
@@ -35,9 +36,9 @@ pub(super) struct PowerCheck {
     agents: BTreeMap<String, Agent>,
     watches: BTreeMap<NodeId, Watch>,
     assign_at: Option<u64>,
-    /// When the next query is due that waits only for its time.
+    /// The due time of the next query that waits only for its time.
     ask_at: Option<u64>,
-    /// By device, as are the next two.
+    /// This and the next two maps are keyed by device.
     running: BTreeMap<String, Query>,
     rates: BTreeMap<String, Rate>,
     reserved_until: BTreeMap<String, u64>,
@@ -51,7 +52,7 @@ pub(super) struct PowerCheck {
 struct Query {
     id: u64,
     target: NodeId,
-    /// The start of the silence that it is about; `None` for a verification.
+    /// The start of the silence that the query is about; `None` for a verification.
     silence: Option<u64>,
     /// `None` while it waits for its permit.
     began: Option<u64>,
@@ -88,7 +89,7 @@ impl Fencer {
         is_added
     }
 
-    /// For this node's heartbeats.
+    /// The incarnations that were found off, for this node's heartbeats.
     pub fn powered_off(&self) -> BTreeMap<NodeId, Incarnation> {
         self.power.off.iter().map(|(node, (incarnation, _))| (*node, *incarnation)).collect()
     }
@@ -183,8 +184,8 @@ impl PowerCheck {
         }
     }
 
-    /// The targets and devices to ask now, and the time of the next as `ask_at`. Verifications wait while any member is
-    /// silent.
+    /// Returns the targets and devices to query now, and sets `ask_at` to the time of the next query. Verifications
+    /// wait while any member is silent.
     fn due(&mut self, cx: &Reads) -> Vec<(NodeId, String)> {
         let (mut due, mut ask_at) = (Vec::new(), None::<u64>);
         let rate =
@@ -215,7 +216,8 @@ impl PowerCheck {
         due
     }
 
-    /// Whether this node has no other query of the device. One about a silent node displaces one that nothing waits for.
+    /// Returns whether this node can query the device. An urgent query, about a silent node, cancels one that nothing
+    /// waits for.
     fn make_room(&mut self, cx: &mut Context, is_urgent: bool, device: &str) -> bool {
         let is_needed =
             |query: &Query| query.silence.is_some() && query.silence == cx.silent_since(query.target);
@@ -260,7 +262,7 @@ impl PowerCheck {
 }
 
 impl Reads<'_> {
-    /// If the power check has ended the wait for this node: until when that would otherwise go on.
+    /// If the power check has ended the wait for this node, the time at which it would otherwise end.
     pub(crate) fn full_wait_until(&self, node: NodeId) -> Option<u64> {
         let last_heard =
             self.net().last_heard.get(&node).filter(|_| self.net().powered_off.contains_key(&node));
@@ -292,7 +294,8 @@ impl Reads<'_> {
         })
     }
 
-    /// A node that is cut off itself leaves the devices to the others.
+    /// Whether the responsive members could fence the silent ones. A node that is cut off itself leaves the devices to
+    /// the others.
     fn could_fence_silent_peers(&self) -> bool {
         let members = self.last_view().into_iter().flat_map(|view| view.members.keys().copied());
         let left = members.filter(|node| *node == self.me() || self.is_responsive(*node)).collect();

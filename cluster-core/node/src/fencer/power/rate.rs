@@ -1,9 +1,9 @@
 //! Limits the queries to one device, because an API that throttles them would refuse a fencing too.
 
-/// Queries about silent nodes: this many at once, and then one in each period.
+/// A device gets this many queries about silent nodes at once, and then one in each period.
 const BURST: u64 = 3;
 const PERIOD_MS: u64 = 20_000;
-/// From the end of any query until the next verification.
+/// The pause from the end of any query until the next verification.
 const PAUSE_MS: u64 = 250;
 
 /// A token bucket.

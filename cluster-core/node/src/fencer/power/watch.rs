@@ -1,4 +1,4 @@
-//! Which member checks the power of which, and with which devices.
+//! Assigns each node's power check to one member, and chooses the devices for it.
 
 use crate::fencer::Reads;
 use crate::fencing::agents::Agent;
@@ -11,7 +11,7 @@ use crate::{Incarnation, NodeId};
 use rhapsody_fencing::power;
 use std::collections::BTreeMap;
 
-/// Older members send too few heartbeats, and would ignore the result.
+/// The first protocol version with the power check. Older members send too few heartbeats, and would ignore the result.
 const VERSION: u16 = 3;
 
 /// A member or a detached node whose power this node checks.
@@ -22,7 +22,7 @@ pub(super) struct Watch {
     pub outlets: BTreeMap<String, Outlet>,
 }
 
-/// What one device has reported about one member.
+/// The results of one device for one member.
 pub(super) struct Outlet {
     pub device: Device,
     /// Only `list` can show that the device covers the member.
@@ -30,14 +30,14 @@ pub(super) struct Outlet {
     /// Whether it reported the running member as on; `None` before the first verification.
     pub trusted: Option<bool>,
     pub verify_at: u64,
-    /// Verifications in a row without an answer.
+    /// The number of consecutive verifications without a result.
     pub errors: u32,
     /// The start of the last silence that it was asked about, and whether it reported `off`.
     pub answer: Option<(u64, bool)>,
 }
 
 impl Watch {
-    /// The first level without a device that has failed its verification, or none.
+    /// The first level in which no device has failed its verification; empty if there is none.
     pub fn level(&self) -> &[String] {
         self.levels.get(self.failed_levels()).map_or(&[], Vec::as_slice)
     }
@@ -59,7 +59,7 @@ impl Watch {
         !level.is_empty() && level.iter().all(|id| self.outlets[id].answer == Some((silence, true)))
     }
 
-    /// Later levels are left alone while an earlier one works.
+    /// The devices to verify. Later levels are not queried while an earlier one works.
     pub fn verifiable(&self) -> impl Iterator<Item = &Outlet> {
         self.levels.iter().take(self.failed_levels() + 1).flatten().map(|id| &self.outlets[id])
     }

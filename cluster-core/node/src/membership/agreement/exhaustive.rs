@@ -16,7 +16,7 @@ const INVARIANT: &str = "a view keeps the acknowledged changes of its members";
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Action {
-    /// In the view of this node, with quorum or as the first node of a cluster.
+    /// A change in this node's view, made with quorum or on the first node of a cluster.
     Change(NodeId),
     Stop(NodeId),
     Start(NodeId),
@@ -27,12 +27,12 @@ enum Action {
     RemoveAndAdd(NodeId),
 }
 
-/// A state at the last depth keeps no cluster, because these are nine of ten and wait in memory.
+/// A state at the last depth drops its cluster to save memory, because nine in ten states are at that depth.
 #[derive(Debug, Clone)]
 struct State {
     fingerprint: u64,
     has_lost_a_change: bool,
-    /// With the number of actions that may follow.
+    /// The cluster, and the number of actions that may follow.
     cluster: Option<(Box<Cluster>, usize)>,
 }
 

@@ -1,9 +1,11 @@
+//! Tests of the merge of configurations and statuses in a view change.
+
 use super::*;
 use crate::Cib;
 use crate::replica::config::PersistentState;
 use crate::replica::status::{NodeState, OpRecord};
 
-fn held(epoch: u64, view: u64, name: &str, before: Option<&Configuration>) -> Configuration {
+fn config(epoch: u64, view: u64, name: &str, before: Option<&Configuration>) -> Configuration {
     let mut cib = Cib::empty();
     let configuration = cib.configuration_mut();
     cib.set_attr(configuration, "test", name);
@@ -11,7 +13,7 @@ fn held(epoch: u64, view: u64, name: &str, before: Option<&Configuration>) -> Co
     Configuration::new(cib, ViewId { counter: view, proposer: 1 }, before.map(|h| &h.lineage))
 }
 
-fn flush(held: &Configuration, was_quorate: bool) -> FlushState {
+fn flush(config: &Configuration, was_quorate: bool) -> FlushState {
     FlushState {
         last_view: ViewId::default(),
         was_quorate,
@@ -21,12 +23,12 @@ fn flush(held: &Configuration, was_quorate: bool) -> FlushState {
         cannot_persist: false,
         stored: true,
         persistent: PersistentState {
-            since: if was_quorate { held.stamp.made_in } else { EARLIER },
+            since: if was_quorate { config.stamp.made_in } else { EARLIER },
             ..PersistentState::default()
         },
-        stamp: held.stamp.clone(),
-        lineage: held.lineage.clone(),
-        xml: Some(held.cib.to_xml()),
+        stamp: config.stamp.clone(),
+        lineage: config.lineage.clone(),
+        xml: Some(config.cib.to_xml()),
         state: NodeState::default(),
         others: Status::default(),
         shutting_down: false,
@@ -37,8 +39,8 @@ fn flush(held: &Configuration, was_quorate: bool) -> FlushState {
     }
 }
 
-fn test_name(held: &Configuration) -> String {
-    held.cib.attr(held.cib.configuration().unwrap(), "test").unwrap().to_owned()
+fn test_name(config: &Configuration) -> String {
+    config.cib.attr(config.cib.configuration().unwrap(), "test").unwrap().to_owned()
 }
 
 const VIEW: ViewId = ViewId { counter: 9, proposer: 1 };
@@ -47,8 +49,8 @@ const RULE: Rule = Rule::LatestQuorum;
 
 #[test]
 fn a_straggler_catches_up_without_a_new_epoch() {
-    let old = held(4, 1, "old", None);
-    let new = held(5, 2, "new", Some(&old));
+    let old = config(4, 1, "old", None);
+    let new = config(5, 2, "new", Some(&old));
     let flushes = BTreeMap::from([(1, flush(&old, false)), (2, flush(&new, true))]);
     let won = configuration(VIEW, RULE, &old, &flushes).unwrap();
     assert_eq!((won.held.stamp.epoch, test_name(&won.held), won.losers.len()), (5, "new".into(), 0));
@@ -56,22 +58,22 @@ fn a_straggler_catches_up_without_a_new_epoch() {
 
 #[test]
 fn the_quorate_side_wins_over_a_higher_version_and_becomes_a_new_epoch() {
-    let base = held(4, 1, "base", None);
-    let quorate = held(5, 2, "quorate", Some(&base));
-    let forced = held(8, 3, "forced", Some(&base));
+    let base = config(4, 1, "base", None);
+    let quorate = config(5, 2, "quorate", Some(&base));
+    let forced = config(8, 3, "forced", Some(&base));
     let flushes = BTreeMap::from([(1, flush(&forced, false)), (2, flush(&quorate, true))]);
     let won = configuration(VIEW, RULE, &forced, &flushes).unwrap();
     assert_eq!((won.held.stamp.epoch, test_name(&won.held)), (9, "quorate".into()));
     assert_eq!(won.losers, [(1, forced.stamp.clone())]);
-    // The losers descend from nothing of it, but the quorate side does.
+    // The result descends from the quorate side's configuration, and not from the loser's.
     assert!(won.held.lineage.descends_from(&quorate.stamp));
     assert!(!won.held.lineage.descends_from(&forced.stamp));
 }
 
 #[test]
-fn of_equals_the_higher_version_wins_then_the_later_view() {
-    let base = held(4, 1, "base", None);
-    let (a, b) = (held(5, 2, "a", Some(&base)), held(5, 3, "b", Some(&base)));
+fn with_equal_rank_the_higher_version_wins_then_the_later_view() {
+    let base = config(4, 1, "base", None);
+    let (a, b) = (config(5, 2, "a", Some(&base)), config(5, 3, "b", Some(&base)));
     for quorate in [true, false] {
         let flushes = BTreeMap::from([(1, flush(&a, quorate)), (2, flush(&b, quorate))]);
         let won = configuration(VIEW, RULE, &a, &flushes).unwrap();
@@ -81,22 +83,22 @@ fn of_equals_the_higher_version_wins_then_the_later_view() {
 
 #[test]
 fn a_version_that_was_raised_without_quorum_outranks_no_acknowledged_change() {
-    let old = held(4, 1, "old", None);
-    let acknowledged = held(5, 1, "acknowledged", Some(&old));
-    let raised = held(9, 3, "old", Some(&old));
-    for more in [acknowledged.clone(), held(7, 2, "acknowledged", Some(&acknowledged))] {
+    let old = config(4, 1, "old", None);
+    let acknowledged = config(5, 1, "acknowledged", Some(&old));
+    let raised = config(9, 3, "old", Some(&old));
+    for more in [acknowledged.clone(), config(7, 2, "acknowledged", Some(&acknowledged))] {
         let flushes = BTreeMap::from([(1, flush(&raised, false)), (2, flush(&more, false))]);
         let won = configuration(VIEW, RULE, &raised, &flushes).unwrap();
         assert_eq!(test_name(&won.held), "acknowledged");
     }
 }
 
-/// n2 has worked alone and is started again; n1 has been waiting for it, and was changed by force.
+/// n2 has worked alone and is restarted. n1 has been waiting for it, and has had a forced change.
 #[test]
 fn forced_change_loses_against_an_acknowledged_one() {
-    let old = held(4, 1, "old", None);
-    let forced = held(9, 3, "forced", Some(&old));
-    let acknowledged = held(5, 2, "acknowledged", Some(&old));
+    let old = config(4, 1, "old", None);
+    let forced = config(9, 3, "forced", Some(&old));
+    let acknowledged = config(5, 2, "acknowledged", Some(&old));
     for (n2, wins) in [(&acknowledged, "acknowledged"), (&old, "forced")] {
         let n2 = FlushState { was_quorate: false, was_active: false, ..flush(n2, true) };
         let flushes = BTreeMap::from([(1, flush(&forced, false)), (2, n2)]);
@@ -107,28 +109,28 @@ fn forced_change_loses_against_an_acknowledged_one() {
 
 #[test]
 fn stalled_node_does_not_undo_a_change() {
-    let old = held(4, 1, "old", None);
-    let (unacknowledged, acknowledged) = (held(6, 1, "n1", Some(&old)), held(5, 2, "n2", Some(&old)));
-    // n1 believes that it is quorate still; n2 is alone now and knows that it is not.
-    let mut sleeper = flush(&unacknowledged, true);
+    let old = config(4, 1, "old", None);
+    let (unacknowledged, acknowledged) = (config(6, 1, "n1", Some(&old)), config(5, 2, "n2", Some(&old)));
+    // n1 has stalled and still considers itself quorate. n2 is alone, and knows that it has no quorum.
+    let mut stalled = flush(&unacknowledged, true);
     let mut alone = flush(&acknowledged, false);
-    (sleeper.persistent.since.counter, alone.persistent.since.counter) = (1, 2);
-    let flushes = BTreeMap::from([(1, sleeper), (2, alone)]);
+    (stalled.persistent.since.counter, alone.persistent.since.counter) = (1, 2);
+    let flushes = BTreeMap::from([(1, stalled), (2, alone)]);
     let name = |rule| test_name(&configuration(VIEW, rule, &old, &flushes).unwrap().held);
     assert_eq!(name(Rule::LatestQuorum), "n2");
-    // Of a two-node cluster the numbers of views say nothing: each may have gone on alone.
+    // In a two-node cluster the view numbers are ignored, because each node may have continued alone.
     assert_eq!(name(Rule::LastActive), "n1");
 }
 
 #[test]
 fn descendant_replaces_an_unchanged_winner() {
-    let base = held(4, 1, "base", None);
-    let mut added = held(5, 2, "added", Some(&base));
+    let base = config(4, 1, "base", None);
+    let mut added = config(5, 2, "added", Some(&base));
     for epoch in 6..200 {
-        added = held(epoch, 2, "added", Some(&added));
+        added = config(epoch, 2, "added", Some(&added));
     }
-    let changed = held(5, 3, "changed", Some(&base));
-    // n1 goes on alone by order of an operator, while n2, which had worked until then, is away.
+    let changed = config(5, 3, "changed", Some(&base));
+    // An administrator lets n1 continue alone while n2, which was active until then, is absent.
     let check = |n1: &Configuration, name: &str, losers: usize| {
         let flushes = BTreeMap::from([(1, flush(n1, true)), (2, flush(&added, false))]);
         for (proposer, rule) in [(n1, Rule::LastActive), (&added, Rule::LastActive), (n1, RULE)] {
@@ -142,28 +144,28 @@ fn descendant_replaces_an_unchanged_winner() {
 
 #[test]
 fn data_loss_is_detected() {
-    let (empty, full) = (held(0, 0, "empty", None), held(7, 1, "full", None));
-    let mut knows = flush(&full, true);
-    knows.persistent.holders = [1, 2].into();
+    let (empty, full) = (config(0, 0, "empty", None), config(7, 1, "full", None));
+    let mut intact = flush(&full, true);
+    intact.persistent.holders = [1, 2].into();
     let mut damaged = flush(&full, false);
     damaged.persistent.lost = true;
     let mut added = flush(&empty, false);
     added.persistent.added = true;
-    let flushes = BTreeMap::from([(1, knows), (2, flush(&empty, false)), (3, added), (4, damaged)]);
-    assert_eq!(doubtful(&flushes), [2, 4].into(), "3 is new");
+    let flushes = BTreeMap::from([(1, intact), (2, flush(&empty, false)), (3, added), (4, damaged)]);
+    assert_eq!(doubtful(&flushes), [2, 4].into(), "3 was added, and has lost nothing");
 }
 
 #[test]
-fn a_new_node_has_nothing_to_say() {
-    let (empty, full) = (held(0, 0, "empty", None), held(7, 1, "full", None));
+fn an_empty_configuration_causes_no_conflict() {
+    let (empty, full) = (config(0, 0, "empty", None), config(7, 1, "full", None));
     let flushes = BTreeMap::from([(1, flush(&empty, false)), (2, flush(&full, false))]);
     let won = configuration(VIEW, RULE, &empty, &flushes).unwrap();
     assert_eq!((won.held.stamp.epoch, won.losers.len()), (7, 0));
 }
 
 #[test]
-fn each_member_speaks_for_itself_and_the_newest_is_kept_of_the_absent() {
-    let h = held(1, 1, "x", None);
+fn members_bring_their_own_state_and_absent_nodes_get_the_newest() {
+    let h = config(1, 1, "x", None);
     let state = |incarnation, counter| NodeState {
         incarnation,
         member: true,
@@ -192,29 +194,29 @@ fn a_returning_node_brings_no_history_but_finds_its_shutdown_locks() {
         agent: "Dummy".to_owned(),
     };
     let op = |task: &str, lock| OpRecord { task: task.into(), shutdown_lock: lock, ..OpRecord::default() };
-    let held = held(4, 1, "a", None);
+    let config = config(4, 1, "a", None);
     let mut earlier = NodeState { incarnation: 1, ..NodeState::default() };
     earlier.record(&resource("locked"), op("stop", Some(1000)), false);
     earlier.record(&resource("used-again"), op("stop", Some(1000)), false);
     earlier.record(&resource("free"), op("stop", None), false);
-    let mut returned = flush(&held, false);
+    let mut returned = flush(&config, false);
     returned.state.incarnation = 2;
     returned.state.record(&resource("used-again"), op("start", None), false);
-    let mut other = flush(&held, true);
+    let mut other = flush(&config, true);
     other.others.nodes.insert(1, earlier);
     let merged = status(VIEW, &BTreeMap::from([(1, returned.clone()), (2, other.clone())]));
     let state = &merged.nodes[&1];
     let locks: Vec<_> = state.resources.iter().map(|(id, h)| (id.as_str(), h.shutdown_lock)).collect();
     assert_eq!(locks, [("locked", Some(1000)), ("used-again", None)]);
     assert!(state.resources["locked"].ops.is_empty());
-    // In the same incarnation the node knows better.
+    // In the same incarnation, the node's own state wins.
     returned.state.incarnation = 1;
     let merged = status(VIEW, &BTreeMap::from([(1, returned), (2, other)]));
     assert!(!merged.nodes[&1].resources.contains_key("locked"));
 }
 
-fn with_holders(held: &Configuration, holders: &[NodeId]) -> FlushState {
-    let mut flush = flush(held, !holders.is_empty());
+fn with_holders(config: &Configuration, holders: &[NodeId]) -> FlushState {
+    let mut flush = flush(config, !holders.is_empty());
     flush.persistent.holders = holders.iter().copied().collect();
     flush
 }
@@ -222,8 +224,8 @@ fn with_holders(held: &Configuration, holders: &[NodeId]) -> FlushState {
 #[test]
 fn a_change_made_alone_gives_an_erased_node_no_vote() {
     let flushes = [
-        (2, with_holders(&held(4, 2, "stale", None), &[1, 2, 3])),
-        (3, with_holders(&held(9, 1, "alone", None), &[])),
+        (2, with_holders(&config(4, 2, "stale", None), &[1, 2, 3])),
+        (3, with_holders(&config(9, 1, "alone", None), &[])),
     ];
     assert_eq!(doubtful(&flushes.into()), [3].into());
 }
@@ -231,7 +233,7 @@ fn a_change_made_alone_gives_an_erased_node_no_vote() {
 #[test]
 fn later_views_of_erased_nodes_do_not_outrank_the_first_history() {
     // The first is from version 0.2.0, and has no origin.
-    let (real, mut second) = (held(20, 3, "real", None), held(2, 8, "second", None));
+    let (real, mut second) = (config(20, 3, "real", None), config(2, 8, "second", None));
     second.lineage.set_origin((2, 1000));
     let flushes = [
         (1, with_holders(&real, &[1, 2, 3])),
@@ -246,9 +248,9 @@ fn later_views_of_erased_nodes_do_not_outrank_the_first_history() {
 
 #[test]
 fn a_node_that_has_caught_up_after_an_erasure_keeps_its_rank() {
-    let base = held(4, 1, "base", None);
+    let base = config(4, 1, "base", None);
     let (unacknowledged, acknowledged) =
-        (held(7, 2, "skipped epochs", Some(&base)), held(5, 4, "later", Some(&base)));
+        (config(7, 2, "skipped epochs", Some(&base)), config(5, 4, "later", Some(&base)));
     let flushes =
         [(1, with_holders(&unacknowledged, &[1, 2, 3])), (2, with_holders(&acknowledged, &[2, 3]))].into();
     assert_eq!((winner(RULE, &flushes), doubtful(&flushes)), (Some(2), [].into()));

@@ -1,6 +1,9 @@
+//! Tests of the runner: inputs, priorities, limits and aborts.
+
 use super::*;
 
-/// `1 2<1 3<1,2!` is action 1, action 2 after 1, action 3 after both; `p` makes it pseudo, `!` raises its priority.
+/// Parses a graph. `1 2<1 3<1,2` is action 1, action 2 after 1, and action 3 after both. After an action's number, `p`
+/// makes it a pseudo action, `m` a migration, and `!` raises its priority.
 fn graph(text: &str) -> Runner {
     let actions = text
         .split_whitespace()
@@ -85,8 +88,8 @@ fn an_abort_lets_the_running_finish_and_drops_the_rest() {
 #[test]
 fn abort_still_runs_post_notifications() {
     let mut r = graph("1 2<1 3<2 4<1");
-    r.transition.actions[1].priority = COMPLETES;
-    r.transition.actions[2].priority = COMPLETES;
+    r.transition.actions[1].priority = ABORT_PROOF_PRIORITY;
+    r.transition.actions[2].priority = ABORT_PROOF_PRIORITY;
     fire(&mut r);
     r.abort("the promotion changed an attribute");
     r.confirm(ActionId(1));
@@ -101,15 +104,15 @@ fn abort_still_runs_post_notifications() {
 #[test]
 fn post_notification_is_owed_while_reachable() {
     let mut r = graph("1 2p<1 3<2 4 5<6 6");
-    for (i, priority) in [(1, COMPLETES), (2, COMPLETES), (4, COMPLETES)] {
+    for (i, priority) in [(1, ABORT_PROOF_PRIORITY), (2, ABORT_PROOF_PRIORITY), (4, ABORT_PROOF_PRIORITY)] {
         r.transition.actions[i].priority = priority;
     }
     r.mark_in_flight(ActionId(1));
     r.mark_in_flight(ActionId(4));
     r.abort("test");
-    assert!(r.owes(), "3 follows 1 by way of 2");
+    assert!(r.awaits_post_notification(), "3 follows 1 by way of 2");
     r.fail(ActionId(1));
-    assert!(!r.owes(), "nothing follows 4, and 6 will never be done");
+    assert!(!r.awaits_post_notification(), "nothing follows 4, and 6 will never be done");
 }
 
 #[test]
@@ -125,7 +128,7 @@ fn an_anonymous_instance_has_one_name_on_every_node() {
         agent: "redis".to_owned(),
     };
     action.resource = Some(resource);
-    crate::transition::instance_names::as_history_does(action);
+    crate::transition::instance_names::use_history_key(action);
     assert_eq!(action.key, "redis_monitor_0");
 }
 

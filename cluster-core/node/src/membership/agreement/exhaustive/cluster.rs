@@ -28,7 +28,7 @@ impl Layout {
         if self == Layout::ThreeNodes { 3 } else { 2 }
     }
 
-    /// What `cluster setup` writes for these nodes.
+    /// The corosync.conf that `cluster setup` writes for these nodes.
     fn corosync(self, ids: &BTreeSet<NodeId>) -> CorosyncConf {
         let mut corosync = fixture::config(self.nodes()).corosync;
         corosync.nodes.retain(|peer| ids.contains(&peer.id));
@@ -38,12 +38,12 @@ impl Layout {
     }
 }
 
-/// A configuration, with what only the checker knows about it.
+/// A configuration, with bookkeeping that only the checker has.
 #[derive(Debug)]
 struct Copy {
     held: Configuration,
     xml: String,
-    /// A bit for each change, which is one resource.
+    /// A bit for each change that it contains. Each change adds one resource.
     changes: u32,
     /// The number of the first quorum that it descends from; 0 for none.
     history: u32,
@@ -61,7 +61,7 @@ impl Copy {
         Copy::new(Configuration::new(cib, ViewId::default(), None), history)
     }
 
-    /// Without a change, it is the DC's first write.
+    /// The next version of the configuration. Without a `change`, it is the DC's first write.
     fn next(&self, view: ViewId, change: Option<u32>) -> Arc<Copy> {
         let mut cib = self.held.cib.clone();
         let (parent, name) =
@@ -140,7 +140,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// No node has run yet.
+    /// A cluster in which no node has run yet.
     pub fn new(layout: Layout) -> Cluster {
         let empty = Machine::with(Copy::unranked(Cib::empty(), 0));
         Cluster {
@@ -237,14 +237,14 @@ impl Cluster {
         *self.machine(id) = Machine::with(Copy::unranked(Cib::empty(), 0));
     }
 
-    /// Without the mark of data loss that `config restore --local` adds: a copied file has none.
+    /// Restores the backup as a copied file, without the mark of data loss that `config restore --local` adds.
     pub fn restore(&mut self, id: NodeId) {
         let Some(backup) = self.backup.clone() else { return };
         self.stop(id);
         *self.machine(id) = Machine::with(backup);
     }
 
-    /// The command needs the quorum of the other nodes.
+    /// Removes the node and adds it again, if the other nodes have the quorum that the commands need.
     pub fn remove_and_add(&mut self, id: NodeId) {
         self.stop(id);
         let others: BTreeSet<NodeId> = self.machines.keys().copied().filter(|other| *other != id).collect();
@@ -348,7 +348,7 @@ impl Cluster {
             let machine = self.machine(config.id);
             let mut persistent =
                 agreement::persistent_state(config, machine.persistent.clone(), machine.view(), &install);
-            // As `Replica` does when the write is done.
+            // `Replica` does the same when the write has finished.
             persistent.lost &= !view.quorum.quorate;
             if id.counter + VIEWS_AHEAD / 2 > persistent.views {
                 persistent.views = id.counter + VIEWS_AHEAD;

@@ -23,7 +23,7 @@ pub fn settings() -> Settings {
     }
 }
 
-/// The partition that gets the vote. `reports` has what each running node tells the witness.
+/// The partition that gets the vote. `reports` has each running node's report to the witness.
 pub fn vote(
     memory: &mut Memory,
     reports: &BTreeMap<NodeId, (Partition, Position)>,
