@@ -1,21 +1,20 @@
-//! `cluster init` and `cluster join`: a cluster of this machine alone, and one more node for a cluster. Each is
-//! typed on the machine that it is about.
+//! `cluster init` creates a one-node cluster on this machine. `cluster join` adds this machine to an existing one.
 
-use crate::elsewhere::run;
+use crate::delegated::run;
 use crate::say;
-use crate::shell::{Done, Failure, Shell};
+use crate::shell::{CommandResult, Failure, Shell};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs, UdpSocket};
 use std::process::Command;
 
-/// What crmsh calls a cluster that was given no name.
+/// crmsh's default cluster name.
 const NAME: &str = "hacluster";
 const SUPERUSER: &str = "hacluster";
-/// Nothing is sent there: it only shows which address this machine has towards everybody else.
-const ANYWHERE: &str = "192.0.2.1";
+/// A documentation address, used to find the source address of the default route. No packet is sent to it.
+const EXTERNAL_ADDRESS: &str = "192.0.2.1";
 const PORT: u16 = 2224;
 
 #[derive(Default)]
-struct Given {
+struct Options {
     yes: bool,
     name: Option<String>,
     interfaces: Vec<String>,
@@ -25,9 +24,9 @@ struct Given {
     password: Option<String>,
 }
 
-/// `known`: the options that mean something to the command, short and long.
-fn read(command: &str, words: &[String], known: &[(&str, &str)]) -> Result<Given, Failure> {
-    let mut given = Given::default();
+/// Parses the options of a command. `known` has the short and long name of each option that it accepts.
+fn read(command: &str, words: &[String], known: &[(&str, &str)]) -> Result<Options, Failure> {
+    let mut options = Options::default();
     let mut words = words.iter();
     while let Some(word) = words.next() {
         let (option, attached) = match word.split_once('=') {
@@ -51,32 +50,32 @@ fn read(command: &str, words: &[String], known: &[(&str, &str)]) -> Result<Given
             value.ok_or_else(|| Failure::Text(format!("cluster.{command}: {option} needs a value")))
         };
         match *long {
-            "--yes" => given.yes = true,
-            // The links of every new cluster are: there is nothing else to ask for.
+            "--yes" => options.yes = true,
+            // Accepted and ignored: the links of a new cluster are always unicast.
             "--unicast" => {}
-            "--name" => given.name = Some(value()?),
-            "--interface" => given.interfaces.push(value()?),
-            "--admin-ip" => given.admin = Some(value()?),
-            "--cluster-node" => given.node = Some(value()?),
-            "--user" => given.user = Some(value()?),
-            _ => given.password = Some(value()?),
+            "--name" => options.name = Some(value()?),
+            "--interface" => options.interfaces.push(value()?),
+            "--admin-ip" => options.admin = Some(value()?),
+            "--cluster-node" => options.node = Some(value()?),
+            "--user" => options.user = Some(value()?),
+            _ => options.password = Some(value()?),
         }
     }
-    Ok(given)
+    Ok(options)
 }
 
 /// `init [-y] [-n NAME] [-i IF] ... [-A IP]`.
-pub fn init(shell: &mut Shell, words: &[String]) -> Done {
+pub fn init(shell: &mut Shell, words: &[String]) -> CommandResult {
     let known =
         [("-y", "--yes"), ("-n", "--name"), ("-i", "--interface"), ("-u", "--unicast"), ("-A", "--admin-ip")];
-    let given = read("init", &words[1..], &known)?;
-    is_free(shell)?;
+    let options = read("init", &words[1..], &known)?;
+    ensure_not_in_cluster(shell)?;
     let host = shell.host.machine();
-    let addresses = addresses(&given.interfaces, &host, None)?;
-    let name = given.name.unwrap_or_else(|| NAME.to_owned());
+    let addresses = addresses(&options.interfaces, &host, None)?;
+    let name = options.name.unwrap_or_else(|| NAME.to_owned());
     let question =
         format!("A new cluster '{name}' will be created on {host} ({}). Continue?", addresses.join(", "));
-    if !given.yes && !shell.confirm(&question) {
+    if !options.yes && !shell.confirm(&question) {
         return Err("nothing is changed".into());
     }
     shell.host.introduce(&host, &addresses, None)?;
@@ -85,9 +84,9 @@ pub fn init(shell: &mut Shell, words: &[String]) -> Done {
     rest.extend(["--start", "--enable", "--wait"].map(str::to_owned));
     rest.extend(shell.settings.force.then(|| "--force".to_owned()));
     run(shell, &["cluster", "setup"], &rest)?;
-    // Guides for crm go on with resources at once. Without a fence device these would not start.
+    // Guides for crm create resources right after `init`. With fencing enabled and no device, those would not start.
     run(shell, &["property", "set", "stonith-enabled=false"], &[])?;
-    if let Some(ip) = given.admin {
+    if let Some(ip) = options.admin {
         run(shell, &["resource", "create", "admin-ip", "ocf:heartbeat:IPaddr2", &format!("ip={ip}")], &[])?;
     }
     say::info(format!("others join by 'crm cluster join -c {}', typed there", addresses[0]));
@@ -95,7 +94,7 @@ pub fn init(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `join -c NODE [-y] [-i IF] ...`.
-pub fn join(shell: &mut Shell, words: &[String]) -> Done {
+pub fn join(shell: &mut Shell, words: &[String]) -> CommandResult {
     let known = [
         ("-c", "--cluster-node"),
         ("-y", "--yes"),
@@ -103,20 +102,20 @@ pub fn join(shell: &mut Shell, words: &[String]) -> Done {
         ("-U", "--user"),
         ("-p", "--password"),
     ];
-    let given = read("join", &words[1..], &known)?;
-    is_free(shell)?;
-    let node = given.node.ok_or("cluster.join: -c names a node of the cluster")?;
+    let options = read("join", &words[1..], &known)?;
+    ensure_not_in_cluster(shell)?;
+    let node = options.node.ok_or("cluster.join: -c names a node of the cluster")?;
     let node = node.rsplit('@').next().unwrap_or_default().to_owned();
     let host = shell.host.machine();
-    let addresses = addresses(&given.interfaces, &host, Some(&node))?;
+    let addresses = addresses(&options.interfaces, &host, Some(&node))?;
     let question = format!("{host} ({}) will join the cluster of {node}. Continue?", addresses.join(", "));
-    if !given.yes && !shell.confirm(&question) {
+    if !options.yes && !shell.confirm(&question) {
         return Err("nothing is changed".into());
     }
-    let user = given.user.as_deref().unwrap_or(SUPERUSER);
+    let user = options.user.as_deref().unwrap_or(SUPERUSER);
     let mut login = vec!["host", "auth", &node, "-u", user];
-    login.extend(given.password.iter().flat_map(|password| ["-p", password]));
-    if given.password.is_none() {
+    login.extend(options.password.iter().flat_map(|password| ["-p", password]));
+    if options.password.is_none() {
         say::info(format!("the password of {user} on {node} is required"));
     }
     run(shell, &login, &[])?;
@@ -128,8 +127,8 @@ pub fn join(shell: &mut Shell, words: &[String]) -> Done {
     run(shell, &["--host", &node, "cluster", "node", "add"], &rest)
 }
 
-/// A host that is in a cluster leaves it by force only.
-fn is_free(shell: &mut Shell) -> Done {
+/// Fails if this host already belongs to a cluster, unless `-F` is given.
+fn ensure_not_in_cluster(shell: &mut Shell) -> CommandResult {
     let nodes = shell.host.nodes().unwrap_or_default();
     if nodes.is_empty() || shell.settings.force {
         return Ok(());
@@ -139,26 +138,26 @@ fn is_free(shell: &mut Shell) -> Done {
     Err(format!("this host is in a cluster already ({names}); with 'crm -F' it forgets that one").into())
 }
 
-/// An address of this machine for each interface that is named; else the one that it is known by, or that it
-/// has towards `node` or the world.
+/// Returns one local address for each named interface. If none is named, returns the source address of the route to
+/// `node`. Without a `node`, that is the address of the host's name, or else that of the default route.
 fn addresses(interfaces: &[String], host: &str, node: Option<&str>) -> Result<Vec<String>, Failure> {
     if !interfaces.is_empty() {
-        return interfaces.iter().map(|interface| of_interface(interface)).collect();
+        return interfaces.iter().map(|interface| interface_address(interface)).collect();
     }
     let by_name = || {
         let found = (host, 0).to_socket_addrs().into_iter().flatten().map(|address| address.ip());
         found.into_iter().find(|ip| !ip.is_loopback() && UdpSocket::bind((*ip, 0)).is_ok())
     };
     let found = match node {
-        Some(node) => towards(node),
-        None => by_name().or_else(|| towards(ANYWHERE)),
+        Some(node) => source_address(node),
+        None => by_name().or_else(|| source_address(EXTERNAL_ADDRESS)),
     };
     let found = found.filter(|ip| !ip.is_loopback());
     let found = found.ok_or("cannot choose an address for this machine: name one with -i")?;
     Ok(vec![found.to_string()])
 }
 
-fn towards(node: &str) -> Option<IpAddr> {
+fn source_address(node: &str) -> Option<IpAddr> {
     let to = (node, PORT).to_socket_addrs().ok()?.next()?;
     let any: SocketAddr = if to.is_ipv4() { ([0, 0, 0, 0], 0).into() } else { ([0u16; 8], 0).into() };
     let socket = UdpSocket::bind(any).ok()?;
@@ -166,8 +165,8 @@ fn towards(node: &str) -> Option<IpAddr> {
     Some(socket.local_addr().ok()?.ip())
 }
 
-/// The first address of an interface, or the address itself.
-fn of_interface(interface: &str) -> Result<String, Failure> {
+/// Returns the first global address of an interface. An argument that is already an address is returned as it is.
+fn interface_address(interface: &str) -> Result<String, Failure> {
     if interface.parse::<IpAddr>().is_ok() {
         return Ok(interface.to_owned());
     }
@@ -184,14 +183,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn options_are_read_or_named() {
+    fn known_options_are_parsed_and_others_rejected() {
         let read = |line: &str| {
             let words: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
             read("init", &words, &[("-y", "--yes"), ("-n", "--name"), ("-i", "--interface")])
         };
-        let Ok(given) = read("-y -n web -i eth0 --interface=eth1") else { panic!("it is right") };
-        assert!(given.yes && given.name.as_deref() == Some("web"));
-        assert_eq!(given.interfaces, ["eth0", "eth1"]);
+        let Ok(options) = read("-y -n web -i eth0 --interface=eth1") else {
+            panic!("valid options were rejected")
+        };
+        assert!(options.yes && options.name.as_deref() == Some("web"));
+        assert_eq!(options.interfaces, ["eth0", "eth1"]);
         for line in ["-n", "-S", "csync2"] {
             assert!(read(line).is_err(), "{line}");
         }
@@ -199,7 +200,7 @@ mod tests {
 
     #[test]
     fn an_address_is_taken_as_it_is() {
-        assert!(of_interface("192.0.2.7").is_ok_and(|address| address == "192.0.2.7"));
-        assert!(of_interface("nothing0").is_err());
+        assert!(interface_address("192.0.2.7").is_ok_and(|address| address == "192.0.2.7"));
+        assert!(interface_address("nothing0").is_err());
     }
 }

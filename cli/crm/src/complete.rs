@@ -1,4 +1,4 @@
-//! What may come next on a line: for Tab in the shell, and for bash.
+//! Tab completion, for the interactive shell and for bash.
 
 use crate::check::find_agent;
 use crate::language::Kind;
@@ -8,7 +8,7 @@ use crate::work::{name_of, node_names, objects};
 use rhapsody_agents_catalog::{AgentName, Described};
 use rhapsody_text::printable::is_unprintable;
 
-/// Words that begin with `word` and make sense behind `before`.
+/// Returns the completions of the partial `word` that are valid after the words `before`.
 pub fn candidates(shell: &mut Shell, before: &[&str], word: &str) -> Vec<String> {
     let mut level = shell.level();
     let mut rest = before;
@@ -99,7 +99,7 @@ fn described(shell: &Shell, what: Described) -> Vec<String> {
         .collect()
 }
 
-/// Behind `primitive`: a name, an agent, and then what the agent knows.
+/// Completes the arguments of `primitive`: the agent, and then its parameters and operations.
 fn primitive(shell: &Shell, given: &[&str]) -> Vec<String> {
     let keywords = ["params", "meta", "utilization", "op", "operations"];
     let keyword = given.iter().rev().find(|word| keywords.contains(word)).copied();

@@ -1,21 +1,21 @@
-//! `corosync`: the file that all nodes share. What changes it changes it on all of them.
+//! The `corosync` level. Commands that change corosync.conf change it on all nodes.
 
+use crate::delegated::{delegate, link, log, run};
 use crate::difference;
-use crate::elsewhere::{link, log, ours, run};
 use crate::levels::{Command, Level, MANY, command};
 use crate::say;
-use crate::shell::{Done, Failure, Shell};
+use crate::shell::{CommandResult, Failure, Shell};
 
 pub static LEVEL: Level =
     Level { name: "corosync", about: "corosync.conf and the links", commands: &COMMANDS, levels: &[] };
 
 static COMMANDS: [Command; 13] = [
-    command("show", (0, 0), "", "the file", ours),
+    command("show", (0, 0), "", "the file", delegate),
     command("status", (0, 1), "[ring|quorum|qdevice|qnetd]", "links, quorum or the quorum device", status),
-    command("reload", (0, 0), "", "let all nodes read the file again", ours),
-    command("get", (1, 1), "<path>", "a value of the file: totem.token", ours),
-    command("set", (2, 2), "<path> <value>", "change a value of the file, on all nodes", ours),
-    command("edit", (0, 0), "", "change the file in an editor, on all nodes", ours),
+    command("reload", (0, 0), "", "let all nodes read the file again", delegate),
+    command("get", (1, 1), "<path>", "a value of the file: totem.token", delegate),
+    command("set", (2, 2), "<path> <value>", "change a value of the file, on all nodes", delegate),
+    command("edit", (0, 0), "", "change the file in an editor, on all nodes", delegate),
     command("diff", (0, MANY), "[--checksum] [<node> ...]", "compare the files of nodes", diff),
     command("push", (0, MANY), "", "give all nodes the file of this one", push),
     command("pull", (1, 1), "<node>", "give all nodes the file of that one", pull),
@@ -25,7 +25,7 @@ static COMMANDS: [Command; 13] = [
     command("log", (0, 0), "", "the log", log),
 ];
 
-fn status(shell: &mut Shell, words: &[String]) -> Done {
+fn status(shell: &mut Shell, words: &[String]) -> CommandResult {
     match words.get(1).map(String::as_str) {
         Some("quorum") => run(shell, &["quorum", "status"], &[]),
         Some("qdevice" | "qnetd") => run(shell, &["quorum", "device", "status", "--full"], &[]),
@@ -33,13 +33,13 @@ fn status(shell: &mut Shell, words: &[String]) -> Done {
     }
 }
 
-/// `diff [--checksum] [<node> ...]`: of all nodes where none is named; of one, compared with this one.
-fn diff(shell: &mut Shell, words: &[String]) -> Done {
+/// `diff [--checksum] [<node> ...]`. Without names it compares all nodes. A single node is compared with the local one.
+fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut nodes = words[1..].to_vec();
     let checksum = difference::wants_checksum(&mut nodes);
     match nodes.len() {
         0 => nodes = shell.host.nodes()?.into_iter().map(|node| node.name).collect(),
-        1 if !checksum => nodes.splice(0..0, here(shell)?).for_each(drop),
+        1 if !checksum => nodes.splice(0..0, local_node_name(shell)?).for_each(drop),
         _ => {}
     }
     let mut files = Vec::new();
@@ -53,33 +53,33 @@ fn diff(shell: &mut Shell, words: &[String]) -> Done {
             }
         }
     }
-    difference::tell(&files, checksum).and(done)
+    difference::print(&files, checksum).and(done)
 }
 
-fn here(shell: &mut Shell) -> Result<Option<String>, Failure> {
+fn local_node_name(shell: &mut Shell) -> Result<Option<String>, Failure> {
     Ok(shell.host.nodes()?.into_iter().find(|node| node.is_here).map(|node| node.name))
 }
 
-/// Some nodes with another file than the others would be no cluster for long.
-fn push(shell: &mut Shell, words: &[String]) -> Done {
+/// Always pushes to all nodes, because nodes with differing files would not remain one cluster.
+fn push(shell: &mut Shell, words: &[String]) -> CommandResult {
     if words.len() > 1 {
         say::info("all nodes get the file, not only those that are named");
     }
     run(shell, &["cluster", "sync"], &[])
 }
 
-fn pull(shell: &mut Shell, words: &[String]) -> Done {
+fn pull(shell: &mut Shell, words: &[String]) -> CommandResult {
     say::info(format!("all nodes get the file of {}, not only this one", words[1]));
     run(shell, &["--host", &words[1], "cluster", "sync"], &[])
 }
 
-fn add_node(shell: &mut Shell, words: &[String]) -> Done {
+fn add_node(shell: &mut Shell, words: &[String]) -> CommandResult {
     let address = &words[1];
     let name = words.get(2).unwrap_or(address);
     run(shell, &["cluster", "node", "add", name, &format!("addr={address}")], &[])
 }
 
-fn remove_node(shell: &mut Shell, words: &[String]) -> Done {
+fn remove_node(shell: &mut Shell, words: &[String]) -> CommandResult {
     let nodes = shell.host.nodes()?;
     let node = nodes.iter().find(|node| node.addresses.contains(&words[1]));
     let node = node.ok_or_else(|| format!("no node has the address {}", words[1]))?;

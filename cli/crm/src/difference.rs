@@ -1,13 +1,13 @@
-//! One file as several nodes have it.
+//! Compares several copies of a file.
 
 use crate::say;
 use crate::scratch::Scratch;
-use crate::shell::{Done, Failure};
+use crate::shell::{CommandResult, Failure};
 use rhapsody_cib::digest::md5_hex;
 use std::process::{Command, Stdio};
 
-/// What is different from the first, or a checksum of each.
-pub fn tell(files: &[(String, Vec<u8>)], checksum: bool) -> Done {
+/// Prints a diff of each file against the first, or a checksum of each.
+pub fn print(files: &[(String, Vec<u8>)], checksum: bool) -> CommandResult {
     if checksum {
         files.iter().for_each(|(node, bytes)| say::line(format!("{node}: {}", md5_hex(bytes))));
         return Ok(());
@@ -30,7 +30,7 @@ pub fn tell(files: &[(String, Vec<u8>)], checksum: bool) -> Done {
     Ok(())
 }
 
-/// Takes `--checksum` out of the words.
+/// Removes `--checksum` from `words`, and returns whether it was there.
 pub fn wants_checksum(words: &mut Vec<String>) -> bool {
     let before = words.len();
     words.retain(|word| word != "--checksum");

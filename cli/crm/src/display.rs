@@ -8,7 +8,7 @@ const STYLES: [&str; 4] = ["plain", "color", "color-always", "uppercase"];
 const YELLOW: &str = "\x1b[33m";
 const RESET: &str = "\x1b[0m";
 
-/// Several styles are separated by commas.
+/// Validates a comma-separated list of styles.
 pub fn check(styles: &str) -> Result<(), String> {
     match styles.split(',').find(|style| !STYLES.contains(style)) {
         Some(style) => Err(format!("'{style}' is no style; use {}", STYLES.join(", "))),
@@ -29,7 +29,7 @@ pub fn print(settings: &Settings, commands: &str) {
     }
 }
 
-/// A keyword begins an object, or one of these parts on a further line.
+/// Applies `mark` to each keyword: the first word of an object, or one of `PARTS` at the start of a continuation line.
 fn marked(commands: &str, mark: impl Fn(&str) -> String) -> String {
     const PARTS: [&str; 7] = ["params", "meta", "utilization", "operations", "op", "attributes", "rule"];
     let line = |line: &str| {

@@ -1,16 +1,16 @@
-//! `help`: the tables as text.
+//! `help`: renders the tables of levels and commands as text.
 
 use crate::levels::{Command, Level, ROOT};
 use crate::say;
-use crate::shell::{Done, Shell};
+use crate::shell::{CommandResult, Shell};
 use std::fmt::Write;
 
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let topic: Vec<&str> = words[1..].iter().map(String::as_str).collect();
     let here = shell.path.last().copied();
     let text = match (topic.as_slice(), here) {
         ([] | ["overview" | "topics" | "Overview" | "Topics"], None) => overview(),
-        ([], Some(level)) => of_level(level),
+        ([], Some(level)) => level_help(level),
         (topic, here) => {
             let found = here.and_then(|level| find(level, topic)).or_else(|| find(&ROOT, topic));
             let Some(text) = found else {
@@ -30,14 +30,14 @@ fn overview() -> String {
     let mut text = "crm: configure and run a cluster, one command at a time or as a shell\n\n\
                     crm [-F] [-w] [-c <file>] [-f <script>] [<level>] <command> ...\n\n"
         .to_owned();
-    text += &of_level(&ROOT);
+    text += &level_help(&ROOT);
     for level in ROOT.levels {
-        let _ = write!(text, "\n{}", of_level(level));
+        let _ = write!(text, "\n{}", level_help(level));
     }
     text
 }
 
-fn of_level(level: &Level) -> String {
+fn level_help(level: &Level) -> String {
     let mut text = match level.about {
         "" => "Commands:\n".to_owned(),
         about => format!("{}/ {about}\n", level.name),
@@ -60,17 +60,17 @@ pub fn of_command(command: &Command) -> String {
     text
 }
 
-/// A command or level by its path, or by its name wherever it is.
+/// Returns the help for a command or level, found by its path or, from the root, by its bare name.
 fn find(level: &Level, topic: &[&str]) -> Option<String> {
     let (first, rest) = topic.split_first()?;
     if let Some(inner) = level.levels.iter().find(|inner| inner.name == *first) {
-        return if rest.is_empty() { Some(of_level(inner)) } else { find(inner, rest) };
+        return if rest.is_empty() { Some(level_help(inner)) } else { find(inner, rest) };
     }
     let command = level.commands().find(|command| command.name == *first || command.old.contains(first));
     if let Some(command) = command.filter(|_| rest.is_empty()) {
         return Some(of_command(command));
     }
-    // Levels within levels are those of the root again.
+    // Only the root searches its sublevels. Deeper levels mostly repeat those of the root.
     let inner = level.levels.iter().filter(|_| level.name == ROOT.name);
     inner
         .filter_map(|inner| inner.commands.iter().find(|c| c.name == *first && rest.is_empty()))

@@ -1,38 +1,38 @@
-//! What the language acts on; the program that links it says how.
+//! The interface through which crm reaches a cluster. The program that links this crate implements it.
 
 use rhapsody_agents_catalog::Agents;
 use rhapsody_cib::Cib;
 use std::path::{Path, PathBuf};
 
-/// What a transition was made from, as the node keeps it that was the coordinator.
+/// A scheduler input, stored by the node that was the DC for that transition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Input {
     pub node: String,
-    /// `pe-input-1.bz2`
+    /// The file name, such as `pe-input-1.bz2`.
     pub name: String,
-    /// Since 1970.
+    /// The time of the transition, in milliseconds since 1970.
     pub at_ms: u64,
 }
 
-/// A node as corosync.conf has it.
+/// A node in corosync.conf.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
     pub name: String,
-    /// One of each link.
+    /// One address for each link.
     pub addresses: Vec<String>,
-    /// This machine.
+    /// Whether the node is this machine.
     pub is_here: bool,
 }
 
-/// sbd as the nodes have it configured.
+/// The sbd configuration of the cluster's nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sbd {
-    /// Node and device, where one is named.
+    /// Node name and watchdog device, for each node that configures one.
     pub watchdogs: Vec<(String, String)>,
     pub disks: Vec<String>,
-    /// Those of the first readable disk, by their names in `stonith sbd device setup`.
+    /// The timeouts on the first readable disk, named as in `stonith sbd device setup`.
     pub timeouts: Vec<(String, u32)>,
-    /// Some node runs it, or may.
+    /// Whether sbd is running, or may be running, on any node.
     pub in_use: bool,
 }
 
@@ -40,41 +40,40 @@ pub trait Host {
     fn sbd(&mut self) -> Result<Sbd, String> {
         Err("sbd needs a live cluster".to_owned())
     }
-    /// Why this change would harm the cluster, beyond what its configuration shows.
+    /// Returns reasons why this change would harm the cluster that the configuration alone does not show.
     fn objections(&self, _before: &Cib, _after: &Cib) -> Vec<String> {
         Vec::new()
     }
-    /// The configuration and status as they are now.
+    /// Reads the current configuration and status.
     fn read(&mut self) -> Result<Cib, String>;
-    /// Makes of the configuration what `change` makes of it; that is asked again when somebody else is faster.
+    /// Replaces the configuration with the result of `change`, which is called again after a concurrent update.
     fn write(&mut self, change: &dyn Fn(&Cib) -> Result<Cib, String>) -> Result<(), String>;
-    /// Has the cluster stop resources that are about to leave the configuration, and keeps them stopped for a
-    /// few seconds.
+    /// Stops resources that are about to be removed from the configuration, and keeps them stopped for a few seconds.
     fn stop(&mut self, resources: &[&str]) -> Result<(), String>;
-    /// The inputs of transitions that the nodes of the cluster keep.
+    /// Lists the scheduler inputs stored on the cluster's nodes.
     fn inputs(&mut self) -> Result<Vec<Input>, String>;
-    /// The CIB of one of them.
+    /// Fetches the CIB of a scheduler input.
     fn input(&mut self, input: &Input) -> Result<String, String>;
-    /// The text of a file that may be compressed.
+    /// Reads a text file that may be compressed.
     fn unpack(&self, file: &Path) -> Result<String, String>;
-    /// The nodes of the cluster that this machine is in, whether it runs or not.
+    /// Lists the nodes of this machine's cluster. The cluster need not be running.
     fn nodes(&mut self) -> Result<Vec<Node>, String>;
-    /// The name of this machine, whether it is in a cluster or not.
+    /// Returns the name of this machine, which need not be in a cluster.
     fn machine(&self) -> String;
-    /// Lets the host `at`, or this one, act on this machine.
+    /// Authorises the host `at`, or the local host if that is `None`, to manage this machine.
     fn introduce(&mut self, name: &str, addresses: &[String], at: Option<&str>) -> Result<(), String>;
-    /// corosync.conf as a node has it.
+    /// Fetches a node's corosync.conf.
     fn corosync_conf(&mut self, node: &str) -> Result<String, String>;
     fn agents(&self) -> &dyn Agents;
-    /// Runs a command of the program itself, which speaks for itself; its exit code.
+    /// Runs a `rhapsody` command, which prints its own output, and returns its exit code.
     fn command(&mut self, words: &[&str]) -> u8;
-    /// The same for a low-level tool such as `crm_mon`.
+    /// Runs a low-level tool such as `crm_mon`, and returns its exit code.
     fn tool(&mut self, name: &str, words: &[&str]) -> u8;
-    /// The same, without what it says when all is well.
+    /// Like `tool`, but prints nothing on success.
     fn quietly(&mut self, name: &str, words: &[&str]) -> u8;
-    /// The file that stands for the cluster, if one does.
+    /// Returns the CIB file that commands act on, or `None` for the live cluster.
     fn file(&self) -> Option<PathBuf>;
-    /// From now on all commands act on this file, or on the cluster again.
+    /// Makes later commands act on this CIB file, or on the live cluster if it is `None`.
     fn act_on(&mut self, file: Option<&Path>);
     /// The name of this machine in the cluster.
     fn local_node(&mut self) -> Result<String, String>;

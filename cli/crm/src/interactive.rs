@@ -1,10 +1,10 @@
-//! crm as a shell that somebody types into: editing, history, completion, questions.
+//! The interactive shell: line editing, history, completion and confirmations.
 
 use crate::complete::candidates;
 use crate::navigate::prompt;
 use crate::say;
 use crate::script;
-use crate::shell::{Shell, tell};
+use crate::shell::{Shell, report_failure};
 use rustyline::completion::Completer;
 use rustyline::error::ReadlineError;
 use rustyline::highlight::Highlighter;
@@ -17,11 +17,11 @@ use std::io::{BufRead, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
-/// Lines that are kept for the next time.
+/// The number of lines saved in the history file.
 const LINES_MAX: usize = 500;
 
-/// A question that is answered with yes or no; whoever has gone means no.
-pub fn yes(question: &str) -> bool {
+/// Asks a yes-or-no question. End of input, or five invalid answers, count as no.
+pub fn ask_yes_no(question: &str) -> bool {
     let stdin = std::io::stdin();
     for _ in 0..5 {
         let _ = write!(std::io::stderr(), "{question} (y/n)? ");
@@ -38,10 +38,10 @@ pub fn yes(question: &str) -> bool {
     false
 }
 
-/// Completes from what the shell knows while it waits for a line.
-struct Words<'a, 'h>(&'a RefCell<Shell<'h>>);
+/// The line editor's completer. It borrows the shell, which is idle while a line is read.
+struct ShellCompleter<'a, 'h>(&'a RefCell<Shell<'h>>);
 
-impl Completer for Words<'_, '_> {
+impl Completer for ShellCompleter<'_, '_> {
     type Candidate = String;
 
     fn complete(&self, line: &str, at: usize, _: &Context<'_>) -> rustyline::Result<(usize, Vec<String>)> {
@@ -61,65 +61,65 @@ impl Completer for Words<'_, '_> {
     }
 }
 
-impl Hinter for Words<'_, '_> {
+impl Hinter for ShellCompleter<'_, '_> {
     type Hint = String;
 }
-impl Highlighter for Words<'_, '_> {}
-impl Validator for Words<'_, '_> {}
-impl Helper for Words<'_, '_> {}
+impl Highlighter for ShellCompleter<'_, '_> {}
+impl Validator for ShellCompleter<'_, '_> {}
+impl Helper for ShellCompleter<'_, '_> {}
 
 fn history_file() -> Option<PathBuf> {
     Some(PathBuf::from(std::env::var_os("HOME").filter(|home| !home.is_empty())?).join(".cache/crm/history"))
 }
 
-fn keep(history: &DefaultHistory) -> std::io::Result<()> {
+fn save_history(history: &DefaultHistory) -> std::io::Result<()> {
     let Some(file) = history_file() else { return Ok(()) };
-    if let Some(folder) = file.parent() {
-        std::fs::create_dir_all(folder)?;
+    if let Some(directory) = file.parent() {
+        std::fs::create_dir_all(directory)?;
     }
     let from = history.len().saturating_sub(LINES_MAX);
     let lines =
         (from..history.len()).filter_map(|at| history.get(at, SearchDirection::Forward).ok().flatten());
     let mut file = std::fs::File::create(file)?;
-    // Passwords of fence devices are among them.
+    // The history may contain passwords of fence devices.
     file.set_permissions(std::fs::Permissions::from_mode(0o600))?;
     file.write_all(lines.map(|line| format!("{}\n", line.entry)).collect::<String>().as_bytes())
 }
 
-/// Reads and runs lines until somebody leaves; the exit code.
+/// Reads and runs commands until the user quits. Returns the exit code.
 pub fn run(shell: Shell) -> u8 {
     let shell = RefCell::new(shell);
     shell.borrow_mut().interactive = true;
     let config = Config::builder().auto_add_history(true).completion_type(CompletionType::List).build();
-    let mut editor: Editor<Words, DefaultHistory> = match Editor::with_config(config) {
+    let mut editor: Editor<ShellCompleter, DefaultHistory> = match Editor::with_config(config) {
         Ok(editor) => editor,
         Err(error) => {
             say::error(format!("this terminal cannot be used: {error}"));
             return 1;
         }
     };
-    editor.set_helper(Some(Words(&shell)));
+    editor.set_helper(Some(ShellCompleter(&shell)));
     for line in history_file().and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default().lines()
     {
         let _ = editor.add_history_entry(line);
     }
-    let mut gathered = String::new();
+    let mut pending = String::new();
     loop {
-        let asked = if gathered.is_empty() { prompt(&shell.borrow()) } else { "   > ".to_owned() };
-        match editor.readline(&asked) {
+        let prompt_text = if pending.is_empty() { prompt(&shell.borrow()) } else { "   > ".to_owned() };
+        match editor.readline(&prompt_text) {
             Ok(line) => {
-                gathered.push_str(&line);
-                gathered.push('\n');
-                // A backslash at the end: the command goes on.
+                pending.push_str(&line);
+                pending.push('\n');
+                // A trailing backslash continues the command on the next line.
                 if line.trim_end().ends_with('\\') {
                     continue;
                 }
-                // What is pasted may be many lines.
-                match script::commands(&std::mem::take(&mut gathered)) {
+                // Pasted text may contain several commands.
+                match script::commands(&std::mem::take(&mut pending)) {
                     Ok(commands) => {
                         for command in commands {
                             let done = shell.borrow_mut().run(&command.words);
-                            tell(done);
+                            report_failure(done);
                             if shell.borrow().quit {
                                 break;
                             }
@@ -128,13 +128,13 @@ pub fn run(shell: Shell) -> u8 {
                     Err((_, problem)) => say::error(problem),
                 }
             }
-            Err(ReadlineError::Interrupted) => gathered.clear(),
+            Err(ReadlineError::Interrupted) => pending.clear(),
             Err(_) => {
                 let done = shell.borrow_mut().go_to(0, true);
-                if !tell(done) {
+                if !report_failure(done) {
                     break;
                 }
-                // Who has gone cannot be asked again.
+                // The commit failed, but without a terminal the user cannot correct it.
                 if !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
                     break;
                 }
@@ -145,6 +145,6 @@ pub fn run(shell: Shell) -> u8 {
             break;
         }
     }
-    let _ = keep(editor.history());
+    let _ = save_history(editor.history());
     0
 }

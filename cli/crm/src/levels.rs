@@ -1,20 +1,20 @@
-//! The tables of levels and commands. Help, completion and the answer to unknown words come from them.
+//! The tables of levels and commands. Dispatch, help, completion and spelling suggestions all use them.
 
-use crate::shell::{Done, Meaning, Shell};
+use crate::shell::{CommandResult, Meaning, Shell};
 use crate::{
-    configure, corosync, elsewhere, help, history, navigate, node, options, ra, report, resource, status,
+    configure, corosync, delegated, help, history, navigate, node, options, ra, report, resource, status,
 };
 
 pub struct Command {
     pub name: &'static str,
-    /// Earlier names, which are answered with a hint.
+    /// Deprecated names, which are accepted with a warning.
     pub old: &'static [&'static str],
-    /// How many words may follow.
+    /// The minimum and maximum number of arguments.
     pub arguments: (usize, usize),
     pub usage: &'static str,
     pub about: &'static str,
-    /// Gets its words, its name first.
-    pub run: fn(&mut Shell, &[String]) -> Done,
+    /// The handler. The first word that it receives is the command's name.
+    pub run: fn(&mut Shell, &[String]) -> CommandResult,
 }
 
 pub struct Level {
@@ -24,7 +24,7 @@ pub struct Level {
     pub levels: &'static [&'static Level],
 }
 
-/// Any number of words.
+/// No limit on the number of arguments.
 pub const MANY: usize = usize::MAX;
 
 pub const fn command(
@@ -32,13 +32,13 @@ pub const fn command(
     arguments: (usize, usize),
     usage: &'static str,
     about: &'static str,
-    run: fn(&mut Shell, &[String]) -> Done,
+    run: fn(&mut Shell, &[String]) -> CommandResult,
 ) -> Command {
     Command { name, old: &[], arguments, usage, about, run }
 }
 
 impl Command {
-    pub const fn once(mut self, old: &'static [&'static str]) -> Command {
+    pub const fn old_names(mut self, old: &'static [&'static str]) -> Command {
         self.old = old;
         self
     }
@@ -59,23 +59,23 @@ pub static ROOT: Level = Level {
         command("verify", (0, 1), "[scores]", "what is wrong with the configuration", configure::verify_live),
     ],
     levels: &[
-        &elsewhere::CIB,
-        &elsewhere::CIBSTATUS,
-        &elsewhere::CLUSTER,
+        &delegated::CIB,
+        &delegated::CIBSTATUS,
+        &delegated::CLUSTER,
         &configure::LEVEL,
         &corosync::LEVEL,
         &history::LEVEL,
-        &elsewhere::MAINTENANCE,
+        &delegated::MAINTENANCE,
         &node::LEVEL,
         &options::LEVEL,
         &ra::LEVEL,
         &resource::LEVEL,
         &crate::sbd::LEVEL,
-        &elsewhere::SITE,
+        &delegated::SITE,
     ],
 };
 
-/// What there is at every level.
+/// The commands that are available at every level.
 static EVERYWHERE: [Command; 9] = [
     command("help", (0, MANY), "[<topic> ...]", "how a command is written", help::run),
     command("ls", (0, MANY), "", "what there is at this level", navigate::ls),

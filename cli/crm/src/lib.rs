@@ -1,24 +1,26 @@
 //! crmsh's language: `crm configure primitive ...`, as one command, a script or a shell.
 //!
-//! - [`host`]: what the language acts on; the program that links this crate says how
-//! - `language`: words of an object to XML and back; knows no configuration
-//! - `work`: the configuration as it is changed, object by object
-//! - `check`: what is doubtful before it is committed
-//! - `levels`: the tables of commands, each level in a file or folder of its name
-//! - `history`: transitions that were, of the cluster or of a report
-//! - `shell`: what a line does; `interactive` is for people
+//! Start reading at [`run`], which passes each command to `shell`.
 //!
-//! What is not here: how a cluster is reached (`remote` only starts the system's ssh), and what Pacemaker's
-//! tools print.
+//! - [`host`]: the interface to the cluster, implemented by the program that links this crate
+//! - `language`: translates between an object's command and its XML, without knowing a configuration
+//! - `work`: the working copy of the configuration
+//! - `check`: the checks before a commit
+//! - `levels`: the tables of commands, each level in a file or directory of its name
+//! - `history`: past transitions, from the cluster or from a report
+//! - `shell`: dispatches commands; `interactive` adds line editing and prompts
+//!
+//! This crate does not connect to a cluster (`remote` only starts the system's ssh), and does not implement Pacemaker's
+//! low-level tools.
 
 mod bootstrap;
 mod check;
 mod complete;
 mod configure;
 mod corosync;
+mod delegated;
 mod difference;
 mod display;
-mod elsewhere;
 mod help;
 mod history;
 mod interactive;
@@ -51,7 +53,7 @@ pub use host::{Host, Input, Node, Sbd};
 
 use rhapsody_text::input;
 use settings::Settings;
-use shell::{Shell, tell};
+use shell::{Shell, report_failure};
 use std::io::IsTerminal;
 use std::path::Path;
 
@@ -71,19 +73,19 @@ Run a command in crmsh's language, or start the interactive shell.
 Example: crm configure show
 ";
 
-/// What stands before the command.
+/// The options before the command, other than those in `Settings`.
 #[derive(Default)]
-struct Given {
+struct GlobalOptions {
     script: Option<String>,
     cib: Option<String>,
     report: Option<String>,
     completing: bool,
 }
 
-/// Runs a command line, without the program's name; the exit code.
+/// Runs a command line, given without the program's name, and returns the exit code.
 pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
     let mut settings = Settings::load();
-    let mut given = Given::default();
+    let mut given = GlobalOptions::default();
     let mut rest = words;
     while let Some((option, more)) = rest.split_first().filter(|(option, _)| option.starts_with('-')) {
         rest = more;
@@ -116,7 +118,7 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
             }
             "-F" | "--force" => settings.force = true,
             "-w" | "--wait" => settings.wait = true,
-            // Nothing more is told than otherwise.
+            // Accepted for compatibility with crmsh, and ignored.
             "-d" | "--debug" | "-R" | "--regression-tests" | "-n" | "--no" => {}
             "-D" | "--display" => {
                 let styles = value().unwrap_or_default();
@@ -147,13 +149,13 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
         };
         match place {
             Ok(path) => shell.host.act_on(Some(&path)),
-            Err(failure) => return u8::from(tell(Err(failure))),
+            Err(failure) => return u8::from(report_failure(Err(failure))),
         }
     }
-    if let Some(folder) = &given.report {
-        let done = history::look_at(&mut shell, folder);
+    if let Some(directory) = &given.report {
+        let done = history::select_report(&mut shell, directory);
         if done.is_err() {
-            return u8::from(tell(done));
+            return u8::from(report_failure(done));
         }
     }
     if given.completing {
@@ -171,9 +173,9 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
         let is_xml = rest.iter().any(|word| word.starts_with('<'));
         let words =
             if is_xml { rest.to_vec() } else { rest.iter().map(|word| script::unquoted(word)).collect() };
-        let failed = tell(shell.run(&words));
+        let failed = report_failure(shell.run(&words));
         shell.one_shot = false;
-        // Words that end at a level enter it.
+        // If the arguments name only a level, continue with a shell at that level.
         if failed || shell.path.is_empty() {
             return u8::from(failed);
         }

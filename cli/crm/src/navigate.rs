@@ -1,17 +1,17 @@
-//! Going through the levels.
+//! The commands that move between levels, and the prompt.
 
 use crate::levels::ROOT;
 use crate::say;
-use crate::shell::{Done, Meaning, Shell};
+use crate::shell::{CommandResult, Meaning, Shell};
 
-pub fn up(shell: &mut Shell, _: &[String]) -> Done {
+pub fn up(shell: &mut Shell, _: &[String]) -> CommandResult {
     match shell.path.len() {
         0 => Err("there is nothing above this level; 'quit' leaves crm".into()),
         depth => shell.go_to(depth - 1, true),
     }
 }
 
-pub fn cd(shell: &mut Shell, words: &[String]) -> Done {
+pub fn cd(shell: &mut Shell, words: &[String]) -> CommandResult {
     let path = words.get(1).map_or("", String::as_str);
     if path.is_empty() || path.starts_with('/') {
         shell.go_to(0, true)?;
@@ -29,12 +29,12 @@ pub fn cd(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-pub fn quit(shell: &mut Shell, _: &[String]) -> Done {
+pub fn quit(shell: &mut Shell, _: &[String]) -> CommandResult {
     shell.quit = true;
     shell.go_to(0, true)
 }
 
-pub fn ls(shell: &mut Shell, _: &[String]) -> Done {
+pub fn ls(shell: &mut Shell, _: &[String]) -> CommandResult {
     let level = shell.level();
     let mut names: Vec<String> = level.levels.iter().map(|level| format!("{}/", level.name)).collect();
     names.extend(level.commands().map(|command| command.name.to_owned()));
@@ -43,7 +43,7 @@ pub fn ls(shell: &mut Shell, _: &[String]) -> Done {
     Ok(())
 }
 
-/// Words side by side, as many as fit on a line of 80 letters.
+/// Prints words in as many columns as fit in 80 characters.
 pub fn columns(words: &[String]) {
     let width = words.iter().map(|word| word.chars().count()).max().unwrap_or(0) + 3;
     let each = (80 / width).max(1);

@@ -1,10 +1,10 @@
-//! `node`: what is asked of nodes.
+//! The `node` level: standby, maintenance, attributes, fencing and removal of nodes.
 
 use crate::language::Kind;
 use crate::levels::{Command, Level, MANY, command};
 use crate::resource::node_maintenance;
 use crate::say;
-use crate::shell::{Done, Failure, Shell, code};
+use crate::shell::{CommandResult, Failure, Shell, code};
 use crate::suggest::hint;
 use crate::work::{Object, name_of, objects};
 use rhapsody_cib::Cib;
@@ -18,7 +18,7 @@ pub static LEVEL: Level = Level {
 };
 
 static COMMANDS: [Command; 12] = [
-    command("show", (0, 1), "[<node>]", "nodes and their attributes", show).once(&["list"]),
+    command("show", (0, 1), "[<node>]", "nodes and their attributes", show).old_names(&["list"]),
     command(
         "standby",
         (0, MANY),
@@ -60,7 +60,7 @@ fn nodes(cib: &Cib) -> Vec<Object> {
     objects(cib).into_iter().filter(|object| object.kind == Kind::Node).collect()
 }
 
-/// The nodes that are named, all for `--all`, or else this one.
+/// Returns the named nodes, all nodes for `--all`, or the local node if none is named.
 fn named(shell: &mut Shell, words: &[String]) -> Result<Vec<String>, Failure> {
     let cib = shell.host.read()?;
     let known: Vec<&str> = nodes(&cib).into_iter().map(|node| name_of(&cib, node)).collect();
@@ -76,7 +76,7 @@ fn named(shell: &mut Shell, words: &[String]) -> Result<Vec<String>, Failure> {
     Ok(names)
 }
 
-fn show(shell: &mut Shell, words: &[String]) -> Done {
+fn show(shell: &mut Shell, words: &[String]) -> CommandResult {
     let cib = shell.host.read()?;
     let status = Status::new(&cib, 0);
     let mut found = false;
@@ -113,7 +113,7 @@ fn show(shell: &mut Shell, words: &[String]) -> Done {
     }
 }
 
-fn standby(shell: &mut Shell, words: &[String]) -> Done {
+fn standby(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (lifetime, names) = match words[1..].split_last() {
         Some((last, names)) if last == "reboot" || last == "forever" => (last.as_str(), names),
         _ => ("forever", &words[1..]),
@@ -124,14 +124,14 @@ fn standby(shell: &mut Shell, words: &[String]) -> Done {
     shell.wait()
 }
 
-fn online(shell: &mut Shell, words: &[String]) -> Done {
+fn online(shell: &mut Shell, words: &[String]) -> CommandResult {
     for node in named(shell, &words[1..])? {
         set_state(shell, &node, ("standby", "off"), "forever")?;
     }
     shell.wait()
 }
 
-fn maintenance(shell: &mut Shell, words: &[String]) -> Done {
+fn maintenance(shell: &mut Shell, words: &[String]) -> CommandResult {
     for node in named(shell, &words[1..])? {
         if words[0] == "maintenance" {
             node_maintenance(shell, &node)?;
@@ -144,13 +144,13 @@ fn maintenance(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// Sets an attribute for one lifetime and deletes it for the other, where it would contradict or outlast this one.
-fn set_state(shell: &mut Shell, node: &str, (name, value): (&str, &str), lifetime: &str) -> Done {
+fn set_state(shell: &mut Shell, node: &str, (name, value): (&str, &str), lifetime: &str) -> CommandResult {
     let options = ["--node", node, "--name", name, "--update", value, "--lifetime", lifetime];
     code(shell.host.tool("crm_attribute", &options))?;
     delete_state(shell, node, name, if lifetime == "reboot" { "forever" } else { "reboot" })
 }
 
-fn delete_state(shell: &mut Shell, node: &str, name: &str, lifetime: &str) -> Done {
+fn delete_state(shell: &mut Shell, node: &str, name: &str, lifetime: &str) -> CommandResult {
     let cib = shell.host.read()?;
     let holder = match lifetime {
         "reboot" => cib.node_state(node),
@@ -168,7 +168,7 @@ fn delete_state(shell: &mut Shell, node: &str, name: &str, lifetime: &str) -> Do
 }
 
 /// `attribute`, `utilization` and `status-attr`.
-fn attribute(shell: &mut Shell, words: &[String]) -> Done {
+fn attribute(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut options = match words[0].as_str() {
         "utilization" => vec!["--utilization"],
         "status-attr" => vec!["--type", "status"],
@@ -190,14 +190,14 @@ fn attribute(shell: &mut Shell, words: &[String]) -> Done {
     code(shell.host.tool("crm_attribute", &options))
 }
 
-fn fence(shell: &mut Shell, words: &[String]) -> Done {
+fn fence(shell: &mut Shell, words: &[String]) -> CommandResult {
     if !shell.confirm(&format!("Fencing {} will shut the node down. Do you want to fence it?", words[1])) {
         return Ok(());
     }
     code(shell.host.command(&["stonith", "fence", &words[1]]))
 }
 
-fn clear_state(shell: &mut Shell, words: &[String]) -> Done {
+fn clear_state(shell: &mut Shell, words: &[String]) -> CommandResult {
     if shell.host.file().is_some() {
         let without = |now: &Cib| {
             if now.node_state(&words[1]).is_none() {
@@ -218,20 +218,21 @@ fn clear_state(shell: &mut Shell, words: &[String]) -> Done {
     code(shell.host.command(&["stonith", "confirm", &words[1], "--force"]))
 }
 
-fn delete(shell: &mut Shell, words: &[String]) -> Done {
+fn delete(shell: &mut Shell, words: &[String]) -> CommandResult {
     say::warning(format!("`crm node delete` is the old way of `crm cluster remove {}`", words[1]));
     if shell.host.file().is_some() {
         return Err("cluster.remove: this is about a running cluster, not about a file".into());
     }
-    // With -F that command stops it.
+    // With `-F`, `cluster node remove` stops the node itself.
     if !shell.settings.force {
         must_be_down(shell, &words[1..])?;
     }
     code(shell.host.command(&["cluster", "node", "remove", &words[1]]))
 }
 
-/// What runs on a node that is up would be started elsewhere as well if the configuration forgot the node.
-pub fn must_be_down(shell: &mut Shell, nodes: &[String]) -> Done {
+/// Fails if one of the nodes is online. If it were removed from the configuration, its resources would be started a
+/// second time elsewhere.
+pub fn must_be_down(shell: &mut Shell, nodes: &[String]) -> CommandResult {
     if shell.host.file().is_some() || nodes.is_empty() {
         return Ok(());
     }
@@ -246,7 +247,7 @@ pub fn must_be_down(shell: &mut Shell, nodes: &[String]) -> Done {
     if active.is_empty() { Ok(()) } else { Err(active.join("\n").into()) }
 }
 
-fn server(shell: &mut Shell, words: &[String]) -> Done {
+fn server(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (all, asked) = (shell.host.nodes()?, &words[1..]);
     if let Some(name) = asked.iter().find(|name| !all.iter().any(|node| node.name == **name)) {
         return Err(format!("node {name} not found!").into());

@@ -1,15 +1,15 @@
-//! `options`: preferences, kept for the next time.
+//! The `options` level: user preferences, which are saved in a file.
 
 use crate::levels::{Command, Level, command};
 use crate::say;
 use crate::settings::NAMES;
-use crate::shell::{Done, Shell};
+use crate::shell::{CommandResult, Shell};
 
 pub static LEVEL: Level =
     Level { name: "options", about: "user preferences", commands: &COMMANDS, levels: &[] };
 
 static COMMANDS: [Command; 15] = [
-    command("show", (0, 1), "[<name>]", "preferences and their values", show).once(&["list"]),
+    command("show", (0, 1), "[<name>]", "preferences and their values", show).old_names(&["list"]),
     command("set", (2, 2), "<name> <value>", "set a preference", set),
     command("save", (0, 0), "", "write them to the file", save),
     command("reset", (0, 0), "", "forget them all", reset),
@@ -18,24 +18,24 @@ static COMMANDS: [Command; 15] = [
     command("user", (0, 1), "[<name>]", "the user that is asked for", by_name),
     command("output", (1, 1), "plain|color|uppercase", "how answers look", by_name),
     command("sort-elements", (1, 1), "yes|no", "show objects by type and name", by_name)
-        .once(&["sort_elements"]),
+        .old_names(&["sort_elements"]),
     command("check-frequency", (1, 1), "always|on-verify|never", "when objects are checked", by_name)
-        .once(&["check_frequency"]),
-    command("check-mode", (1, 1), "strict|relaxed", "what findings mean", by_name).once(&["check_mode"]),
+        .old_names(&["check_frequency"]),
+    command("check-mode", (1, 1), "strict|relaxed", "what findings mean", by_name).old_names(&["check_mode"]),
     command("manage-children", (1, 1), "always|ask|never", "attributes of members", by_name)
-        .once(&["manage_children"]),
+        .old_names(&["manage_children"]),
     command("skill-level", (1, 1), "operator|administrator|expert", "how much is shown", by_name)
-        .once(&["skill_level"]),
-    command("add-quotes", (1, 1), "yes|no", "quote values with blanks", by_name).once(&["add_quotes"]),
+        .old_names(&["skill_level"]),
+    command("add-quotes", (1, 1), "yes|no", "quote values with blanks", by_name).old_names(&["add_quotes"]),
     command("wait", (1, 1), "yes|no", "wait until the cluster has done what was asked", by_name),
 ];
 
-/// crmsh also names one with the section of its file.
+/// Normalizes the name of a preference. crmsh also accepts it with its section, as in `core.editor`.
 fn preference(word: &str) -> String {
     word.strip_prefix("core.").unwrap_or(word).replace('_', "-")
 }
 
-fn show(shell: &mut Shell, words: &[String]) -> Done {
+fn show(shell: &mut Shell, words: &[String]) -> CommandResult {
     for (name, _, about) in NAMES.iter().filter(|(name, _, _)| {
         words.get(1).is_none_or(|wanted| wanted == "all" || preference(wanted) == *name)
     }) {
@@ -44,7 +44,7 @@ fn show(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-fn set(shell: &mut Shell, words: &[String]) -> Done {
+fn set(shell: &mut Shell, words: &[String]) -> CommandResult {
     let name = preference(&words[1]);
     if !NAMES.iter().any(|(known, _, _)| *known == name) {
         return Err(format!("options.set: {name} is not a preference; 'show' lists them").into());
@@ -54,17 +54,17 @@ fn set(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-fn by_name(shell: &mut Shell, words: &[String]) -> Done {
+fn by_name(shell: &mut Shell, words: &[String]) -> CommandResult {
     let value = words.get(1).cloned().unwrap_or_default();
     let set_words = ["set".to_owned(), words[0].clone(), value];
     set(shell, &set_words)
 }
 
-fn save(shell: &mut Shell, _: &[String]) -> Done {
+fn save(shell: &mut Shell, _: &[String]) -> CommandResult {
     Ok(shell.settings.save()?)
 }
 
-fn reset(shell: &mut Shell, _: &[String]) -> Done {
-    shell.settings.kept.clear();
+fn reset(shell: &mut Shell, _: &[String]) -> CommandResult {
+    shell.settings.saved.clear();
     Ok(shell.settings.save()?)
 }

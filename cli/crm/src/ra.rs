@@ -1,10 +1,10 @@
-//! `ra`: what agents there are, and what they say about themselves.
+//! The `ra` level: lists the installed agents and shows their metadata.
 
 use crate::check::find_agent;
 use crate::levels::{Command, Level, command};
 use crate::navigate::columns;
 use crate::say;
-use crate::shell::{Done, Shell};
+use crate::shell::{CommandResult, Shell};
 use rhapsody_agents_catalog::{Action, AgentName, Agents, Described, Metadata, Parameter, Validation};
 
 pub static LEVEL: Level =
@@ -15,7 +15,7 @@ static COMMANDS: [Command; 5] = [
     command("list", (1, 2), "<class> [<provider>]", "agents of a class", list),
     command("providers", (1, 2), "<type> [<class>]", "who provides an agent", providers),
     command("info", (0, 3), "[<class>:[<provider>:]]<type>", "parameters and operations of an agent", info)
-        .once(&["meta"]),
+        .old_names(&["meta"]),
     command(
         "validate",
         (1, usize::MAX),
@@ -25,7 +25,7 @@ static COMMANDS: [Command; 5] = [
     ),
 ];
 
-/// Providers of a class, as they are first met.
+/// Returns the providers of a class, sorted.
 fn providers_of(all: &[AgentName], class: &str) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     for name in all.iter().filter(|name| name.standard == class) {
@@ -37,7 +37,7 @@ fn providers_of(all: &[AgentName], class: &str) -> Vec<String> {
     found
 }
 
-fn classes(shell: &mut Shell, _: &[String]) -> Done {
+fn classes(shell: &mut Shell, _: &[String]) -> CommandResult {
     let all = shell.host.agents().installed();
     let mut classes: Vec<&str> = all.iter().map(|name| name.standard.as_str()).collect();
     classes.sort_unstable();
@@ -51,7 +51,7 @@ fn classes(shell: &mut Shell, _: &[String]) -> Done {
     Ok(())
 }
 
-fn list(shell: &mut Shell, words: &[String]) -> Done {
+fn list(shell: &mut Shell, words: &[String]) -> CommandResult {
     let all = shell.host.agents().installed();
     let class = &words[1];
     if !all.iter().any(|name| name.standard == *class) {
@@ -70,7 +70,7 @@ fn list(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-fn providers(shell: &mut Shell, words: &[String]) -> Done {
+fn providers(shell: &mut Shell, words: &[String]) -> CommandResult {
     let class = words.get(2).map_or("ocf", String::as_str);
     let mut all = shell.host.agents().installed();
     all.retain(|name| name.kind == words[1]);
@@ -83,16 +83,16 @@ fn agent(agents: &dyn Agents, text: &str) -> Result<AgentName, String> {
     Ok(AgentName::new(&class, provider.as_deref(), &kind))
 }
 
-fn info(shell: &mut Shell, words: &[String]) -> Done {
+fn info(shell: &mut Shell, words: &[String]) -> CommandResult {
     let agents = shell.host.agents();
-    // `info TYPE CLASS PROVIDER` is the older way.
+    // `info TYPE CLASS PROVIDER` is crmsh's older syntax.
     let text = match &words[1..] {
         [] => return Err("ra.info: Expected [<class>:[<provider>:]]<type>".into()),
         [text] => text.clone(),
         [kind, class] => format!("{class}:{kind}"),
         [kind, class, provider, ..] => format!("{class}:{provider}:{kind}"),
     };
-    // The cluster's own options, by the names of the daemons that Pacemaker asks.
+    // crmsh describes the cluster's options under the names of the Pacemaker daemons that own them.
     let own = match text.as_str() {
         "pacemaker-controld" | "pacemaker-schedulerd" | "pacemaker-based" => {
             Some(Described::ClusterProperties)
@@ -186,7 +186,7 @@ fn describe_action(action: &Action) -> String {
     format!("    {:<13}{}\n", action.name, parts.collect::<String>())
 }
 
-fn validate(shell: &mut Shell, words: &[String]) -> Done {
+fn validate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let agents = shell.host.agents();
     let name = agent(agents, &words[1])?;
     let pairs = words[2..].iter().filter_map(|word| word.split_once('='));

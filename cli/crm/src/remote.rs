@@ -1,17 +1,16 @@
-//! `cluster run`, `copy` and `diff`: on other nodes as root, with the system's own ssh and whatever keys and
-//! settings it has. The cluster's daemons run nobody's commands.
+//! `cluster run`, `copy` and `diff`. They reach other nodes as root through the system's ssh, with its keys and
+//! settings, because the cluster's daemons do not run arbitrary commands.
 
 use crate::difference;
 use crate::host::Node;
 use crate::say;
-use crate::shell::{Done, Failure, Shell};
+use crate::shell::{CommandResult, Failure, Shell};
 use std::net::ToSocketAddrs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::thread;
 
-/// Nobody is asked for a password, and a node that is not there, or goes away, is noticed. A command takes the
-/// time that it needs.
+/// Never prompt for a password, and detect an unreachable node or a lost connection. The command itself has no timeout.
 const OPTIONS: [&str; 8] = [
     "-o",
     "BatchMode=yes",
@@ -22,10 +21,10 @@ const OPTIONS: [&str; 8] = [
     "-o",
     "ServerAliveCountMax=3",
 ];
-/// What ssh ends with when the connection is what failed.
+/// The exit code of ssh for a connection failure.
 const NOT_CONNECTED: i32 = 255;
 
-/// The nodes that are named, or all.
+/// Returns the named nodes, or all nodes if `names` is empty.
 fn nodes(shell: &mut Shell, names: &[String]) -> Result<Vec<Node>, Failure> {
     let all = shell.host.nodes()?;
     if names.is_empty() {
@@ -38,7 +37,8 @@ fn nodes(shell: &mut Shell, names: &[String]) -> Result<Vec<Node>, Failure> {
     names.iter().map(known).collect()
 }
 
-/// By its name, as ssh's own files know it; where nobody knows the name, by its first address.
+/// The ssh destination: the node's name, which ssh's configuration may refer to, or its first address if the name does
+/// not resolve.
 fn target(node: &Node) -> &str {
     let is_known = (node.name.as_str(), 0).to_socket_addrs().is_ok_and(|mut found| found.next().is_some());
     node.addresses.first().filter(|_| !is_known).unwrap_or(&node.name)
@@ -55,13 +55,13 @@ fn in_shell(node: &Node, command: &str) -> Command {
     ssh
 }
 
-/// Runs one program for each node, all at once; `each` gets what they say in the order of the nodes. Fails if
-/// one of them did.
-fn at_once(
+/// Runs one program for each node in parallel, and passes the outputs to `each` in the order of `nodes`. Fails if any
+/// program failed.
+fn run_in_parallel(
     nodes: &[Node],
     program: impl Fn(&Node) -> Command + Sync,
     mut each: impl FnMut(&Node, Output),
-) -> Done {
+) -> CommandResult {
     let run = |node: &Node| program(node).stdin(Stdio::null()).output();
     thread::scope(|scope| {
         let running: Vec<_> = nodes.iter().map(|node| (node, scope.spawn(|| run(node)))).collect();
@@ -97,16 +97,16 @@ fn problem(node: &Node, output: &Output) -> Option<String> {
     }
 }
 
-fn tell_errors(node: &Node, output: &Output) {
+fn print_stderr(node: &Node, output: &Output) {
     for line in String::from_utf8_lossy(&output.stderr).lines() {
         say::aside(format!("{}: {}", node.name, line.trim_end()));
     }
 }
 
 /// `run <command> [<node> ...]`.
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let nodes = nodes(shell, &words[2..])?;
-    at_once(
+    run_in_parallel(
         &nodes,
         |node| in_shell(node, &words[1]),
         |node, output| {
@@ -115,14 +115,14 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
             if !text.is_empty() {
                 say::line(text.strip_suffix('\n').unwrap_or(&text));
             }
-            tell_errors(node, &output);
+            print_stderr(node, &output);
         },
     )
 }
 
-/// `copy <file> [<node> ...]`: to the same place there.
-pub fn copy(shell: &mut Shell, words: &[String]) -> Done {
-    let path = place(&words[1])?;
+/// `copy <file> [<node> ...]`: copies a file to the same path on other nodes.
+pub fn copy(shell: &mut Shell, words: &[String]) -> CommandResult {
+    let path = absolute_path(&words[1])?;
     if !Path::new(&path).is_file() {
         return Err(format!("{path} is no file").into());
     }
@@ -135,17 +135,17 @@ pub fn copy(shell: &mut Shell, words: &[String]) -> Done {
         scp.args(OPTIONS).args(["-p", "--", &path, &format!("root@{target}:{path}")]);
         scp
     };
-    at_once(&nodes, scp, |node, output| {
-        tell_errors(node, &output);
+    run_in_parallel(&nodes, scp, |node, output| {
+        print_stderr(node, &output);
         if output.status.success() {
             say::info(format!("{}: has {path}", node.name));
         }
     })
 }
 
-/// `diff <file> [--checksum] [<node> ...]`; of one node: compared with this one.
-pub fn diff(shell: &mut Shell, words: &[String]) -> Done {
-    let path = place(&words[1])?;
+/// `diff <file> [--checksum] [<node> ...]`. A single node is compared with the local one.
+pub fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
+    let path = absolute_path(&words[1])?;
     let mut names = words[2..].to_vec();
     let checksum = difference::wants_checksum(&mut names);
     let mut nodes = nodes(shell, &names)?;
@@ -158,11 +158,11 @@ pub fn diff(shell: &mut Shell, words: &[String]) -> Done {
     let quoted = format!("'{}'", path.replace('\'', r"'\''"));
     let command = if checksum { format!("md5sum < {quoted}") } else { format!("cat < {quoted}") };
     let mut files = Vec::new();
-    let done = at_once(
+    let done = run_in_parallel(
         &nodes,
         |node| in_shell(node, &command),
         |node, output| {
-            tell_errors(node, &output);
+            print_stderr(node, &output);
             if output.status.success() {
                 files.push((node.name.clone(), output.stdout));
             }
@@ -175,11 +175,11 @@ pub fn diff(shell: &mut Shell, words: &[String]) -> Done {
         }
         return done;
     }
-    difference::tell(&files, false).and(done)
+    difference::print(&files, false).and(done)
 }
 
-/// The whole path: other nodes know nothing of the folder that one is in.
-fn place(file: &str) -> Result<String, Failure> {
+/// Makes a path absolute, because the command on another node has a different working directory.
+fn absolute_path(file: &str) -> Result<String, Failure> {
     let path = std::path::absolute(file).map_err(|error| format!("{file}: {error}"))?;
     Ok(path.to_string_lossy().into_owned())
 }

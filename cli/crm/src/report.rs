@@ -1,12 +1,12 @@
-//! `report`: `cluster report` with crmsh's options and ways to write a time.
+//! `report`: runs `cluster report` with crmsh's options and time formats.
 
-use crate::elsewhere::run as command;
-use crate::shell::{Done, Failure, Shell};
+use crate::delegated::run as command;
+use crate::shell::{CommandResult, Failure, Shell};
 use rhapsody_cib::time::{format_local, parse_local};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// `report [-f <time>] [-t <time>] [<name>]`.
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |now| now.as_secs() as i64);
     let today = format_local(now);
     let today = today.split(' ').next().unwrap_or_default();
@@ -41,7 +41,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
     command(shell, &["cluster", "report"], &given)
 }
 
-/// Of today, where no day is said.
+/// Parses a time in one of crmsh's formats. Without a date, it is a time of `today`.
 fn time(text: &str, today: &str) -> Option<i64> {
     let text = text.trim().replace('/', "-");
     let (day, clock) = match text.split_once(' ') {
@@ -67,9 +67,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_written_as_people_do() {
+    fn crmsh_time_formats_are_parsed() {
         let at = |text: &str| time(text, "2026-11-20").map(format_local);
-        for (text, meant) in [
+        for (text, expected) in [
             ("14:30", "2026-11-20 14:30:00"),
             ("2pm", "2026-11-20 14:00:00"),
             ("12:05am", "2026-11-20 00:05:00"),
@@ -77,7 +77,7 @@ mod tests {
             ("2007/9/5 12:30", "2007-09-05 12:30:00"),
             ("2007-9-5", "2007-09-05 00:00:00"),
         ] {
-            assert_eq!(at(text).as_deref(), Some(meant), "{text}");
+            assert_eq!(at(text).as_deref(), Some(expected), "{text}");
         }
         for text in ["", "14", "13pm", "25:00", "soon", "cts:133"] {
             assert_eq!(at(text), None, "{text}");

@@ -1,6 +1,6 @@
-//! What crm says. Answers go to stdout, everything else to stderr, as scripts expect it.
+//! Output. Results go to stdout and everything else to stderr, as scripts expect.
 //!
-//! A reader that has gone away is nobody's error.
+//! Write errors, such as a closed pipe, are ignored.
 
 use rhapsody_text::printable;
 use std::fmt::Display;
@@ -10,7 +10,7 @@ pub fn line(text: impl Display) {
     let _ = writeln!(std::io::stdout(), "{}", printable::for_stdout(&text.to_string()));
 }
 
-/// What others have said of what they do.
+/// Prints to stderr without a severity prefix, for example the stderr of another program.
 pub fn aside(text: impl Display) {
     let _ = writeln!(std::io::stderr(), "{}", printable::lines(&text.to_string()));
 }

@@ -1,10 +1,10 @@
 //! `sbd`: changes to an existing setup, as `stonith sbd` commands.
 
-use crate::elsewhere::run;
+use crate::delegated::run;
 use crate::host::Sbd;
 use crate::levels::{Command, Level, MANY, command};
 use crate::say;
-use crate::shell::{Done, Failure, Shell};
+use crate::shell::{CommandResult, Failure, Shell};
 use std::collections::BTreeMap;
 
 pub static LEVEL: Level =
@@ -26,15 +26,15 @@ static COMMANDS: [Command; 4] = [
 /// The arguments of `stonith sbd`, for each command that is to run.
 type Steps = Vec<Vec<String>>;
 
-fn sbd(shell: &mut Shell, words: &[&str]) -> Done {
+fn sbd(shell: &mut Shell, words: &[&str]) -> CommandResult {
     run(shell, &[&["stonith", "sbd"], words].concat(), &[])
 }
 
-fn apply(shell: &mut Shell, steps: &Steps) -> Done {
+fn apply(shell: &mut Shell, steps: &Steps) -> CommandResult {
     steps.iter().try_for_each(|step| run(shell, &["stonith", "sbd"], step))
 }
 
-fn configure(shell: &mut Shell, words: &[String]) -> Done {
+fn configure(shell: &mut Shell, words: &[String]) -> CommandResult {
     match &words[1..] {
         [verb] if verb == "show" => {
             ["sysconfig", "disk_metadata", "property"].iter().try_for_each(|part| show(shell, part))
@@ -47,7 +47,7 @@ fn configure(shell: &mut Shell, words: &[String]) -> Done {
     }
 }
 
-fn show(shell: &mut Shell, part: &str) -> Done {
+fn show(shell: &mut Shell, part: &str) -> CommandResult {
     match part {
         "sysconfig" => sbd(shell, &["config"]),
         "disk_metadata" => sbd(shell, &["status", "--full"]),
@@ -111,7 +111,7 @@ fn steps_to_configure(mut sbd: Sbd, options: &[String]) -> Result<Steps, String>
     Ok(steps)
 }
 
-fn device(shell: &mut Shell, words: &[String]) -> Done {
+fn device(shell: &mut Shell, words: &[String]) -> CommandResult {
     let disks = words[2..].iter().flat_map(|word| word.split(';')).filter(|disk| !disk.is_empty());
     let disks: Vec<String> = disks.map(str::to_owned).collect();
     let steps = steps_for_disks(shell.host.sbd()?, &words[1], &disks)?;
@@ -152,7 +152,7 @@ fn steps_for_disks(mut sbd: Sbd, verb: &str, disks: &[String]) -> Result<Steps, 
 
 fn enable(sbd: &Sbd) -> Vec<String> {
     let mut words = vec!["enable".to_owned()];
-    // They stay as they were accepted when sbd was enabled.
+    // These watchdogs were accepted when sbd was enabled, so they are not validated again.
     words.extend((!sbd.watchdogs.is_empty()).then(|| "--no-watchdog-validation".to_owned()));
     words.extend(sbd.watchdogs.iter().map(|(node, path)| format!("watchdog={path}@{node}")));
     words.extend(sbd.disks.iter().map(|disk| format!("device={disk}")));
@@ -167,7 +167,7 @@ fn format_disks(sbd: &Sbd, disks: &[String]) -> Vec<String> {
 }
 
 /// The devices go first: without sbd, one would report a fencing that nothing carries out.
-fn purge(shell: &mut Shell, _: &[String]) -> Done {
+fn purge(shell: &mut Shell, _: &[String]) -> CommandResult {
     if shell.host.file().is_some() {
         return Err("sbd.purge needs a live cluster".into());
     }

@@ -1,5 +1,4 @@
-//! Files that exist as long as somebody looks at them: for editors, and for programs that read files.
-//! What is in them may be secret.
+//! Temporary files for editors and other programs, deleted on drop. Their contents may be secret.
 
 use crate::shell::Failure;
 use rhapsody_text::input::{self, Kind};
@@ -13,13 +12,13 @@ pub struct Scratch {
 }
 
 impl Scratch {
-    /// `end`: what its name ends with. Nobody else can read it, and no file or link that is there is used.
-    pub fn new(text: impl AsRef<[u8]>, end: &str) -> Result<Scratch, Failure> {
-        let folder = std::env::temp_dir();
+    /// Creates a file that only its owner can read, with the extension `extension`. An existing file or link is never reused.
+    pub fn new(text: impl AsRef<[u8]>, extension: &str) -> Result<Scratch, Failure> {
+        let directory = std::env::temp_dir();
         let process = std::process::id();
         let mut number = 0;
         loop {
-            let path = folder.join(format!("crm-{process}-{number}.{end}"));
+            let path = directory.join(format!("crm-{process}-{number}.{extension}"));
             let mut options = OpenOptions::new();
             let made = options.write(true).create_new(true).mode(0o600).open(&path);
             let failed = |error| Failure::Text(format!("cannot write {}: {error}", path.display()));

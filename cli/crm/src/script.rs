@@ -1,4 +1,4 @@
-//! Lines of crm: words, quotes, comments, lines that go on behind a backslash.
+//! Splits a script into commands and words, handling quotes, comments and backslash continuations.
 
 use rhapsody_text::typography::{self, Finding};
 
@@ -17,7 +17,7 @@ pub type Place = (usize, usize);
 
 impl Command {
     fn read(line: usize, text: String) -> Result<Option<Command>, (Place, String)> {
-        let place = |at: usize| place_behind(line, &text[..at]);
+        let place = |at: usize| place_after(line, &text[..at]);
         let warn = |at, note| {
             let (line, column) = place(at);
             crate::say::warning(format!("line {line}, column {column}: {note}"));
@@ -30,11 +30,11 @@ impl Command {
     /// Where a word begins; for one that is missing, where the command ends.
     pub fn place(&self, word: usize) -> Place {
         let before = self.starts.get(word).map_or(self.text.trim_end(), |at| &self.text[..*at]);
-        place_behind(self.line, before)
+        place_after(self.line, before)
     }
 }
 
-fn place_behind(first_line: usize, text: &str) -> Place {
+fn place_after(first_line: usize, text: &str) -> Place {
     (first_line + text.matches('\n').count(), 1 + text.chars().rev().take_while(|c| *c != '\n').count())
 }
 
@@ -65,8 +65,8 @@ pub fn commands(text: &str) -> Result<Vec<Command>, (Place, String)> {
     Ok(found)
 }
 
-/// An argument without the quotes that a program which uses no shell has put around it or its value. As in crmsh,
-/// an argument with a blank is taken as it is.
+/// Removes the quotes that a caller without a shell has put around an argument or its value. As in crmsh, an argument
+/// that contains a space is left unchanged.
 pub fn unquoted(argument: &str) -> String {
     let inside = |at: usize| {
         let (name, quote) = (&argument[..at], &argument[at..=at]);
@@ -77,15 +77,14 @@ pub fn unquoted(argument: &str) -> String {
     argument.find(['\'', '"']).and_then(inside).unwrap_or_else(|| argument.to_owned())
 }
 
-/// Whether `shown` is read as the one word `meant`, without a complaint.
-pub fn reads_as(shown: &str, meant: &str) -> bool {
+/// Whether `shown` parses as the single word `raw`, without a warning.
+pub fn reads_as(shown: &str, raw: &str) -> bool {
     let mut is_quiet = true;
     let found = words(shown, |_, _| is_quiet = false);
-    is_quiet && found.is_ok_and(|found| matches!(&found[..], [(_, word)] if word == meant))
+    is_quiet && found.is_ok_and(|found| matches!(&found[..], [(_, word)] if word == raw))
 }
 
-/// The words of one command, each with the byte that it begins at.
-/// XML behind `xml` is one word, whatever is in it.
+/// Splits a command into words, each with its byte offset. The XML after `xml` is one word, whatever it contains.
 fn words(line: &str, mut warn: impl FnMut(usize, String)) -> Result<Vec<(usize, String)>, (usize, String)> {
     if let Some(xml) = line.trim().strip_prefix("xml ").map(str::trim).filter(|rest| rest.starts_with('<')) {
         return Ok(vec![(0, "xml".to_owned()), (0, xml.to_owned())]);
@@ -156,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn pasted_text_is_understood_or_named() {
+    fn typographic_characters_are_accepted_or_reported() {
         assert_eq!(read("a\u{a0}b \"–c\""), "1:a|b|–c");
         assert!(read("a \\\n rule –inf:").starts_with("2.7: the typographic dash – (U+2013)"));
     }

@@ -1,20 +1,20 @@
-//! Preferences: from the command line, and kept in `~/.config/crm/crm.conf` as crmsh keeps them.
+//! Preferences, from the command line and from `~/.config/crm/crm.conf`, which has crmsh's format.
 
 use std::path::PathBuf;
 
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
-    /// Go on where one would be asked or refused (`-F`).
+    /// Skip confirmations and override refusals (`-F`).
     pub force: bool,
-    /// Wait until the cluster has done what was asked (`-w`).
+    /// Wait until the cluster has carried out each change (`-w`).
     pub wait: bool,
-    /// `-D`, which is not kept.
+    /// The style given with `-D`, which is not saved.
     pub display: Option<String>,
-    /// Name and value, in the order of the file.
-    pub kept: Vec<(String, String)>,
+    /// The saved preferences as name and value, in the order of the file.
+    pub saved: Vec<(String, String)>,
 }
 
-/// Every preference: name, value without any, what it is.
+/// The name, default value and description of every preference.
 pub const NAMES: [(&str, &str, &str); 11] = [
     ("editor", "", "the program that 'edit' starts; without one $EDITOR, or vi"),
     ("pager", "", "the program that shows long answers"),
@@ -29,13 +29,14 @@ pub const NAMES: [(&str, &str, &str); 11] = [
     ("wait", "no", "wait until the cluster has done what was asked"),
 ];
 
-/// What is hidden when nothing is said about it.
+/// The default pattern for names whose values are masked.
 pub const SECRETS: &str = "passw*";
 
 fn file() -> Option<PathBuf> {
-    let folder = std::env::var_os("XDG_CONFIG_HOME").filter(|folder| !folder.is_empty()).map(PathBuf::from);
-    let folder = folder.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".config")))?;
-    Some(folder.join("crm/crm.conf"))
+    let directory =
+        std::env::var_os("XDG_CONFIG_HOME").filter(|directory| !directory.is_empty()).map(PathBuf::from);
+    let directory = directory.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".config")))?;
+    Some(directory.join("crm/crm.conf"))
 }
 
 impl Settings {
@@ -44,16 +45,16 @@ impl Settings {
             file().and_then(|file| rhapsody_host::text_file::read_settings(file).ok()).unwrap_or_default();
         let pairs = text.lines().filter_map(|line| line.split_once('='));
         let known = |name: &str| NAMES.iter().any(|(known, _, _)| *known == name);
-        let kept = pairs
+        let saved = pairs
             .map(|(name, value)| (name.trim().replace('_', "-"), value.trim().to_owned()))
             .filter(|(name, _)| known(name))
             .collect();
-        Settings { kept, ..Settings::default() }
+        Settings { saved, ..Settings::default() }
     }
 
     pub fn get(&self, name: &str) -> &str {
-        let kept = self.kept.iter().find(|(kept, _)| kept == name).map(|(_, value)| value.as_str());
-        kept.or_else(|| Some(NAMES.iter().find(|(known, _, _)| *known == name)?.1)).unwrap_or_default()
+        let saved = self.saved.iter().find(|(saved, _)| saved == name).map(|(_, value)| value.as_str());
+        saved.or_else(|| Some(NAMES.iter().find(|(known, _, _)| *known == name)?.1)).unwrap_or_default()
     }
 
     pub fn display(&self) -> &str {
@@ -65,8 +66,8 @@ impl Settings {
     }
 
     pub fn set(&mut self, name: &str, value: &str) {
-        self.kept.retain(|(kept, _)| kept != name);
-        self.kept.push((name.to_owned(), value.to_owned()));
+        self.saved.retain(|(saved, _)| saved != name);
+        self.saved.push((name.to_owned(), value.to_owned()));
     }
 
     pub fn save(&self) -> Result<(), String> {
@@ -74,10 +75,10 @@ impl Settings {
             return Err("there is no home directory to keep preferences in".to_owned());
         };
         let failed = |error: std::io::Error| format!("cannot write {}: {error}", file.display());
-        if let Some(folder) = file.parent() {
-            std::fs::create_dir_all(folder).map_err(failed)?;
+        if let Some(directory) = file.parent() {
+            std::fs::create_dir_all(directory).map_err(failed)?;
         }
-        let lines = self.kept.iter().map(|(name, value)| format!("{} = {value}\n", name.replace('-', "_")));
+        let lines = self.saved.iter().map(|(name, value)| format!("{} = {value}\n", name.replace('-', "_")));
         std::fs::write(&file, format!("[core]\n{}", lines.collect::<String>())).map_err(failed)
     }
 }

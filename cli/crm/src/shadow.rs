@@ -1,10 +1,11 @@
-//! `cib`: copies of the configuration that one can work on in peace.
+//! The `cib` level: shadow CIBs, which are copies of the configuration that can be edited without affecting the
+//! cluster.
 //!
 //! A copy is a file in `CIB_shadow_dir`, else `~/.cib`; while one is used, all commands act on it.
 
 use crate::levels::{Command, command};
 use crate::say;
-use crate::shell::{Done, Failure, Shell, code};
+use crate::shell::{CommandResult, Failure, Shell, code};
 use rhapsody_cib::{Cib, patch};
 use std::path::PathBuf;
 
@@ -25,8 +26,8 @@ pub static COMMANDS: [Command; 8] = [
     command("import", (1, 2), "<file> [<name>]", "a copy of a file", import),
 ];
 
-fn folder() -> Result<PathBuf, Failure> {
-    let set = std::env::var_os("CIB_shadow_dir").filter(|folder| !folder.is_empty()).map(PathBuf::from);
+fn directory() -> Result<PathBuf, Failure> {
+    let set = std::env::var_os("CIB_shadow_dir").filter(|directory| !directory.is_empty()).map(PathBuf::from);
     let home = || Some(PathBuf::from(std::env::var_os("HOME")?).join(".cib"));
     set.or_else(home).ok_or_else(|| "there is no home directory to keep copies in".into())
 }
@@ -35,7 +36,7 @@ fn path(name: &str) -> Result<PathBuf, Failure> {
     if name.is_empty() || name.contains('/') {
         return Err(format!("'{name}' is not a valid name for a copy").into());
     }
-    Ok(folder()?.join(format!("shadow.{name}")))
+    Ok(directory()?.join(format!("shadow.{name}")))
 }
 
 pub fn existing(name: &str) -> Result<PathBuf, Failure> {
@@ -43,10 +44,10 @@ pub fn existing(name: &str) -> Result<PathBuf, Failure> {
     if path.is_file() { Ok(path) } else { Err(format!("{name}: no such copy; 'cib list' shows them").into()) }
 }
 
-pub fn write(name: &str, cib: &Cib) -> Done {
+pub fn write(name: &str, cib: &Cib) -> CommandResult {
     let path = path(name)?;
     let failed = |error: std::io::Error| format!("cannot write {}: {error}", path.display());
-    std::fs::create_dir_all(folder()?).map_err(failed)?;
+    std::fs::create_dir_all(directory()?).map_err(failed)?;
     std::fs::write(&path, cib.to_xml()).map_err(failed)?;
     Ok(())
 }
@@ -59,7 +60,7 @@ fn live(shell: &mut Shell) -> Result<Cib, Failure> {
     Ok(cib?)
 }
 
-fn new(shell: &mut Shell, words: &[String]) -> Done {
+fn new(shell: &mut Shell, words: &[String]) -> CommandResult {
     let name = &words[1];
     let has = |word: &str| words[2..].iter().any(|given| given.trim_start_matches("--") == word);
     if path(name)?.exists() && !has("force") && !shell.settings.force {
@@ -72,7 +73,7 @@ fn new(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-fn use_copy(shell: &mut Shell, words: &[String]) -> Done {
+fn use_copy(shell: &mut Shell, words: &[String]) -> CommandResult {
     match words.get(1).map(String::as_str) {
         None | Some("live" | "withstatus") => shell.host.act_on(None),
         Some(name) => {
@@ -83,8 +84,8 @@ fn use_copy(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-fn list(_: &mut Shell, _: &[String]) -> Done {
-    let files = std::fs::read_dir(folder()?).into_iter().flatten().flatten();
+fn list(_: &mut Shell, _: &[String]) -> CommandResult {
+    let files = std::fs::read_dir(directory()?).into_iter().flatten().flatten();
     let mut names: Vec<String> = files
         .filter_map(|file| Some(file.file_name().to_str()?.strip_prefix("shadow.")?.to_owned()))
         .collect();
@@ -93,7 +94,7 @@ fn list(_: &mut Shell, _: &[String]) -> Done {
     Ok(())
 }
 
-fn delete(shell: &mut Shell, words: &[String]) -> Done {
+fn delete(shell: &mut Shell, words: &[String]) -> CommandResult {
     let path = existing(&words[1])?;
     if shell.host.file().is_some_and(|file| file == path) {
         return Err(format!("{} is in use; 'cib use' goes back to the cluster", words[1]).into());
@@ -102,14 +103,14 @@ fn delete(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-fn reset(shell: &mut Shell, words: &[String]) -> Done {
+fn reset(shell: &mut Shell, words: &[String]) -> CommandResult {
     existing(&words[1])?;
     let cib = live(shell)?;
     write(&words[1], &cib)
 }
 
-/// The file of the copy that is named, or in use.
-fn place(shell: &Shell, words: &[String]) -> Result<PathBuf, Failure> {
+/// Returns the path of the named copy, or else of the copy in use.
+fn copy_path(shell: &Shell, words: &[String]) -> Result<PathBuf, Failure> {
     match words.get(1) {
         Some(name) => existing(name),
         None => shell.host.file().ok_or_else(|| "no copy is in use; name one".into()),
@@ -117,20 +118,20 @@ fn place(shell: &Shell, words: &[String]) -> Result<PathBuf, Failure> {
 }
 
 fn copy(shell: &Shell, words: &[String]) -> Result<Cib, Failure> {
-    let path = place(shell, words)?;
+    let path = copy_path(shell, words)?;
     let text = rhapsody_host::text_file::read(&path)
         .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     Ok(Cib::parse(&text).map_err(|error| error.to_string())?)
 }
 
-fn commit(shell: &mut Shell, words: &[String]) -> Done {
-    let path = place(shell, words)?;
+fn commit(shell: &mut Shell, words: &[String]) -> CommandResult {
+    let path = copy_path(shell, words)?;
     let wanted = copy(shell, words)?;
     let file = shell.host.file();
     shell.host.act_on(None);
     let done = match shell.host.file() {
         Some(_) => shell.host.write(&|now| Ok(with_configuration(now, &wanted))).map_err(Failure::from),
-        // Who pushes a whole copy may undo what others have done since it was made: that is decided there.
+        // Pushing a whole copy may undo changes made since it was taken. `cib-push` decides whether to allow that.
         None => {
             let path = path.to_string_lossy();
             let force = shell.settings.force.then_some("--force");
@@ -142,7 +143,7 @@ fn commit(shell: &mut Shell, words: &[String]) -> Done {
     done
 }
 
-/// What the cluster does is not the copy's business.
+/// Returns `now` with the configuration section of `wanted`. The status section is unchanged.
 fn with_configuration(now: &Cib, wanted: &Cib) -> Cib {
     let mut after = now.clone();
     if let (Some(old), Some(new)) = (after.configuration(), wanted.configuration()) {
@@ -153,7 +154,7 @@ fn with_configuration(now: &Cib, wanted: &Cib) -> Cib {
     after
 }
 
-fn diff(shell: &mut Shell, words: &[String]) -> Done {
+fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
     let copy = copy(shell, words)?;
     let live = live(shell)?;
     match patch::diff(&live, &copy) {
@@ -163,7 +164,7 @@ fn diff(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-fn import(shell: &mut Shell, words: &[String]) -> Done {
+fn import(shell: &mut Shell, words: &[String]) -> CommandResult {
     let file = std::path::Path::new(&words[1]);
     let text = rhapsody_host::text_file::read(file)
         .map_err(|error| format!("cannot read {}: {error}", file.display()))?;

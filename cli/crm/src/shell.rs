@@ -1,4 +1,4 @@
-//! Levels and commands: what a line of words does, wherever one is.
+//! The shell's state, and the dispatch of a line to a level or command.
 
 use crate::configure;
 use crate::host::Host;
@@ -7,23 +7,24 @@ use crate::levels::{Command, Level, ROOT};
 use crate::say;
 use crate::settings::Settings;
 use crate::suggest::hint;
-use crate::work::Work;
+use crate::work::WorkingCopy;
 use std::io::IsTerminal;
 use std::path::PathBuf;
 
-/// Why a command did not do what it should.
+/// The error of a command.
 #[derive(Debug)]
 pub enum Failure {
     Text(String),
     Syntax(Syntax),
-    /// All has been said.
+    /// The error has already been printed.
     Reported,
 }
 
-pub type Done = Result<(), Failure>;
+pub type CommandResult = Result<(), Failure>;
 
 impl Failure {
-    /// With the place in a text, where the words of a command make no sense; `skipped`: levels before them.
+    /// Adds the line and column to a syntax error. `skipped` is the number of level names before the command's own
+    /// words.
     pub fn placed(self, command: &crate::script::Command, skipped: usize) -> Failure {
         let Failure::Syntax(syntax) = self else { return self };
         let (line, column) = command.place(skipped + syntax.at);
@@ -43,28 +44,28 @@ impl From<&str> for Failure {
     }
 }
 
-/// Failed, if a program that was run says so.
-pub fn code(code: u8) -> Done {
+/// Converts the exit code of a program that prints its own errors.
+pub fn code(code: u8) -> CommandResult {
     if code == 0 { Ok(()) } else { Err(Failure::Reported) }
 }
 
 pub struct Shell<'h> {
     pub host: &'h mut dyn Host,
     pub settings: Settings,
-    /// The levels above the commands that are at hand; the root is not among them.
+    /// The levels that have been entered, outermost first, without the root.
     pub path: Vec<&'static Level>,
-    /// The configuration that `configure` works on.
-    pub work: Option<Work>,
-    /// The folder of a report that `history` looks at, instead of the cluster.
+    /// The working copy of `configure`.
+    pub work: Option<WorkingCopy>,
+    /// The directory of the report that `history` reads instead of the cluster.
     pub report: Option<PathBuf>,
-    /// Somebody types, and can be asked.
+    /// Whether a user at a terminal can answer prompts.
     pub interactive: bool,
-    /// The command stands behind `crm` itself: who types that wants it committed.
+    /// Whether the command was given as arguments of `crm`. Its changes are then committed without a prompt.
     pub one_shot: bool,
     pub quit: bool,
 }
 
-/// What a word means at a level.
+/// The command or level that a word resolves to.
 pub enum Meaning {
     Command(&'static Command),
     Level(&'static Level),
@@ -88,13 +89,14 @@ impl<'h> Shell<'h> {
         self.path.last().copied().unwrap_or(&ROOT)
     }
 
-    /// `configure.` and the like, for messages.
-    fn place(&self) -> String {
+    /// The current level as a prefix for messages, such as `configure.`.
+    fn level_prefix(&self) -> String {
         self.path.iter().map(|level| format!("{}.", level.name)).collect()
     }
 
-    /// Runs one line; a level alone is entered, with more words one comes back from it.
-    pub fn run(&mut self, words: &[String]) -> Done {
+    /// Runs one line. A level's name alone enters that level. If a command follows, the shell returns to the previous
+    /// level.
+    pub fn run(&mut self, words: &[String]) -> CommandResult {
         let depth = self.path.len();
         let mut at = 0;
         while let Some(word) = words.get(at) {
@@ -108,7 +110,7 @@ impl<'h> Shell<'h> {
                 }
                 Meaning::Command(command) => {
                     let result = self.call(command, &words[at..]);
-                    // Failed commands leave nothing to commit, but others before them may have.
+                    // Leave the levels that this line entered, and commit only if the command succeeded.
                     let left = if self.path.len() > depth && at > 0 {
                         self.go_to(depth, result.is_ok())
                     } else {
@@ -121,12 +123,12 @@ impl<'h> Shell<'h> {
         Ok(())
     }
 
-    fn call(&mut self, command: &'static Command, words: &[String]) -> Done {
+    fn call(&mut self, command: &'static Command, words: &[String]) -> CommandResult {
         if matches!(words, [_, only] if only == "--help" || only == "-h") {
             say::line(crate::help::of_command(command).trim_end());
             return Ok(());
         }
-        let place = self.place();
+        let place = self.level_prefix();
         let given = words.len() - 1;
         let (least, most) = command.arguments;
         if given < least || given > most {
@@ -139,7 +141,7 @@ impl<'h> Shell<'h> {
         (command.run)(self, &words)
     }
 
-    /// The command or level that a word means here.
+    /// Resolves a word at the current level, by exact name, deprecated name or unique prefix.
     pub fn find(&self, word: &str) -> Result<Meaning, Failure> {
         let level = self.level();
         if let Some(meaning) = level.exactly(word) {
@@ -160,16 +162,17 @@ impl<'h> Shell<'h> {
             say::info(format!("\"{word}\" is accepted as \"{}\"", one.unwrap_or_default()));
             return Ok(meaning);
         }
-        let name = self.place() + &lower;
-        if crate::elsewhere::NOT_BUILT.contains(&name.as_str()) {
+        let name = self.level_prefix() + &lower;
+        if crate::delegated::NOT_BUILT.contains(&name.as_str()) {
             return Err(format!("'crm {}' is not there yet", name.replace('.', " ")).into());
         }
-        let text = format!("{}{word}: No such command{}", self.place(), hint(word, names()));
+        let text = format!("{}{word}: No such command{}", self.level_prefix(), hint(word, names()));
         Err(Failure::Text(text))
     }
 
-    /// Goes up to a level. Changes are committed on the way; who types stays where that fails.
-    pub fn go_to(&mut self, depth: usize, commit: bool) -> Done {
+    /// Leaves levels until `depth` remain. With `commit`, leaving `configure` commits its changes. If that fails, an
+    /// interactive shell stays in `configure`.
+    pub fn go_to(&mut self, depth: usize, commit: bool) -> CommandResult {
         let mut result = Ok(());
         while self.path.len() > depth {
             let (above, here) = self.path.split_at(self.path.len() - 1);
@@ -190,17 +193,17 @@ impl<'h> Shell<'h> {
     }
 
     /// The working copy, read when it is first needed.
-    pub fn work(&mut self) -> Result<&mut Work, Failure> {
+    pub fn work(&mut self) -> Result<&mut WorkingCopy, Failure> {
         if self.work.is_none() {
             let cib = self.host.read()?;
-            self.work = Some(Work::new(cib));
-            configure::tell_strays(self);
+            self.work = Some(WorkingCopy::new(cib));
+            configure::warn_about_stray_comments(self);
         }
         self.work.as_mut().ok_or(Failure::Reported)
     }
 
-    /// With `-w`: until the cluster has done what was asked.
-    pub fn wait(&mut self) -> Done {
+    /// With `-w`, waits until the cluster is idle.
+    pub fn wait(&mut self) -> CommandResult {
         match self.settings.wait && self.host.file().is_none() {
             true => code(self.host.command(&["status", "wait"])),
             false => Ok(()),
@@ -216,7 +219,7 @@ impl<'h> Shell<'h> {
                     let skipped = usize::from(command.words[0] == "configure");
                     let result =
                         self.run(&command.words).map_err(|failure| failure.placed(&command, skipped));
-                    failed |= tell(result);
+                    failed |= report_failure(result);
                     if self.quit {
                         break;
                     }
@@ -228,25 +231,25 @@ impl<'h> Shell<'h> {
             }
         }
         let result = self.go_to(0, true);
-        failed |= tell(result);
+        failed |= report_failure(result);
         u8::from(failed)
     }
 
-    /// Asks; yes without a question where nobody can answer or all is to be forced.
+    /// Asks for confirmation. Returns true without asking if the shell is not interactive or `-F` is given.
     pub fn confirm(&self, question: &str) -> bool {
         if !self.interactive || self.settings.force || !std::io::stdin().is_terminal() {
             return true;
         }
-        crate::interactive::yes(question)
+        crate::interactive::ask_yes_no(question)
     }
 }
 
-/// Tells what failed; true if something did.
-pub fn tell(done: Done) -> bool {
+/// Prints the error of a command, if any. Returns true if the command failed.
+pub fn report_failure(done: CommandResult) -> bool {
     match done {
         Ok(()) => false,
         Err(Failure::Reported) => true,
-        Err(Failure::Syntax(syntax)) => tell(Err(syntax.to_string().into())),
+        Err(Failure::Syntax(syntax)) => report_failure(Err(syntax.to_string().into())),
         Err(Failure::Text(text)) => {
             text.lines().for_each(say::error);
             true

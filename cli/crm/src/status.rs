@@ -1,8 +1,8 @@
 //! `status`: the state of the cluster, as `crm_mon` shows it.
 
-use crate::shell::{Done, Shell, code};
+use crate::shell::{CommandResult, Shell, code};
 
-/// Words of crm and the options that they are.
+/// Each argument of `crm status`, with the options of `crm_mon` that it stands for.
 const OPTIONS: [(&str, &[&str]); 14] = [
     ("bynode", &["-n"]),
     ("inactive", &["-r"]),
@@ -20,10 +20,10 @@ const OPTIONS: [(&str, &[&str]); 14] = [
     ("simple", &["-s"]),
 ];
 
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut options = vec!["-1"];
     if words.len() == 1 {
-        // What does not run is what one wants to know about.
+        // By default, show inactive resources too.
         options.push("-r");
     }
     for word in &words[1..] {

@@ -1,4 +1,4 @@
-//! The nearest known word, for those who mistyped.
+//! Spelling suggestions for mistyped words.
 
 /// The known word closest to `word`, when it is close enough to be meant.
 pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
@@ -13,9 +13,9 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
         .map(|(_, candidate)| candidate)
 }
 
-/// The end of a sentence about an unknown word: `; did you mean 'show'?`, or nothing.
+/// Returns a suffix for the error about an unknown word: `; did you mean 'show'?`, or an empty string.
 pub fn hint<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    // All words of two letters are near each other.
+    // Any two short words have a small edit distance, so a suggestion would be arbitrary.
     let near = nearest(word, known.into_iter()).filter(|near| *near != word && word.len() > 2);
     near.map(|near| format!("; did you mean '{near}'?")).unwrap_or_default()
 }
@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn typos_are_recognised_and_strangers_are_not() {
+    fn typos_get_a_suggestion_and_unrelated_words_do_not() {
         let known = ["resource", "constraint", "stonith"];
         assert_eq!(nearest("resuorce", known.into_iter()), Some("resource"));
         assert_eq!(nearest("stonit", known.into_iter()), Some("stonith"));

@@ -1,4 +1,4 @@
-//! Commands on a cluster that runs, as far as `crm` sees one.
+//! Tests of crm's commands against a mock of a running cluster.
 
 use crate::host::{Host, Input, Node};
 use crate::settings::Settings;
@@ -12,15 +12,15 @@ const RUNNING: &str = include_str!("../../tests/sessions/cibs/running.xml");
 
 struct Cluster {
     cib: Cib,
-    /// What it was told to stop.
+    /// The resources passed to `Host::stop`.
     stopped: Vec<String>,
-    /// What somebody else replaces in the configuration just before the next change.
-    meanwhile: Option<(&'static str, &'static str)>,
+    /// A text replacement that simulates a concurrent change just before the next write.
+    concurrent_change: Option<(&'static str, &'static str)>,
     inputs: Vec<Input>,
-    /// What it was asked for, one after the other.
-    asked: Vec<String>,
-    /// The last command of ours.
-    ran: String,
+    /// A record of the calls that fetch an input or a corosync.conf, or introduce a host.
+    requests: Vec<String>,
+    /// The last `rhapsody` command that was run.
+    last_command: String,
 }
 
 impl Cluster {
@@ -28,14 +28,14 @@ impl Cluster {
         Cluster {
             cib: Cib::parse(RUNNING).unwrap(),
             stopped: Vec::new(),
-            meanwhile: None,
+            concurrent_change: None,
             inputs: Vec::new(),
-            asked: Vec::new(),
-            ran: String::new(),
+            requests: Vec::new(),
+            last_command: String::new(),
         }
     }
 
-    /// Runs a script; does it succeed?
+    /// Runs a script, and returns whether it succeeded.
     fn crm(&mut self, force: bool, script: &str) -> bool {
         let settings = Settings { force, ..Settings::default() };
         Shell::new(self, settings).script(script) == 0
@@ -58,7 +58,7 @@ impl Host for Cluster {
     }
 
     fn write(&mut self, change: &dyn Fn(&Cib) -> Result<Cib, String>) -> Result<(), String> {
-        if let Some((from, to)) = self.meanwhile.take() {
+        if let Some((from, to)) = self.concurrent_change.take() {
             let text = self.cib.to_xml();
             assert!(text.contains(from), "{from}");
             self.cib = Cib::parse(&text.replace(from, to)).unwrap();
@@ -70,7 +70,7 @@ impl Host for Cluster {
     }
 
     fn stop(&mut self, resources: &[&str]) -> Result<(), String> {
-        assert!(resources.iter().all(|id| self.has(id)), "stopped when the configuration has it no more");
+        assert!(resources.iter().all(|id| self.has(id)), "a resource was stopped after its removal");
         self.stopped.extend(resources.iter().map(|id| (*id).to_owned()));
         Ok(())
     }
@@ -80,7 +80,7 @@ impl Host for Cluster {
     }
 
     fn input(&mut self, input: &Input) -> Result<String, String> {
-        self.asked.push(input.path());
+        self.requests.push(input.path());
         Ok(RUNNING.to_owned())
     }
 
@@ -102,12 +102,12 @@ impl Host for Cluster {
     }
 
     fn introduce(&mut self, name: &str, addresses: &[String], at: Option<&str>) -> Result<(), String> {
-        self.asked.push(format!("{name} {} {at:?}", addresses.join(",")));
+        self.requests.push(format!("{name} {} {at:?}", addresses.join(",")));
         Ok(())
     }
 
     fn corosync_conf(&mut self, node: &str) -> Result<String, String> {
-        self.asked.push(node.to_owned());
+        self.requests.push(node.to_owned());
         Ok("totem {\n}\n".to_owned())
     }
 
@@ -116,7 +116,7 @@ impl Host for Cluster {
     }
 
     fn command(&mut self, words: &[&str]) -> u8 {
-        self.ran = words.join(" ");
+        self.last_command = words.join(" ");
         0
     }
 
@@ -140,7 +140,7 @@ impl Host for Cluster {
 }
 
 #[test]
-fn what_runs_is_erased_by_force_only_and_stopped_first() {
+fn erasing_running_resources_needs_force_and_stops_them_first() {
     let erase = "configure\nerase\nproperty stonith-enabled=false\ncommit\n";
     let mut cluster = Cluster::new();
     assert!(!cluster.crm(false, erase));
@@ -151,18 +151,18 @@ fn what_runs_is_erased_by_force_only_and_stopped_first() {
 }
 
 #[test]
-fn what_runs_is_stopped_before_it_is_deleted() {
+fn a_running_resource_is_stopped_before_it_is_deleted() {
     let mut cluster = Cluster::new();
     assert!(!cluster.crm(false, "configure delete web"));
     assert!(cluster.has("web"));
     assert!(cluster.crm(true, "configure delete web"));
     assert!(!cluster.has("web") && cluster.has("vip"));
     assert_eq!(cluster.stopped, ["web"]);
-    // The same goes for a clone with another name, and for its resource by itself.
+    // Renaming or deleting a clone does not stop its primitive.
     assert!(cluster.crm(true, "configure clone c vip") && cluster.crm(true, "configure rename c d"));
     assert!(cluster.has("d") && cluster.crm(true, "configure delete d"));
     assert!(cluster.has("vip") && cluster.stopped == ["web"], "{:?}", cluster.stopped);
-    // A group is no more than its members, and they go on.
+    // Deleting a group leaves its members running.
     assert!(cluster.crm(true, "configure group g vip"));
     assert!(cluster.crm(true, "configure delete g"));
     assert_eq!(cluster.stopped, ["web"]);
@@ -183,49 +183,54 @@ fn a_node_that_is_up_stays_in_the_configuration() {
     assert!(!cluster.has("2"));
 }
 
-/// Commits while somebody else changes a text of the configuration; the configuration afterwards.
-fn with_another(script: &str, from: &'static str, to: &'static str) -> Result<String, ()> {
+/// Commits `script` while a concurrent change replaces `from` with `to`. Returns the resulting configuration.
+fn commit_with_concurrent_change(script: &str, from: &'static str, to: &'static str) -> Result<String, ()> {
     let mut cluster = Cluster::new();
-    cluster.meanwhile = Some((from, to));
+    cluster.concurrent_change = Some((from, to));
     let done = cluster.crm(true, &format!("configure\n{script}\ncommit\n"));
     let text = cluster.cib.compact(cluster.cib.configuration().unwrap());
     if done { Ok(text) } else { Err(()) }
 }
 
 #[test]
-fn what_others_have_changed_meanwhile_stays() {
+fn a_concurrent_change_to_another_object_is_preserved() {
     let (from, to) = (r#"interval="10s""#, r#"interval="20s""#);
-    let text = with_another("property batch-limit=11", from, to).unwrap();
+    let text = commit_with_concurrent_change("property batch-limit=11", from, to).unwrap();
     assert!(text.contains(to) && text.contains(r#"name="batch-limit" value="11""#), "{text}");
-    let text = with_another("group g web", from, to).unwrap();
+    let text = commit_with_concurrent_change("group g web", from, to).unwrap();
     assert!(text.contains(to) && text.contains(r#"<group id="g"><primitive id="web""#), "{text}");
 }
 
 #[test]
-fn what_others_have_changed_too_is_refused() {
+fn a_conflicting_concurrent_change_fails_the_commit() {
     let web = r#"<primitive id="web" class="ocf" provider="test" type="Service"/>"#;
     let other = r#"<primitive id="web" class="ocf" provider="test" type="Service"/><primitive id="dx" class="ocf" provider="test" type="Other"/>"#;
-    assert!(with_another("primitive dx ocf:test:Service", web, other).is_err());
+    assert!(commit_with_concurrent_change("primitive dx ocf:test:Service", web, other).is_err());
     let option = r#"<nvpair id="opt-stonith" name="stonith-enabled" value="false"/>"#;
     let more = r#"<nvpair id="opt-stonith" name="stonith-enabled" value="false"/><nvpair id="b" name="batch-limit" value="22"/>"#;
-    assert!(with_another("property batch-limit=11", option, more).is_err());
-    assert!(with_another("property stonith-enabled=true", r#"value="false""#, r#"value="0""#).is_err());
-    // The colocation goes with it.
+    assert!(commit_with_concurrent_change("property batch-limit=11", option, more).is_err());
+    assert!(
+        commit_with_concurrent_change("property stonith-enabled=true", r#"value="false""#, r#"value="0""#)
+            .is_err()
+    );
+    // The concurrent change deletes `web`, and with it the colocation.
     let both = r#"<primitive id="web" class="ocf" provider="test" type="Service"/>
     </resources>
     <constraints>
       <rsc_colocation id="together" rsc="web" with-rsc="vip" score="INFINITY"/>"#;
-    assert!(with_another("group g web", both, "</resources><constraints>").is_err());
-    assert!(with_another("location l web 10: n1", both, "</resources><constraints>").is_err());
+    assert!(commit_with_concurrent_change("group g web", both, "</resources><constraints>").is_err());
+    assert!(
+        commit_with_concurrent_change("location l web 10: n1", both, "</resources><constraints>").is_err()
+    );
 }
 
 #[test]
-fn what_was_saved_as_xml_can_be_loaded() {
+fn a_configuration_saved_as_xml_can_be_loaded() {
     let file = std::env::temp_dir().join(format!("rhapsody-crm-{}.xml", std::process::id()));
     let mut cluster = Cluster::new();
     let save = format!("configure\nnode n1 attributes rack=7\ngroup g web\nsave xml {}\n", file.display());
     assert!(cluster.crm(true, &save));
-    // Comments that are nobody's are lost when everything is replaced.
+    // `load replace` drops comments that belong to no object.
     let configuration = |cluster: &Cluster| {
         let text = cluster.cib.compact(cluster.cib.configuration().unwrap());
         text.replace("<!-- the address that clients know -->", "")
@@ -241,7 +246,7 @@ fn what_was_saved_as_xml_can_be_loaded() {
 }
 
 #[test]
-fn a_text_without_nodes_leaves_those_of_a_cluster() {
+fn pushing_a_file_without_nodes_keeps_the_live_nodes() {
     let file = std::env::temp_dir().join(format!("rhapsody-crm-{}.txt", std::process::id()));
     std::fs::write(&file, "property stonith-enabled=false\n").unwrap();
     let mut cluster = Cluster::new();
@@ -269,19 +274,19 @@ fn a_transition_is_found_by_number_place_or_name() {
         ("n1/pe-input-7", "n1/pe-input-7.bz2"),
     ] {
         assert!(cluster.crm(false, &format!("history transition {words}")), "{words}");
-        assert_eq!(cluster.asked.pop().as_deref(), Some(found), "{words}");
+        assert_eq!(cluster.requests.pop().as_deref(), Some(found), "{words}");
     }
-    // Two nodes have a seventh, nobody has a ninth.
+    // Input 7 is ambiguous because both nodes have one, and input 9 does not exist.
     for words in ["7", "9", "-3", "8 nonsense"] {
         assert!(!cluster.crm(false, &format!("history transition {words}")), "{words}");
-        assert!(cluster.asked.is_empty(), "{words}");
+        assert!(cluster.requests.is_empty(), "{words}");
     }
 }
 
 #[test]
-fn nodes_do_not_get_different_files() {
+fn corosync_commands_apply_to_all_nodes() {
     let mut cluster = Cluster::new();
-    for (words, ran) in [
+    for (words, last_command) in [
         ("get totem.token", "cluster config get totem.token"),
         ("set totem.token 3000", "cluster config set totem.token 3000"),
         ("push n2", "cluster sync"),
@@ -290,49 +295,50 @@ fn nodes_do_not_get_different_files() {
         ("del-node 192.0.2.2", "cluster node remove n2"),
     ] {
         assert!(cluster.crm(false, &format!("corosync {words}")), "{words}");
-        assert_eq!(cluster.ran, ran);
+        assert_eq!(cluster.last_command, last_command);
     }
     assert!(!cluster.crm(false, "corosync del-node 192.0.2.9"));
-    for (words, asked) in [("", vec!["n1", "n2"]), ("n2", vec!["n1", "n2"]), ("--checksum n2", vec!["n2"])] {
+    for (words, requests) in [("", vec!["n1", "n2"]), ("n2", vec!["n1", "n2"]), ("--checksum n2", vec!["n2"])]
+    {
         assert!(cluster.crm(false, &format!("corosync diff {words}")), "{words}");
-        assert_eq!(std::mem::take(&mut cluster.asked), asked, "{words}");
+        assert_eq!(std::mem::take(&mut cluster.requests), requests, "{words}");
     }
 }
 
 #[test]
-fn a_host_joins_with_the_address_that_it_has_there() {
+fn join_and_init_use_the_given_addresses_and_need_force_on_a_member() {
     let mut cluster = Cluster::new();
     assert!(!cluster.crm(false, "cluster join -y -c 192.0.2.9 -i 192.0.2.1"));
     assert!(!cluster.crm(false, "cluster init -y -i 192.0.2.1"));
-    assert!(cluster.asked.is_empty());
+    assert!(cluster.requests.is_empty());
     assert!(cluster.crm(true, "cluster join -y -c root@192.0.2.9 -i 192.0.2.1 -i 198.51.100.1 -p word"));
-    assert_eq!(cluster.asked, [r#"n1 192.0.2.1,198.51.100.1 Some("192.0.2.9")"#]);
+    assert_eq!(cluster.requests, [r#"n1 192.0.2.1,198.51.100.1 Some("192.0.2.9")"#]);
     let added = "--host 192.0.2.9 cluster node add n1 addr=192.0.2.1 addr=198.51.100.1 --start --enable --wait \
                  --force";
-    assert_eq!(cluster.ran, added);
+    assert_eq!(cluster.last_command, added);
     assert!(!cluster.crm(true, "cluster join -y"));
     assert!(cluster.crm(true, "cluster init -y -i 192.0.2.1"));
-    assert_eq!(cluster.ran, "property set stonith-enabled=false");
+    assert_eq!(cluster.last_command, "property set stonith-enabled=false");
 }
 
 #[test]
-fn a_report_knows_when_its_transitions_were() {
-    let folder = std::env::temp_dir().join(format!("rhapsody-crm-report-{}", std::process::id()));
+fn a_reports_inputs_are_ordered_by_execution_date() {
+    let directory = std::env::temp_dir().join(format!("rhapsody-crm-report-{}", std::process::id()));
     for (node, number, at) in [("n1", 1, 300), ("n2", 9, 200), ("n1", 2, 400)] {
-        let inputs = folder.join(node).join("transitions");
+        let inputs = directory.join(node).join("transitions");
         std::fs::create_dir_all(&inputs).unwrap();
         let cib = RUNNING.replacen("<cib ", &format!("<cib execution-date=\"{at}\" "), 1);
         std::fs::write(inputs.join(format!("pe-input-{number}.bz2")), cib).unwrap();
     }
     let mut cluster = Cluster::new();
     let mut shell = Shell::new(&mut cluster, Settings::default());
-    shell.report = Some(folder.clone());
+    shell.report = Some(directory.clone());
     let found = crate::history::all(&mut shell).unwrap();
     let names: Vec<String> = found.iter().map(Input::path).collect();
     assert_eq!(names, ["n2/pe-input-9.bz2", "n1/pe-input-1.bz2", "n1/pe-input-2.bz2"]);
     assert_eq!(found[0].at_ms, 200_000);
     assert_eq!(shell.script("history transition -2\nhistory show pe-input-9"), 0);
-    // What is told of the cluster is not told of a report.
+    // `transition log` needs the live cluster, so it is refused for a report.
     assert_eq!(shell.script("history transition log"), 1);
-    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
 }

@@ -1,4 +1,4 @@
-//! A primitive beside what its agent says about itself.
+//! Checks a primitive against the metadata of its agent.
 
 use super::{Findings, options};
 use crate::language::{AgentParts, Kind};
@@ -9,7 +9,7 @@ use rhapsody_cib::{Cib, duration};
 use rhapsody_xml::Element;
 use std::sync::Arc;
 
-/// Every agent can be asked for these, whether it says so or not.
+/// Operations that are accepted for every agent, even if its metadata does not list them.
 const OPERATIONS: [&str; 12] = [
     "start",
     "stop",
@@ -24,14 +24,14 @@ const OPERATIONS: [&str; 12] = [
     "meta-data",
     "validate-all",
 ];
-/// Options that agents understand without saying so.
+/// Parameters that are accepted for every agent, even if its metadata does not list them.
 const PARAMETERS: [&str; 5] = ["trace_ra", "trace_file", "trace_dir", "OCF_CHECK_LEVEL", "depth"];
-/// Of a fence device, besides those that the cluster describes.
-const OF_DEVICES: [&str; 4] = ["stonith-timeout", "priority", "provides", "action"];
+/// Parameters that fence devices accept in addition to those of `Described::FencingDevice`.
+const DEVICE_PARAMETERS: [&str; 4] = ["stonith-timeout", "priority", "provides", "action"];
 
 pub type Found = (AgentName, Result<Arc<Metadata>, String>);
 
-/// The parts of an agent's name as people write it: `Dummy`, `ocf:Dummy`, `lsb:apache2`.
+/// Resolves a possibly abbreviated agent name, such as `Dummy` or `ocf:Dummy`, into class, provider and type.
 pub fn find_agent(agents: &dyn Agents, text: &str) -> Result<AgentParts, String> {
     let parts: Vec<&str> = text.split(':').collect();
     if parts.iter().any(|part| part.is_empty()) {
@@ -70,7 +70,7 @@ pub fn metadata(cib: &Cib, agents: &dyn Agents, e: Element) -> Option<Found> {
     Some((name, found))
 }
 
-/// Lists of one kind, the template's too.
+/// Returns the name-value pairs of all `tag` lists of a primitive and of its template.
 fn pairs<'a>(cib: &'a Cib, e: Element, tag: &str) -> Vec<(&'a str, Option<&'a str>)> {
     let template = cib.attr(e, "template").and_then(|id| find(cib, id)).map(|template| template.element);
     let lists = [Some(e), template].into_iter().flatten();
@@ -118,7 +118,7 @@ fn parameters(
     findings: &mut Findings,
 ) {
     let given = pairs(cib, e, "instance_attributes");
-    // A list by reference may have anything in it.
+    // A list included by `id-ref` may supply any parameter, so required parameters are not checked then.
     let by_reference = cib.children_named(e, "instance_attributes").any(|list| cib.has_attr(list, "id-ref"));
     let has = |name: &str| given.iter().any(|(given, _)| *given == name);
     for parameter in metadata.parameters.iter().filter(|parameter| parameter.required && !by_reference) {
@@ -135,7 +135,7 @@ fn parameters(
             || PARAMETERS.contains(given)
             || given.starts_with("CRM_meta_")
             || (agent.is_stonith()
-                && (OF_DEVICES.contains(given)
+                && (DEVICE_PARAMETERS.contains(given)
                     || agents.described(Described::FencingDevice).parameter(given).is_some()));
         if !known {
             let near = hint(given, metadata.parameters.iter().map(|parameter| parameter.name.as_str()));
@@ -144,7 +144,7 @@ fn parameters(
     }
 }
 
-/// The timeout that operations have which do not say.
+/// Returns the timeout from `op_defaults`, ignoring sets that have a rule.
 fn default_timeout(cib: &Cib) -> Option<&str> {
     let sets = cib.op_defaults().into_iter().flat_map(|section| cib.children(section));
     let mut sets = sets.filter(|set| cib.child(*set, "rule").is_none());
@@ -210,7 +210,7 @@ fn operations(cib: &Cib, e: Element, name: &str, metadata: &Metadata, findings: 
     }
 }
 
-/// `resource trace ID probe` makes an operation for the probe.
+/// `resource trace ID probe` adds a monitor with interval 0, which must not cause a warning.
 fn is_traced(cib: &Cib, op: Element) -> bool {
     cib.descendants(op).any(|e| cib.attr(e, "name") == Some("trace_ra"))
 }

@@ -1,7 +1,7 @@
-//! What is doubtful about objects before they are committed.
+//! Semantic checks of objects before they are committed.
 //!
-//! An error keeps a commit back until it is forced, a warning does not. The configuration as a whole
-//! is judged by [`verify`]: what that refuses, no cluster would take.
+//! An error blocks a commit unless it is forced; a warning does not. [`verify`] checks the configuration as a whole,
+//! with the schema and the scheduler.
 
 mod agent;
 mod options;
@@ -13,10 +13,9 @@ pub use verify::verify;
 
 use crate::language::Kind;
 use crate::say;
-use crate::work::{Object, Work, name_of, objects};
+use crate::work::{Object, WorkingCopy, name_of, objects};
 use rhapsody_agents_catalog::Agents;
 
-/// Where findings are gathered.
 #[derive(Default)]
 pub struct Findings {
     pub errors: Vec<String>,
@@ -32,31 +31,37 @@ impl Findings {
         self.warnings.push(text.into());
     }
 
-    /// Tells everything; true if there are no errors.
-    pub fn tell(&self) -> bool {
+    /// Prints all findings. Returns true if there are no errors.
+    pub fn print(&self) -> bool {
         self.errors.iter().for_each(say::error);
         self.warnings.iter().for_each(say::warning);
         self.errors.is_empty()
     }
 }
 
-/// Looks at all objects, or at those that were touched.
-pub fn check(work: &Work, agents: &dyn Agents, all: bool) -> Findings {
+/// Checks all objects if `all` is set, and otherwise only those changed since the last commit.
+pub fn check(work: &WorkingCopy, agents: &dyn Agents, all: bool) -> Findings {
     let mut findings = Findings::default();
     for object in objects(&work.cib) {
         let name = name_of(&work.cib, object);
         if all || work.is_touched(object.kind, name) {
-            look(work, agents, object, name, &mut findings);
+            check_object(work, agents, object, name, &mut findings);
         }
     }
-    // A commit warns of its own when it is written.
+    // A commit prints these warnings when it writes the CIB, so only a full check adds them.
     if all {
         findings.warnings.extend(rhapsody_cib::misread::all(&work.cib).iter().map(ToString::to_string));
     }
     findings
 }
 
-fn look(work: &Work, agents: &dyn Agents, object: Object, name: &str, findings: &mut Findings) {
+fn check_object(
+    work: &WorkingCopy,
+    agents: &dyn Agents,
+    object: Object,
+    name: &str,
+    findings: &mut Findings,
+) {
     let (cib, e) = (&work.cib, object.element);
     match object.kind {
         Kind::Primitive | Kind::Template => agent::check(cib, agents, object, name, findings),

@@ -1,4 +1,4 @@
-//! Names of meta attributes and cluster options.
+//! Checks the names of meta attributes and cluster options.
 
 use super::Findings;
 use crate::language::Kind;
@@ -8,9 +8,10 @@ use rhapsody_agents_catalog::{Agents, Described};
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
-/// Meta attributes that the description of a primitive's leaves out.
-const OF_ALL: [&str; 5] = ["remote-node", "remote-port", "remote-addr", "remote-connect-timeout", "ordered"];
-const OF_CLONES: [&str; 10] = [
+/// Meta attributes that are valid on any resource but missing from `Described::PrimitiveMeta`.
+const RESOURCE_META: [&str; 5] =
+    ["remote-node", "remote-port", "remote-addr", "remote-connect-timeout", "ordered"];
+const CLONE_META: [&str; 10] = [
     "clone-max",
     "clone-node-max",
     "clone-min",
@@ -22,7 +23,7 @@ const OF_CLONES: [&str; 10] = [
     "promoted-node-max",
     "ordered",
 ];
-const OF_OPERATIONS: [&str; 9] = [
+const OPERATION_META: [&str; 9] = [
     "timeout",
     "interval",
     "on-fail",
@@ -33,11 +34,12 @@ const OF_OPERATIONS: [&str; 9] = [
     "start-delay",
     "interval-origin",
 ];
-/// Written by the cluster, or by what runs on it.
-const OF_CLUSTER: [&str; 4] = ["last-lrm-refresh", "dc-version", "cluster-infrastructure", "probe_complete"];
+/// Properties that the cluster or its tools write.
+const GENERATED_PROPERTIES: [&str; 4] =
+    ["last-lrm-refresh", "dc-version", "cluster-infrastructure", "probe_complete"];
 
-/// Options that schemas since 3.0 refuse, and what took their place.
-const GONE: [(&str, &str); 8] = [
+/// Options that schema 3.0 and later reject, each with its replacement.
+const REMOVED_OPTIONS: [(&str, &str); 8] = [
     ("default-resource-stickiness", "rsc_defaults resource-stickiness=..."),
     ("default-resource-failure-stickiness", "rsc_defaults migration-threshold=..."),
     ("default-migration-threshold", "rsc_defaults migration-threshold=..."),
@@ -63,52 +65,54 @@ fn with_hint<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> String
     format!("'{name}'{}", hint(name, known))
 }
 
-fn tell(name: &str, unknown: Vec<String>, findings: &mut Findings) {
+fn warn_unknown(name: &str, unknown: Vec<String>, findings: &mut Findings) {
     for attribute in unknown {
         findings.warn(format!("{name}: unknown attribute {attribute}"));
     }
 }
 
-/// The meta attributes of a resource.
+/// Checks the meta attributes of a resource.
 pub fn meta(cib: &Cib, agents: &dyn Agents, object: Object, name: &str, findings: &mut Findings) {
-    let mut more = OF_ALL.to_vec();
+    let mut more = RESOURCE_META.to_vec();
     if matches!(object.kind, Kind::Clone | Kind::Ms) {
-        more.extend(OF_CLONES);
+        more.extend(CLONE_META);
     }
     if object.kind == Kind::Ms {
         more.extend(["master-max", "master-node-max"]);
     }
     for list in cib.children_named(object.element, "meta_attributes") {
-        tell(name, unknown(cib, agents, list, Described::PrimitiveMeta, &more), findings);
+        warn_unknown(name, unknown(cib, agents, list, Described::PrimitiveMeta, &more), findings);
     }
 }
 
-/// A set of cluster options or defaults.
+/// Checks a set of cluster options or defaults.
 pub fn set(cib: &Cib, agents: &dyn Agents, object: Object, name: &str, findings: &mut Findings) {
     let set = object.element;
     let unknown = match object.kind {
-        // Others than the cluster's own set belong to agents that keep their notes there.
+        // Agents store their own state in other property sets, so only the cluster's set is checked.
         Kind::Property if name == "cib-bootstrap-options" => {
             old_names(cib, set, findings);
-            unknown(cib, agents, set, Described::ClusterProperties, &OF_CLUSTER)
+            unknown(cib, agents, set, Described::ClusterProperties, &GENERATED_PROPERTIES)
         }
         Kind::Property => return,
-        Kind::RscDefaults => unknown(cib, agents, set, Described::PrimitiveMeta, &OF_CLONES),
+        Kind::RscDefaults => unknown(cib, agents, set, Described::PrimitiveMeta, &CLONE_META),
         _ => names(cib, set)
-            .filter(|name| !OF_OPERATIONS.contains(name))
-            .map(|name| with_hint(name, OF_OPERATIONS))
+            .filter(|name| !OPERATION_META.contains(name))
+            .map(|name| with_hint(name, OPERATION_META))
             .collect(),
     };
-    tell(name, unknown, findings);
+    warn_unknown(name, unknown, findings);
     if object.kind == Kind::Property {
         values(cib, agents, set, name, findings);
     }
 }
 
-/// Options that are gone, and those that are one of a few words.
+/// Reports removed options, and invalid values of enumerated options.
 fn values(cib: &Cib, agents: &dyn Agents, set: Element, name: &str, findings: &mut Findings) {
     if cib.schema_number().is_none_or(|schema| schema >= (3, 0)) {
-        for (option, newer) in GONE.iter().filter(|(gone, _)| names(cib, set).any(|there| there == *gone)) {
+        for (option, newer) in
+            REMOVED_OPTIONS.iter().filter(|(gone, _)| names(cib, set).any(|there| there == *gone))
+        {
             findings.error(format!("{name}: {option} is gone since schema 3.0, use {newer}"));
         }
     }
@@ -124,7 +128,7 @@ fn values(cib: &Cib, agents: &dyn Agents, set: Element, name: &str, findings: &m
     }
 }
 
-/// Fencing options have two names; of both, the newer one counts.
+/// Warns if a fencing option is set under both its `stonith-` and its `fencing-` name. The latter takes precedence.
 fn old_names(cib: &Cib, set: Element, findings: &mut Findings) {
     let there: Vec<&str> = names(cib, set).collect();
     for old in there.iter().filter(|name| name.starts_with("stonith-")) {

@@ -1,4 +1,4 @@
-//! What constraints and fencing levels name: is it there, and is it the right thing?
+//! Checks that the resources and nodes that constraints and fencing levels refer to exist and are of a suitable kind.
 
 use super::Findings;
 use crate::language::Kind;
@@ -14,7 +14,8 @@ pub fn constraint(cib: &Cib, object: Object, name: &str, findings: &mut Findings
     }
     for id in named_by(cib, object.element) {
         let Some(resource) = find(cib, id).filter(|found| found.kind != Kind::Node) else {
-            findings.warn(format!("{name}: resource {id} does not exist{}", crate::work::meant(cib, id)));
+            findings
+                .warn(format!("{name}: resource {id} does not exist{}", crate::work::did_you_mean(cib, id)));
             continue;
         };
         let parent = cib.parent(resource.element).map(|parent| cib.name(parent)).unwrap_or_default();
@@ -37,7 +38,7 @@ fn nodes(cib: &Cib, location: Element, name: &str, findings: &mut Findings) {
     }
 }
 
-/// Remote nodes are resources, guest nodes belong to one, and bundles have a node for each replica.
+/// Whether `node` names a remote node, a guest node or a bundle's replica. Resources define all of these.
 fn is_remote(cib: &Cib, node: &str) -> bool {
     let bundle = node.rsplit_once('-').and_then(|(bundle, _)| find(cib, bundle));
     if bundle.is_some_and(|found| found.kind == Kind::Bundle) {
@@ -50,7 +51,7 @@ fn is_remote(cib: &Cib, node: &str) -> bool {
         || cib.with_attr(resources, "value", node, is_guest).next().is_some()
 }
 
-/// What newer schemas refuse.
+/// Reports forms of a constraint that newer schemas reject.
 fn shape(cib: &Cib, object: Object, name: &str, findings: &mut Findings) {
     let e = object.element;
     let has_sets = cib.child(e, "resource_set").is_some();
@@ -63,7 +64,7 @@ fn shape(cib: &Cib, object: Object, name: &str, findings: &mut Findings) {
     }
 }
 
-/// Patterns are for resources to come as well, so nothing is wrong with one that fits none.
+/// A pattern that matches nothing is only a warning, because it also applies to resources created later.
 fn pattern(cib: &Cib, location: Element, name: &str, findings: &mut Findings) {
     let Some(pattern) = cib.attr(location, "rsc-pattern") else { return };
     match regex::Regex::new(pattern) {

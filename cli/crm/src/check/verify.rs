@@ -1,4 +1,4 @@
-//! Would a cluster take this configuration?
+//! Validates a whole configuration with the schema and the scheduler.
 
 use crate::language::Kind;
 use crate::work::{find, node_names};
@@ -6,13 +6,13 @@ use rhapsody_cib::Cib;
 use rhapsody_scheduler::{Options, schedule};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// What is wrong with it; empty if nothing is.
+/// Returns the errors of a configuration.
 pub fn verify(cib: &Cib) -> Vec<String> {
     let errors = cib.errors();
     if !errors.is_empty() {
         return errors.iter().map(ToString::to_string).collect();
     }
-    // Nothing is configured, and nothing is wrong with that.
+    // An empty configuration is valid.
     let is_empty =
         |section| cib.section(section).is_none_or(|section| cib.children(section).next().is_none());
     if ["crm_config", "nodes", "resources", "rsc_defaults", "op_defaults"].into_iter().all(is_empty) {
@@ -25,7 +25,7 @@ pub fn verify(cib: &Cib) -> Vec<String> {
     errors.map(|issue| issue.text).collect()
 }
 
-/// The node that a location names may come later; that it is not there yet is warned of elsewhere.
+/// Whether `id` is a location constraint for an unknown node. The node may be added later, so `relations` only warns.
 fn is_for_a_new_node(cib: &Cib, id: &str) -> bool {
     let location = find(cib, id).filter(|found| found.kind == Kind::Location);
     let node = location.and_then(|location| cib.attr(location.element, "node"));

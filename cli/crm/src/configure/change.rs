@@ -1,59 +1,67 @@
-//! Small changes of objects that are there.
+//! Commands that modify, delete or validate existing objects.
 
 use crate::check::metadata;
-use crate::language::{Kind, typed};
+use crate::language::{Kind, normalize};
 use crate::say;
-use crate::shell::{Done, Failure, Shell};
+use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::{Object, fill_ids, find, name_of, objects};
 use rhapsody_agents_catalog::Validation;
 use rhapsody_cib::Cib;
 use rhapsody_status::Status;
 use rhapsody_xml::Element;
 
-pub fn delete(shell: &mut Shell, words: &[String]) -> Done {
+pub fn delete(shell: &mut Shell, words: &[String]) -> CommandResult {
     let names: Vec<&str> =
         words[1..].iter().map(String::as_str).filter(|word| !word.starts_with("--")).collect();
     let force = words.iter().any(|word| word == "--force");
     let nodes = nodes_among(&shell.work()?.cib, &names);
     crate::node::must_be_down(shell, &nodes)?;
-    running(shell, &names, force, CANNOT_DELETE)?;
+    ensure_stopped(shell, &names, force, CANNOT_DELETE)?;
     let missing = shell.work()?.delete(&names);
     for name in &missing {
-        say::error(format!("object {name} does not exist{}", crate::work::meant(&shell.work()?.cib, name)));
+        say::error(format!(
+            "object {name} does not exist{}",
+            crate::work::did_you_mean(&shell.work()?.cib, name)
+        ));
     }
     if missing.is_empty() { Ok(()) } else { Err(Failure::Reported) }
 }
 
 const CANNOT_DELETE: fn(&str) -> String = |name| format!("resource {name} is running, can't delete it");
 
-/// Those of the names that mean a node.
+/// Returns the names that refer to nodes.
 fn nodes_among(cib: &Cib, names: &[&str]) -> Vec<String> {
     let is_node = |name: &&str| find(cib, name).is_some_and(|object| object.kind == Kind::Node);
     names.iter().copied().filter(is_node).map(str::to_owned).collect()
 }
 
-/// A resource that runs in a live cluster is stopped before it is deleted or gets another name, or the cluster
-/// would have to find out by itself what still runs.
-fn running(shell: &mut Shell, names: &[&str], force: bool, refusal: fn(&str) -> String) -> Done {
+/// Fails if one of the resources is active in a live cluster, unless forced. Deleting or renaming an active resource
+/// would leave the cluster with an orphan.
+fn ensure_stopped(
+    shell: &mut Shell,
+    names: &[&str],
+    force: bool,
+    refusal: fn(&str) -> String,
+) -> CommandResult {
     if shell.host.file().is_some() || force || shell.settings.force {
         return Ok(());
     }
     let status = Status::new(&shell.host.read()?, 0);
-    let mut told = false;
+    let mut any_running = false;
     for name in names.iter().filter(|name| status.find(name).iter().any(|resource| resource.active)) {
         say::error(format!("{}; stop it first, or use -F", refusal(name)));
-        told = true;
+        any_running = true;
     }
-    if told { Err(Failure::Reported) } else { Ok(()) }
+    if any_running { Err(Failure::Reported) } else { Ok(()) }
 }
 
-pub fn rename(shell: &mut Shell, words: &[String]) -> Done {
-    running(shell, &[&words[1]], false, |name| format!("cannot rename a running resource ({name})"))?;
+pub fn rename(shell: &mut Shell, words: &[String]) -> CommandResult {
+    ensure_stopped(shell, &[&words[1]], false, |name| format!("cannot rename a running resource ({name})"))?;
     shell.work()?.attempt(|work| work.rename(&words[1], &words[2]))?;
     Ok(())
 }
 
-pub fn erase(shell: &mut Shell, words: &[String]) -> Done {
+pub fn erase(shell: &mut Shell, words: &[String]) -> CommandResult {
     let nodes = match words.get(1).map(String::as_str) {
         None => false,
         Some("nodes") => true,
@@ -71,7 +79,7 @@ pub fn erase(shell: &mut Shell, words: &[String]) -> Done {
         return Ok(());
     }
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    if running(shell, &names, false, CANNOT_DELETE).is_err() {
+    if ensure_stopped(shell, &names, false, CANNOT_DELETE).is_err() {
         return Err("CIB erase aborted (nothing was deleted)".into());
     }
     shell.work()?.erase();
@@ -79,13 +87,13 @@ pub fn erase(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `monitor ID[:ROLE] INTERVAL[:TIMEOUT]`.
-pub fn monitor(shell: &mut Shell, words: &[String]) -> Done {
+pub fn monitor(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (id, role) =
         words[1].split_once(':').map_or((words[1].as_str(), None), |(id, role)| (id, Some(role)));
     let (interval, timeout) = words[2]
         .split_once(':')
         .map_or((words[2].as_str(), None), |(interval, timeout)| (interval, Some(timeout)));
-    let interval = typed::seconds(interval)?;
+    let interval = normalize::seconds(interval)?;
     let work = shell.work()?;
     let Some(object) = work.find(id) else { return Err(format!("object {id} does not exist").into()) };
     if !matches!(object.kind, Kind::Primitive | Kind::Template) {
@@ -111,7 +119,7 @@ pub fn monitor(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `modgroup GROUP add ID [after|before ID]`, `modgroup GROUP remove ID`.
-pub fn modgroup(shell: &mut Shell, words: &[String]) -> Done {
+pub fn modgroup(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (group, id) = (&words[1], &words[3]);
     let fail = |text: String| -> Failure { Failure::Text(format!("configure.modgroup: {text}")) };
     let work = shell.work()?;
@@ -169,7 +177,7 @@ pub fn modgroup(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `set ID.[OPERATION.[INTERVAL.]]NAME VALUE`.
-pub fn set(shell: &mut Shell, words: &[String]) -> Done {
+pub fn set(shell: &mut Shell, words: &[String]) -> CommandResult {
     let fail = |text: String| -> Failure { Failure::Text(format!("configure.set: {text}")) };
     let parts: Vec<&str> = words[1].split('.').collect();
     let (id, operation, interval, name) = match parts.as_slice() {
@@ -212,8 +220,8 @@ pub fn set(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-/// Timeouts of operations as the agent advises; start and stop are added where they are not.
-pub fn default_timeouts(shell: &mut Shell, words: &[String]) -> Done {
+/// Sets the timeouts of operations to those that the agent advises, and adds start and stop if they are missing.
+pub fn default_timeouts(shell: &mut Shell, words: &[String]) -> CommandResult {
     for id in &words[1..] {
         let Some(object) = shell.work()?.find(id) else {
             return Err(format!("object {id} does not exist").into());
@@ -250,7 +258,7 @@ pub fn default_timeouts(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-pub fn validate(shell: &mut Shell, words: &[String]) -> Done {
+pub fn validate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let id = &words[1];
     let Some(object) = shell.work()?.find(id).filter(|object| object.kind == Kind::Primitive) else {
         return Err(format!("configure.validate-all: Not found: {id}").into());

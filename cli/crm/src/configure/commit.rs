@@ -1,14 +1,14 @@
-//! From the working copy to the cluster.
+//! Commits the working copy to the cluster. Also has `refresh`, `verify`, `schema` and `upgrade`.
 
-use crate::check::{check, verify as refused};
+use crate::check::{check, verify as validation_errors};
 use crate::language::Kind;
 use crate::say;
-use crate::shell::{Done, Failure, Shell};
-use crate::work::{Work, name_of, objects};
+use crate::shell::{CommandResult, Failure, Shell};
+use crate::work::{WorkingCopy, name_of, objects};
 use rhapsody_status::Status;
 use rustc_hash::FxHashSet;
 
-pub fn commit(shell: &mut Shell, words: &[String]) -> Done {
+pub fn commit(shell: &mut Shell, words: &[String]) -> CommandResult {
     let force = shell.settings.force || words.iter().any(|word| word == "force");
     if !shell.work()?.is_changed() {
         say::info("apparently there is nothing to commit");
@@ -18,8 +18,8 @@ pub fn commit(shell: &mut Shell, words: &[String]) -> Done {
     push(shell, force)
 }
 
-/// On leaving `configure`: nothing that was typed gets lost without a question.
-pub fn leave(shell: &mut Shell) -> Done {
+/// Commits pending changes when `configure` is left. An interactive user is asked first.
+pub fn leave(shell: &mut Shell) -> CommandResult {
     if !shell.work()?.is_changed() {
         return Ok(());
     }
@@ -31,22 +31,22 @@ pub fn leave(shell: &mut Shell) -> Done {
     push(shell, force)
 }
 
-fn push(shell: &mut Shell, force: bool) -> Done {
+fn push(shell: &mut Shell, force: bool) -> CommandResult {
     shell.work()?;
     let Some(work) = &shell.work else { return Err(Failure::Reported) };
     let mut findings = check(work, shell.host.agents(), false);
     findings.errors.extend(shell.host.objections(&work.before, &work.cib));
-    if !findings.tell() {
+    if !findings.print() {
         let go_on = force || (shell.interactive && shell.confirm("Do you still want to commit?"));
         if !go_on {
             return Err(Failure::Reported);
         }
         say::info("commit forced");
     }
-    // What was wrong before is not the fault of this change.
-    let known = refused(&work.before);
+    // Only errors that this change introduces block the commit.
+    let known = validation_errors(&work.before);
     let new: Vec<String> =
-        refused(&work.cib).into_iter().filter(|problem| !known.contains(problem)).collect();
+        validation_errors(&work.cib).into_iter().filter(|problem| !known.contains(problem)).collect();
     if !new.is_empty() {
         new.iter().take(10).for_each(say::error);
         let is_schema = !work.cib.errors().is_empty();
@@ -54,27 +54,27 @@ fn push(shell: &mut Shell, force: bool) -> Done {
             return Err("the configuration would not be valid, nothing is committed".into());
         }
     }
-    let gone = leaving(work);
-    // Nothing is stopped for a change that is refused then.
+    let gone = removed_objects(work);
+    // Detect conflicts first, so that no resource is stopped for a change that is then refused.
     work.onto(&shell.host.read()?)?;
     crate::node::must_be_down(shell, &gone.nodes)?;
     stop(shell, &gone.resources)?;
     let Some(work) = &shell.work else { return Err(Failure::Reported) };
     shell.host.write(&|now| work.onto(now))?;
-    // From here on changes are made to what the cluster has.
+    // Base further changes on the configuration as it was committed.
     let now = shell.host.read()?;
-    shell.work = Some(Work::new(now));
+    shell.work = Some(WorkingCopy::new(now));
     shell.wait()
 }
 
-/// What the cluster has and will not have after a commit.
-struct Leaving {
+/// The objects that a commit removes from the cluster.
+struct Removed {
     nodes: Vec<String>,
-    /// Without groups and clones: what is in them goes on by itself, or leaves as well.
+    /// Excludes groups and clones: their members either keep running or are listed themselves.
     resources: Vec<String>,
 }
 
-fn leaving(work: &Work) -> Leaving {
+fn removed_objects(work: &WorkingCopy) -> Removed {
     let names = |cib, test: fn(Kind) -> bool| -> Vec<String> {
         let fitting = objects(cib).into_iter().filter(|object| test(object.kind));
         fitting.map(|object| name_of(cib, object).to_owned()).collect()
@@ -83,14 +83,14 @@ fn leaving(work: &Work) -> Leaving {
         let left: FxHashSet<String> = names(&work.cib, stays).into_iter().collect();
         names(&work.before, counts).into_iter().filter(|name| !left.contains(name)).collect()
     };
-    Leaving {
+    Removed {
         nodes: gone(|kind| kind == Kind::Node, |kind| kind == Kind::Node),
         resources: gone(Kind::is_resource, |kind| matches!(kind, Kind::Primitive | Kind::Bundle)),
     }
 }
 
-/// What runs is stopped while the configuration still says how.
-fn stop(shell: &mut Shell, resources: &[String]) -> Done {
+/// Stops the active resources among those to be removed, while their definitions are still in the configuration.
+fn stop(shell: &mut Shell, resources: &[String]) -> CommandResult {
     if shell.host.file().is_some() || resources.is_empty() {
         return Ok(());
     }
@@ -100,7 +100,7 @@ fn stop(shell: &mut Shell, resources: &[String]) -> Done {
     if running.is_empty() { Ok(()) } else { Ok(shell.host.stop(&running)?) }
 }
 
-pub fn refresh(shell: &mut Shell, _: &[String]) -> Done {
+pub fn refresh(shell: &mut Shell, _: &[String]) -> CommandResult {
     if shell.work()?.is_changed() && !shell.confirm("All changes will be dropped. Do you want to proceed?") {
         return Ok(());
     }
@@ -109,24 +109,24 @@ pub fn refresh(shell: &mut Shell, _: &[String]) -> Done {
     Ok(())
 }
 
-pub fn verify(shell: &mut Shell, _: &[String]) -> Done {
+pub fn verify(shell: &mut Shell, _: &[String]) -> CommandResult {
     shell.work()?;
     let Some(work) = &shell.work else { return Err(Failure::Reported) };
-    let sound = check(work, shell.host.agents(), true).tell();
-    let problems = refused(&work.cib);
+    let sound = check(work, shell.host.agents(), true).print();
+    let problems = validation_errors(&work.cib);
     problems.iter().for_each(say::error);
     if sound && problems.is_empty() { Ok(()) } else { Err(Failure::Reported) }
 }
 
-/// The same without going to `configure`.
-pub fn verify_live(shell: &mut Shell, words: &[String]) -> Done {
+/// The top-level `verify` command, which checks the live configuration outside `configure`.
+pub fn verify_live(shell: &mut Shell, words: &[String]) -> CommandResult {
     let done = verify(shell, words)
         .and_then(|()| if words.len() > 1 { super::simulate::run(shell, words) } else { Ok(()) });
     shell.work = None;
     done
 }
 
-pub fn schema(shell: &mut Shell, words: &[String]) -> Done {
+pub fn schema(shell: &mut Shell, words: &[String]) -> CommandResult {
     let work = shell.work()?;
     let Some(wanted) = words.get(1) else {
         say::line(work.cib.schema().unwrap_or("none"));
@@ -145,7 +145,7 @@ pub fn schema(shell: &mut Shell, words: &[String]) -> Done {
     Err(problems.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n").into())
 }
 
-pub fn upgrade(shell: &mut Shell, words: &[String]) -> Done {
+pub fn upgrade(shell: &mut Shell, words: &[String]) -> CommandResult {
     if words.get(1).is_none_or(|word| word != "force") && !shell.settings.force {
         return Err("configure.upgrade: 'force' option is required".into());
     }

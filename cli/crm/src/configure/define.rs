@@ -1,26 +1,26 @@
 //! Commands that define an object.
 
 use crate::check::find_agent;
-use crate::language::{self, Fragment, Kind, Scene, typed};
-use crate::shell::{Done, Failure, Shell};
+use crate::language::{self, Fragment, Kind, ParseContext, normalize};
+use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::node_names;
 use rhapsody_agents_catalog::Described;
 use rhapsody_xml::Document;
 
-/// Reads a command with what this cluster has.
+/// Parses a definition, using this cluster's nodes, agents and schema version.
 pub fn read(shell: &mut Shell, words: &[String]) -> Result<Fragment, Failure> {
     let work = shell.work()?;
     let nodes = node_names(&work.cib);
     // Schemas before 3.7 have the old names of roles only.
     let new_roles = work.cib.schema_number().is_none_or(|schema| schema >= (3, 7));
     let agents = shell.host.agents();
-    let scene = Scene { nodes: &nodes, agent: &|text| find_agent(agents, text) };
-    let mut fragment = language::read(words, &scene).map_err(Failure::Syntax)?;
-    typed::tidy(&mut fragment, new_roles)?;
+    let context = ParseContext { nodes: &nodes, agent: &|text| find_agent(agents, text) };
+    let mut fragment = language::read(words, &context).map_err(Failure::Syntax)?;
+    normalize::apply(&mut fragment, new_roles)?;
     Ok(fragment)
 }
 
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     if words[0] == "property" && words.len() == 1 {
         return list(shell);
     }
@@ -29,8 +29,8 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-/// The names of all cluster options.
-fn list(shell: &mut Shell) -> Done {
+/// Prints the names of all cluster options.
+fn list(shell: &mut Shell) -> CommandResult {
     let known = shell.host.agents().described(Described::ClusterProperties);
     let mut names: Vec<(bool, &str)> = known
         .parameters
@@ -46,20 +46,20 @@ fn list(shell: &mut Shell) -> Done {
     Ok(())
 }
 
-pub fn user(_: &mut Shell, _: &[String]) -> Done {
+pub fn user(_: &mut Shell, _: &[String]) -> CommandResult {
     Err("user not supported by the RNG schema: type 'role' for permissions and 'acl_target' for who has them"
         .into())
 }
 
 /// `xml '<primitive .../>'`.
-pub fn xml(shell: &mut Shell, words: &[String]) -> Done {
+pub fn xml(shell: &mut Shell, words: &[String]) -> CommandResult {
     let text = words[1..].join(" ");
     let fragments = from_xml(&text).map_err(|problem| format!("syntax in xml: {problem}: {text}"))?;
     shell.work()?.attempt(|work| fragments.into_iter().try_for_each(|fragment| work.define(fragment)))?;
     Ok(())
 }
 
-/// The objects that an element is, or has in it.
+/// Parses XML into objects: the root element itself, or the sets in a section of defaults.
 pub fn from_xml(text: &str) -> Result<Vec<Fragment>, String> {
     let doc = Document::parse(text).map_err(|error| error.to_string())?;
     let root = doc.root();

@@ -1,4 +1,4 @@
-//! Objects changed as text: in an editor, or by a program.
+//! `edit` and `filter`: changing objects as text, in an editor or through a program.
 
 use super::load::{from_cib, from_text};
 use super::select::{Picked, pick, sort};
@@ -6,19 +6,19 @@ use super::show::{commands_to_read, xml};
 use crate::language::Fragment;
 use crate::scratch::Scratch;
 use crate::script;
-use crate::shell::{Done, Failure, Shell};
+use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::{find, name_in, name_of};
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-/// How objects are written while they are changed.
+/// The format in which objects are edited.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
     Commands,
     Xml,
 }
 
-/// The text of what the words pick; `xml` before them says how it is written.
+/// Renders the objects that `words` select. A leading `xml` chooses the XML format.
 fn text_of(shell: &mut Shell, words: &[String]) -> Result<(String, Form), Failure> {
     let work = shell.work()?;
     let form = if words.first().is_some_and(|word| word == "xml") { Form::Xml } else { Form::Commands };
@@ -34,8 +34,8 @@ fn text_of(shell: &mut Shell, words: &[String]) -> Result<(String, Form), Failur
     Ok((commands_to_read(work, &objects), form))
 }
 
-/// Makes of the objects what the new text says; only what is different is touched.
-fn apply(shell: &mut Shell, (old, form): &(String, Form), new: &str) -> Done {
+/// Applies the edited text to the working copy. Objects whose text is unchanged are not touched.
+fn apply(shell: &mut Shell, (old, form): &(String, Form), new: &str) -> CommandResult {
     match form {
         _ if old == new => Ok(()),
         Form::Commands => apply_commands(shell, old, new),
@@ -43,7 +43,7 @@ fn apply(shell: &mut Shell, (old, form): &(String, Form), new: &str) -> Done {
     }
 }
 
-fn apply_xml(shell: &mut Shell, old: &str, new: &str) -> Done {
+fn apply_xml(shell: &mut Shell, old: &str, new: &str) -> CommandResult {
     let (before, mut after) = (from_cib(old)?, from_cib(new)?);
     let key = |fragment: &Fragment| (fragment.kind, name_in(fragment));
     let there: Vec<_> = after.iter().map(key).collect();
@@ -54,14 +54,14 @@ fn apply_xml(shell: &mut Shell, old: &str, new: &str) -> Done {
     replace(shell, gone, after)
 }
 
-fn apply_commands(shell: &mut Shell, old: &str, new: &str) -> Done {
+fn apply_commands(shell: &mut Shell, old: &str, new: &str) -> CommandResult {
     let read = |text: &str| {
         script::commands(text)
             .map_err(|((line, column), problem)| format!("line {line}, column {column}: {problem}"))
     };
     let (before, after) = (read(old)?, read(new)?);
     let is_old = |words: &Vec<String>| before.iter().any(|command| command.words == *words);
-    // Lines keep their numbers for messages: what is the same becomes empty.
+    // Replace unchanged commands with empty lines, so that error messages have the right line numbers.
     let lines: Vec<&str> = new.lines().collect();
     let mut changed = String::new();
     for (i, command) in after.iter().enumerate() {
@@ -86,7 +86,7 @@ fn apply_commands(shell: &mut Shell, old: &str, new: &str) -> Done {
     replace(shell, gone, fragments)
 }
 
-fn replace(shell: &mut Shell, gone: Vec<String>, fragments: Vec<Fragment>) -> Done {
+fn replace(shell: &mut Shell, gone: Vec<String>, fragments: Vec<Fragment>) -> CommandResult {
     let work = shell.work()?;
     work.attempt(|work| {
         let gone: Vec<String> = gone
@@ -99,8 +99,8 @@ fn replace(shell: &mut Shell, gone: Vec<String>, fragments: Vec<Fragment>) -> Do
     Ok(())
 }
 
-/// `filter PROGRAM [ID ...]`: the program gets the text and gives it back changed.
-pub fn filter(shell: &mut Shell, words: &[String]) -> Done {
+/// `filter PROGRAM [ID ...]`: pipes the text of the objects through a program and applies its output.
+pub fn filter(shell: &mut Shell, words: &[String]) -> CommandResult {
     let program = &words[1];
     let old = text_of(shell, &words[2..])?;
     let failed = |error: std::io::Error| format!("'{program}' cannot be run: {error}");
@@ -112,7 +112,7 @@ pub fn filter(shell: &mut Shell, words: &[String]) -> Done {
         .map_err(failed)?;
     let stdin = child.stdin.take();
     let sent = old.0.clone();
-    // Who reads and writes at the same time must not wait for us.
+    // Write from another thread: a filter that streams would otherwise deadlock on a full pipe.
     let writer = std::thread::spawn(move || stdin.map(|mut stdin| stdin.write_all(sent.as_bytes())));
     let output = child.wait_with_output().map_err(failed)?;
     let _ = writer.join();
@@ -122,8 +122,8 @@ pub fn filter(shell: &mut Shell, words: &[String]) -> Done {
     apply(shell, &old, &String::from_utf8_lossy(&output.stdout))
 }
 
-/// `edit [ID ...]`: until the text is understood, or nothing was changed.
-pub fn edit(shell: &mut Shell, words: &[String]) -> Done {
+/// `edit [ID ...]`. After an error, an interactive user may edit the same text again.
+pub fn edit(shell: &mut Shell, words: &[String]) -> CommandResult {
     let old = text_of(shell, &words[1..])?;
     let copy = Scratch::new(&old.0, "txt")?;
     loop {
@@ -140,9 +140,9 @@ pub fn edit(shell: &mut Shell, words: &[String]) -> Done {
     }
 }
 
-fn editor(shell: &Shell, path: &std::path::Path) -> Done {
-    let wishes = [Some(shell.settings.get("editor").to_owned()), std::env::var("EDITOR").ok()];
-    let editor = wishes.into_iter().flatten().find(|editor| !editor.trim().is_empty());
+fn editor(shell: &Shell, path: &std::path::Path) -> CommandResult {
+    let candidates = [Some(shell.settings.get("editor").to_owned()), std::env::var("EDITOR").ok()];
+    let editor = candidates.into_iter().flatten().find(|editor| !editor.trim().is_empty());
     let editor = editor.unwrap_or_else(|| "vi".to_owned());
     // An editor may have arguments.
     let status = Command::new("/bin/sh").args(["-c", &format!("{editor} \"$1\""), "sh"]).arg(path).status();

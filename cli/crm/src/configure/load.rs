@@ -1,16 +1,16 @@
-//! Objects from a file.
+//! `configure load`: reads objects from a file of commands or XML.
 
 use super::define;
 use crate::language::{CHILD, Fragment, Kind, is_child};
 use crate::script;
-use crate::shell::{Done, Failure, Shell};
+use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::{Object, name_of, objects};
 use rhapsody_cib::{Cib, Document};
 use rhapsody_text::input;
 use rustc_hash::FxHashSet;
 
 /// `load [xml] {replace|update|push} FILE`.
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let as_xml = words[1] == "xml";
     let words = &words[1 + usize::from(as_xml)..];
     let [method, file] = words else { return Err("configure.load: Expected a method and a file".into()) };
@@ -20,7 +20,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
     let text = input::file_or_stdin(file, if as_xml { input::Kind::Cib } else { input::Kind::Commands });
     let text = text.map_err(|error| format!("could not open {file}: {error}"))?;
     let fragments = if as_xml { from_cib(&text)? } else { from_text(shell, &text)? };
-    // A cluster that runs has the nodes that it has, also where a text has none.
+    // A live cluster keeps its nodes even if the file does not list them.
     let keeps_nodes = shell.host.file().is_none();
     let work = shell.work()?;
     work.attempt(|work| {
@@ -52,7 +52,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-/// The language has no words for the groups of ACLs, so they outlive a replacement, with the roles that still exist.
+/// The language cannot express ACL groups, so `load replace` restores them, with those of their roles that still exist.
 fn restore_groups(cib: &mut Cib, acls: &Document) {
     for group in acls.children_named(acls.root(), "acl_group") {
         let section = cib.section_mut("acls");
@@ -68,7 +68,7 @@ fn restore_groups(cib: &mut Cib, acls: &Document) {
     }
 }
 
-/// Reads commands that define objects; all of them, or none.
+/// Parses a text of object definitions. Fails at the first error.
 pub fn from_text(shell: &mut Shell, text: &str) -> Result<Vec<Fragment>, Failure> {
     let commands = script::commands(text)
         .map_err(|((line, column), problem)| format!("line {line}, column {column}: {problem}"))?;
@@ -91,7 +91,7 @@ pub fn from_text(shell: &mut Shell, text: &str) -> Result<Vec<Fragment>, Failure
     Ok(fragments)
 }
 
-/// Each object by itself; groups, clones and bundles name their resources.
+/// Splits a CIB into one fragment for each object. A container refers to its members by `CHILD` elements.
 pub fn from_cib(text: &str) -> Result<Vec<Fragment>, Failure> {
     let cib = Cib::parse(text).map_err(|error| error.to_string())?;
     let alone = |object: Object| {

@@ -1,4 +1,4 @@
-//! `configure`: the working copy and what changes it.
+//! The `configure` level: the table of commands that show and change the working copy.
 
 mod change;
 mod commit;
@@ -13,19 +13,19 @@ pub use commit::{leave, verify_live};
 
 use crate::levels::{Command, Level, MANY, command};
 use crate::settings::SECRETS;
-use crate::shell::{Done, Shell};
-use crate::work::{Work, objects};
-use crate::{elsewhere, history, ra, say};
+use crate::shell::{CommandResult, Shell};
+use crate::work::{WorkingCopy, objects};
+use crate::{delegated, history, ra, say};
 use rhapsody_cib::Cib;
 
-/// `show` without any words.
-pub fn show_all(shell: &mut Shell) -> Done {
+/// Runs `show` without arguments.
+pub fn show_all(shell: &mut Shell) -> CommandResult {
     show::run(shell, &["show".to_owned()])
 }
 
-/// What `show` says of a configuration.
+/// Renders a configuration as `show` would.
 pub fn text_of(cib: Cib) -> String {
-    let work = Work::new(cib);
+    let work = WorkingCopy::new(cib);
     let mut objects = objects(&work.cib);
     select::sort(&work.cib, &mut objects);
     show::commands(&work, &objects, &[SECRETS.to_owned()])
@@ -35,7 +35,7 @@ pub static LEVEL: Level = Level {
     name: "configure",
     about: "objects of the configuration; changes are kept until 'commit'",
     commands: &COMMANDS,
-    levels: &[&elsewhere::ASSIST, &elsewhere::CIB, &history::LEVEL, &ra::LEVEL],
+    levels: &[&delegated::ASSIST, &delegated::CIB, &history::LEVEL, &ra::LEVEL],
 };
 
 static COMMANDS: [Command; 43] = [
@@ -102,7 +102,7 @@ static COMMANDS: [Command; 43] = [
         "resources on one node, or not",
         define::run,
     )
-    .once(&["collocation"]),
+    .old_names(&["collocation"]),
     command(
         "order",
         (0, MANY),
@@ -179,7 +179,7 @@ static COMMANDS: [Command; 43] = [
     ),
     command("edit", (0, MANY), "[xml] [<id> ...]", "change objects in an editor", edit::edit),
     command("filter", (1, MANY), "<program> [xml] [<id> ...]", "change objects by a program", edit::filter),
-    command("delete", (0, MANY), "<id> ...", "remove objects", change::delete).once(&["rm"]),
+    command("delete", (0, MANY), "<id> ...", "remove objects", change::delete).old_names(&["rm"]),
     command("rename", (2, 2), "<old> <new>", "give an object another name", change::rename),
     command(
         "modgroup",
@@ -202,7 +202,7 @@ static COMMANDS: [Command; 43] = [
         "timeouts as the agents advise",
         change::default_timeouts,
     )
-    .once(&["default_timeouts"]),
+    .old_names(&["default_timeouts"]),
     command(
         "get_property",
         (1, MANY),
@@ -210,7 +210,7 @@ static COMMANDS: [Command; 43] = [
         "the value of a cluster option",
         show::get_property,
     )
-    .once(&["get-property"]),
+    .old_names(&["get-property"]),
     command("erase", (0, 1), "[nodes]", "remove everything but nodes, or the nodes", change::erase),
     command("refresh", (0, 0), "", "forget all changes and read again", commit::refresh),
     command("verify", (0, 0), "", "what is wrong", commit::verify),
@@ -222,7 +222,7 @@ static COMMANDS: [Command; 43] = [
         "what the cluster would do",
         simulate::run,
     )
-    .once(&["simulate"]),
+    .old_names(&["simulate"]),
     command("graph", (0, MANY), "[dot] <file> ...", "the transition as a graph", simulate::graph),
     command("save", (1, MANY), "[xml] [<id>|type:<type> ...] <file>", "write objects to a file", show::save),
     command("load", (2, 3), "[xml] {replace|update|push} <file>", "read objects from a file", load::run),
@@ -235,12 +235,12 @@ static COMMANDS: [Command; 43] = [
         "let the agent check the parameters of a resource",
         change::validate,
     )
-    .once(&["validate_all"]),
-    command("rsctest", (1, MANY), "<id> ...", "try resources outside of the cluster", elsewhere::missing),
+    .old_names(&["validate_all"]),
+    command("rsctest", (1, MANY), "<id> ...", "try resources outside of the cluster", delegated::missing),
 ];
 
-/// Comments that stand alone are nobody's, and only seen in the XML.
-pub fn tell_strays(shell: &Shell) {
+/// Warns about comments that belong to no object, because only `show xml` displays them.
+pub fn warn_about_stray_comments(shell: &Shell) {
     let Some(work) = &shell.work else { return };
     let cib = &work.cib;
     let sections = cib.configuration().into_iter().flat_map(|top| cib.children(top).collect::<Vec<_>>());

@@ -1,19 +1,19 @@
-//! Which objects are meant: names, patterns, `type:`, `tag:`, `related:`, joined by `and`.
+//! Selects objects by names, patterns, `type:`, `tag:` and `related:`. `and` intersects two selections.
 
 use crate::language::{Kind, glob};
 use crate::settings::SECRETS;
-use crate::work::{Object, Work, name_of, objects};
+use crate::work::{Object, WorkingCopy, name_of, objects};
 use rhapsody_cib::Cib;
 
 pub struct Picked {
     pub objects: Vec<Object>,
-    /// Names that nothing has.
+    /// Names that match no object.
     pub missing: Vec<String>,
     pub secrets: Vec<String>,
 }
 
-/// Constraints are shown together, whatever they are.
-fn place(kind: Kind) -> u32 {
+/// The sort rank of a kind. Locations, colocations and orders share a rank, so they are sorted by id among each other.
+fn sort_rank(kind: Kind) -> u32 {
     match kind {
         Kind::Location | Kind::Colocation | Kind::Order => Kind::Location as u32,
         Kind::Ticket | Kind::Topology => Kind::Ticket as u32,
@@ -24,12 +24,12 @@ fn place(kind: Kind) -> u32 {
 pub fn sort(cib: &Cib, objects: &mut [Object]) {
     objects.sort_by_cached_key(|object| {
         let id = cib.attr(object.element, "id").unwrap_or_else(|| name_of(cib, *object));
-        (place(object.kind), id.to_owned())
+        (sort_rank(object.kind), id.to_owned())
     });
 }
 
-/// All objects if nothing is named.
-pub fn pick(work: &Work, words: &[String]) -> Picked {
+/// Returns the objects that `words` select, or all objects if there is no selector.
+pub fn pick(work: &WorkingCopy, words: &[String]) -> Picked {
     let cib = &work.cib;
     let all = objects(cib);
     let mut picked = Picked { objects: Vec::new(), missing: Vec::new(), secrets: vec![SECRETS.to_owned()] };
@@ -44,7 +44,8 @@ pub fn pick(work: &Work, words: &[String]) -> Picked {
             joined = true;
             continue;
         }
-        let found: Vec<Object> = all.iter().copied().filter(|object| fits(work, *object, word)).collect();
+        let found: Vec<Object> =
+            all.iter().copied().filter(|object| is_selected(work, *object, word)).collect();
         let is_pattern = word.contains(':') || word.contains(['*', '?']) || word == "changed";
         if found.is_empty() && !is_pattern {
             picked.missing.push(word.clone());
@@ -69,7 +70,7 @@ pub fn pick(work: &Work, words: &[String]) -> Picked {
     picked
 }
 
-fn fits(work: &Work, object: Object, word: &str) -> bool {
+fn is_selected(work: &WorkingCopy, object: Object, word: &str) -> bool {
     let cib = &work.cib;
     let name = name_of(cib, object);
     match word.split_once(':') {
@@ -79,14 +80,14 @@ fn fits(work: &Work, object: Object, word: &str) -> bool {
             let mut tags = tags.filter(|e| cib.attr(*e, "id") == Some(tag));
             tags.any(|tag| cib.children(tag).any(|e| cib.attr(e, "id") == Some(name)))
         }
-        Some(("related", id)) => name == id || names(cib, object, id),
+        Some(("related", id)) => name == id || refers_to(cib, object, id),
         _ if word == "changed" => work.is_touched(object.kind, name),
         _ => glob(word, name),
     }
 }
 
-/// A constraint, tag or container that names an object.
-fn names(cib: &Cib, object: Object, id: &str) -> bool {
+/// Whether `object` is a constraint, tag or container that refers to `id`.
+fn refers_to(cib: &Cib, object: Object, id: &str) -> bool {
     let e = object.element;
     if object.kind.is_container() {
         return cib

@@ -1,52 +1,53 @@
-//! Showing and saving.
+//! The commands `show`, `save` and `get_property`.
 
 use super::select::{Picked, pick, sort};
-use crate::shell::{Done, Failure, Shell};
-use crate::work::{Object, Work};
+use crate::shell::{CommandResult, Failure, Shell};
+use crate::work::{Object, WorkingCopy};
 use crate::{display, say};
 use rhapsody_agents_catalog::Described;
 use rhapsody_cib::Cib;
 use rhapsody_xml::{Document, Element};
 
-/// The text of what the words pick, and whether a name was missing.
-fn text(shell: &mut Shell, words: &[String], for_people: bool) -> Result<(String, bool), Failure> {
+/// Renders the objects that `words` select. The flag is true if a name matched no object.
+fn text(shell: &mut Shell, words: &[String], for_display: bool) -> Result<(String, bool), Failure> {
     let as_xml = words.first().is_some_and(|word| word == "xml");
     let words = &words[usize::from(as_xml)..];
     let sorted = shell.settings.is_on("sort-elements");
     let work = shell.work()?;
     let Picked { mut objects, missing, secrets } = pick(work, words);
     for name in &missing {
-        say::error(format!("object {name} does not exist{}", crate::work::meant(&work.cib, name)));
+        say::error(format!("object {name} does not exist{}", crate::work::did_you_mean(&work.cib, name)));
     }
     if !missing.is_empty() {
         objects.clear();
     }
     if as_xml {
-        tell_problems(work, &objects);
+        report_render_errors(work, &objects);
         return Ok((xml(&work.cib, &objects), !missing.is_empty()));
     }
     if sorted {
         sort(&work.cib, &mut objects);
     }
-    let text = if for_people { commands(work, &objects, &secrets) } else { commands_to_read(work, &objects) };
+    let text =
+        if for_display { commands(work, &objects, &secrets) } else { commands_to_read(work, &objects) };
     Ok((text, !missing.is_empty()))
 }
 
-/// What the language cannot say, though it should.
-pub fn tell_problems(work: &Work, objects: &[Object]) {
+/// Prints an error for each object whose rendered command does not parse.
+pub fn report_render_errors(work: &WorkingCopy, objects: &[Object]) {
     for problem in work.show(objects, &[]).into_iter().filter_map(|shown| shown.problem) {
         say::error(format!("{problem}; it can only be shown as xml"));
     }
 }
 
-/// Objects as commands, one after the other.
-pub fn commands(work: &Work, objects: &[Object], secrets: &[String]) -> String {
-    told(work, objects, secrets).map(|(_, text)| text + "\n").collect()
+/// Renders objects as commands, masking the values whose names match `secrets`.
+pub fn commands(work: &WorkingCopy, objects: &[Object], secrets: &[String]) -> String {
+    render(work, objects, secrets).map(|(_, text)| text + "\n").collect()
 }
 
-/// The same to be read again. `rsc_defaults` and `op_defaults` hold the same elements: one that has no words
-/// needs its section round it.
-pub fn commands_to_read(work: &Work, objects: &[Object]) -> String {
+/// Renders objects as commands that can be loaded again. `rsc_defaults` and `op_defaults` hold the same elements, so a
+/// set that is shown as XML is wrapped in its section.
+pub fn commands_to_read(work: &WorkingCopy, objects: &[Object]) -> String {
     let in_section = |(object, text): (&Object, String)| {
         let section = object.kind.section();
         match text.strip_prefix("xml ") {
@@ -56,11 +57,11 @@ pub fn commands_to_read(work: &Work, objects: &[Object]) -> String {
             _ => text + "\n",
         }
     };
-    told(work, objects, &[]).map(in_section).collect()
+    render(work, objects, &[]).map(in_section).collect()
 }
 
-fn told<'a>(
-    work: &Work,
+fn render<'a>(
+    work: &WorkingCopy,
     objects: &'a [Object],
     secrets: &[String],
 ) -> impl Iterator<Item = (&'a Object, String)> {
@@ -72,16 +73,16 @@ fn told<'a>(
     })
 }
 
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (text, is_missing) = text(shell, &words[1..], true)?;
     if !text.is_empty() {
         display::print(&shell.settings, text.trim_end());
     }
-    // Scripts ask in this way whether they have to create an object.
+    // Scripts use the exit code of `show ID` to test whether an object exists.
     if is_missing && shell.one_shot { Err(Failure::Reported) } else { Ok(()) }
 }
 
-pub fn save(shell: &mut Shell, words: &[String]) -> Done {
+pub fn save(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (file, words) = words[1..].split_last().ok_or("Expected a file")?;
     let (text, _) = text(shell, words, false)?;
     std::fs::write(file, text).map_err(|error| format!("could not write {file}: {error}"))?;
@@ -91,7 +92,7 @@ pub fn save(shell: &mut Shell, words: &[String]) -> Done {
 const ALWAYS: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
 const AFTER: [&str; 4] = ["rsc_defaults", "op_defaults", "acls", "alerts"];
 
-/// A CIB with these objects and nothing else.
+/// Renders a CIB that contains only these objects.
 pub fn xml(cib: &Cib, objects: &[Object]) -> String {
     let mut doc = Document::new("cib");
     let root = doc.root();
@@ -106,7 +107,7 @@ pub fn xml(cib: &Cib, objects: &[Object]) -> String {
     }
     let mut seen: Vec<Element> = Vec::new();
     for object in objects {
-        // What is in a group, clone or bundle is nothing without it.
+        // A member of a group, clone or bundle is shown with its outermost container.
         let mut top = object.element;
         while let Some(parent) =
             cib.parent(top).filter(|_| object.kind.is_resource() && cib.parent(top) != cib.resources())
@@ -127,21 +128,21 @@ pub fn xml(cib: &Cib, objects: &[Object]) -> String {
     format!("<?xml version=\"1.0\" ?>\n{}", doc.write(root))
 }
 
-/// Old and new names of fencing options, the old one first.
-fn other_name(name: &str) -> Option<String> {
+/// Returns the `fencing-` name of a `stonith-` option.
+fn new_name(name: &str) -> Option<String> {
     match name.split_once('-') {
         Some(("stonith", rest)) => Some(format!("fencing-{rest}")),
         _ => None,
     }
 }
 
-pub fn get_property(shell: &mut Shell, words: &[String]) -> Done {
+pub fn get_property(shell: &mut Shell, words: &[String]) -> CommandResult {
     let known = shell.host.agents().described(Described::ClusterProperties);
     let work = shell.work()?;
     let mut missing = Vec::new();
     let is_true = words[1..].iter().any(|word| matches!(word.as_str(), "-t" | "--true"));
     for name in words[1..].iter().filter(|word| !word.starts_with('-')) {
-        let newer = other_name(name).filter(|newer| work.cib.property(newer).is_some());
+        let newer = new_name(name).filter(|newer| work.cib.property(newer).is_some());
         let set = work.cib.property(name).map(str::to_owned);
         let value = match (set, newer) {
             (Some(value), _) => Some(value),

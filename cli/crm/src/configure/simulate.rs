@@ -1,16 +1,16 @@
-//! What the cluster would do if the changes were committed.
+//! `ptest` and `graph`: simulate the transition that committing the working copy would cause.
 
 use crate::scratch::Scratch;
-use crate::shell::{Done, Shell, code};
+use crate::shell::{CommandResult, Shell, code};
 
 /// `ptest [nograph] [scores] [utilization] [actions] [vv]`.
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut options = vec!["-S"];
     for word in &words[1..] {
         match word.as_str() {
             "scores" => options.push("-s"),
             "utilization" => options.push("-U"),
-            // The graph is a picture of its own, the actions are in the text.
+            // Accepted and ignored: `ptest` draws no graph, and always lists the actions.
             "nograph" | "actions" => {}
             word if word.bytes().all(|letter| letter == b'v') => {}
             word => {
@@ -25,7 +25,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `graph dot FILE`.
-pub fn graph(shell: &mut Shell, words: &[String]) -> Done {
+pub fn graph(shell: &mut Shell, words: &[String]) -> CommandResult {
     let [file] = &words[1..] else {
         let [kind, file, ..] = &words[1..] else {
             return Err("dotty not found: 'graph dot <file>' writes the graph to a file".into());
@@ -47,7 +47,7 @@ pub fn graph(shell: &mut Shell, words: &[String]) -> Done {
     on_copy(shell, &["-S", "-Q", "-D", file])
 }
 
-fn on_copy(shell: &mut Shell, options: &[&str]) -> Done {
+fn on_copy(shell: &mut Shell, options: &[&str]) -> CommandResult {
     let copy = Scratch::new(shell.work()?.cib.to_xml(), "xml")?;
     let shown = copy.path().to_string_lossy();
     let words: Vec<&str> = ["simulate", "-x", &shown].into_iter().chain(options.iter().copied()).collect();

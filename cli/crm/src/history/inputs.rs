@@ -1,20 +1,20 @@
-//! The inputs of transitions that there are, and the one that is meant.
+//! Lists the stored scheduler inputs (`pe-input` files), and resolves a user's reference to one.
 
 use crate::host::{Host, Input};
 use crate::say;
-use crate::shell::{Done, Failure, Shell};
+use crate::shell::{CommandResult, Failure, Shell};
 use rhapsody_cib::time::format_local;
 use std::path::{Path, PathBuf};
 
-/// What words name.
-pub enum Place {
-    /// The one at this place of [`all`].
-    Kept(Vec<Input>, usize),
+/// The input that an argument refers to.
+pub enum InputRef {
+    /// The result of [`all`], and an index into it.
+    Stored(Vec<Input>, usize),
     File(PathBuf),
 }
 
 impl Input {
-    /// As it is shown, and can be named.
+    /// `NODE/NAME`, the form in which an input is listed and can be named.
     pub fn path(&self) -> String {
         format!("{}/{}", self.node, self.name)
     }
@@ -28,28 +28,29 @@ impl Input {
     }
 }
 
-/// Of the cluster or of the report that is looked at, oldest first.
+/// Lists the inputs of the cluster or of the selected report, oldest first.
 pub fn all(shell: &mut Shell) -> Result<Vec<Input>, Failure> {
     let mut found = match &shell.report {
-        Some(folder) => of_report(shell.host, folder),
+        Some(directory) => report_inputs(shell.host, directory),
         None => shell.host.inputs()?,
     };
     found.sort_by_key(|input| (input.at_ms, input.node.clone(), input.number()));
     Ok(found)
 }
 
-/// `NODE/transitions/pe-input-1.bz2`. The files are as old as the report: what is in them says when it was.
-fn of_report(host: &dyn Host, folder: &Path) -> Vec<Input> {
-    let entries = |folder: PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let nodes = entries(folder.to_owned()).filter_map(|node| node.file_name().into_string().ok());
+/// Lists a report's `NODE/transitions/*.bz2`. Times are read from the contents, because the files' own times are those
+/// of the report.
+fn report_inputs(host: &dyn Host, directory: &Path) -> Vec<Input> {
+    let entries = |directory: PathBuf| std::fs::read_dir(directory).into_iter().flatten().flatten();
+    let nodes = entries(directory.to_owned()).filter_map(|node| node.file_name().into_string().ok());
     let of_node = |node: String| {
-        let files = entries(folder.join(&node).join("transitions"));
+        let files = entries(directory.join(&node).join("transitions"));
         files.filter_map(move |file| {
             let name = file.file_name().into_string().ok().filter(|name| name.ends_with(".bz2"))?;
             let at_ms = host
                 .unpack(&file.path())
                 .ok()
-                .and_then(|text| planned_at(&text))
+                .and_then(|text| execution_date(&text))
                 .unwrap_or(0)
                 .saturating_mul(1000);
             Some(Input { node: node.clone(), name, at_ms })
@@ -58,54 +59,54 @@ fn of_report(host: &dyn Host, folder: &Path) -> Vec<Input> {
     nodes.flat_map(of_node).collect()
 }
 
-/// In seconds since 1970.
-fn planned_at(cib: &str) -> Option<u64> {
+/// Returns a CIB's `execution-date`, in seconds since 1970.
+fn execution_date(cib: &str) -> Option<u64> {
     cib.split_once(" execution-date=\"")?.1.split('"').next()?.parse().ok()
 }
 
-/// The last one where nothing is said; `0` and `-1` count back from it.
-pub fn find(shell: &mut Shell, word: Option<&str>) -> Result<Place, Failure> {
+/// Resolves a path, a number or part of a name. The default, `0`, is the latest input, and `-1` is the one before it.
+pub fn find(shell: &mut Shell, word: Option<&str>) -> Result<InputRef, Failure> {
     let word = word.unwrap_or("0");
     let back = word.strip_prefix('-').or((word == "0").then_some("0")).and_then(|n| n.parse::<usize>().ok());
     if word.contains('/') && Path::new(word).is_file() || back.is_none() && Path::new(word).is_file() {
-        return Ok(Place::File(word.into()));
+        return Ok(InputRef::File(word.into()));
     }
     let found = all(shell)?;
     if let Some(back) = back {
         let at = found.len().checked_sub(back + 1);
         let at = at.ok_or_else(|| format!("{} inputs of transitions are kept, no more", found.len()))?;
-        return Ok(Place::Kept(found, at));
+        return Ok(InputRef::Stored(found, at));
     }
     let number = word.parse::<u64>().ok();
-    let is_meant = |input: &Input| match number {
+    let is_match = |input: &Input| match number {
         Some(number) => input.number() == Some(number),
         None => input.path().contains(word),
     };
-    let meant: Vec<usize> = (0..found.len()).filter(|at| is_meant(&found[*at])).collect();
-    match meant[..] {
-        [at] => Ok(Place::Kept(found, at)),
+    let matching: Vec<usize> = (0..found.len()).filter(|at| is_match(&found[*at])).collect();
+    match matching[..] {
+        [at] => Ok(InputRef::Stored(found, at)),
         [] => Err(format!("{word}: no such input of a transition; 'history peinputs' lists them").into()),
         _ => {
-            let names: Vec<String> = meant.iter().map(|at| found[*at].path()).collect();
+            let names: Vec<String> = matching.iter().map(|at| found[*at].path()).collect();
             Err(format!("{word} may be {}; name one of them", names.join(" or ")).into())
         }
     }
 }
 
-/// The CIB that the transition was made from.
-pub fn text(shell: &mut Shell, place: &Place) -> Result<String, Failure> {
+/// Returns the text of the CIB that the transition was calculated from.
+pub fn text(shell: &mut Shell, place: &InputRef) -> Result<String, Failure> {
     let file = match (place, &shell.report) {
-        (Place::File(file), _) => file.clone(),
-        (Place::Kept(found, at), Some(folder)) => {
-            folder.join(&found[*at].node).join("transitions").join(&found[*at].name)
+        (InputRef::File(file), _) => file.clone(),
+        (InputRef::Stored(found, at), Some(directory)) => {
+            directory.join(&found[*at].node).join("transitions").join(&found[*at].name)
         }
-        (Place::Kept(found, at), None) => return Ok(shell.host.input(&found[*at])?),
+        (InputRef::Stored(found, at), None) => return Ok(shell.host.input(&found[*at])?),
     };
     Ok(shell.host.unpack(&file)?)
 }
 
 /// `peinputs [<range> ...] [v]`, `transitions`.
-pub fn list(shell: &mut Shell, words: &[String]) -> Done {
+pub fn list(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut with_time = words[0] == "transitions";
     let mut ranges = Vec::new();
     for word in &words[1..] {

@@ -1,4 +1,4 @@
-//! `history`: what has happened, and from what the cluster decided what to do.
+//! The `history` level: past events, and the scheduler inputs of past transitions.
 
 mod inputs;
 mod transition;
@@ -6,17 +6,17 @@ mod transition;
 #[cfg(test)]
 pub use inputs::all;
 
-use crate::elsewhere::{log, ours};
+use crate::delegated::{delegate, log};
 use crate::levels::{Command, Level, MANY, command};
 use crate::say;
-use crate::shell::{Done, Shell};
+use crate::shell::{CommandResult, Shell};
 
 pub static LEVEL: Level =
     Level { name: "history", about: "what has happened", commands: &COMMANDS, levels: &[] };
 
 static COMMANDS: [Command; 13] = [
-    command("info", (0, 0), "", "the last failover", ours),
-    command("latest", (0, 0), "", "the last failover", ours),
+    command("info", (0, 0), "", "the last failover", delegate),
+    command("latest", (0, 0), "", "the last failover", delegate),
     command("log", (0, MANY), "[<node> ...]", "the log", log),
     command("events", (0, 0), "", "events of the log", log),
     command("node", (1, MANY), "<node> ...", "events of a node", log),
@@ -49,23 +49,25 @@ static COMMANDS: [Command; 13] = [
 ];
 
 /// `source [<folder>|live]`.
-fn source(shell: &mut Shell, words: &[String]) -> Done {
+fn source(shell: &mut Shell, words: &[String]) -> CommandResult {
     match words.get(1).map(String::as_str) {
-        None => say::line(shell.report.as_ref().map_or("live".into(), |folder| folder.display().to_string())),
+        None => say::line(
+            shell.report.as_ref().map_or("live".into(), |directory| directory.display().to_string()),
+        ),
         Some("live") => shell.report = None,
-        Some(folder) => look_at(shell, folder)?,
+        Some(directory) => select_report(shell, directory)?,
     }
     Ok(())
 }
 
-/// From now on a report that `cluster report` made and somebody has unpacked.
-pub fn look_at(shell: &mut Shell, folder: &str) -> Done {
-    if !std::path::Path::new(folder).is_dir() {
+/// Makes `history` read an unpacked report of `cluster report` instead of the live cluster.
+pub fn select_report(shell: &mut Shell, directory: &str) -> CommandResult {
+    if !std::path::Path::new(directory).is_dir() {
         return Err(format!(
-            "{folder} is not a directory; unpack the report first (tar xf) and name its directory"
+            "{directory} is not a directory; unpack the report first (tar xf) and name its directory"
         )
         .into());
     }
-    shell.report = Some(folder.into());
+    shell.report = Some(directory.into());
     Ok(())
 }

@@ -1,15 +1,15 @@
-//! One transition again: planned anew from what the cluster knew then.
+//! Commands that examine a past transition by running the scheduler on its stored input.
 
-use super::inputs::{Place, find, text};
+use super::inputs::{InputRef, find, text};
 use crate::scratch::Scratch;
-use crate::shell::{Done, Failure, Shell, code};
+use crate::shell::{CommandResult, Failure, Shell, code};
 use crate::{configure, difference, say, shadow, status};
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_local;
 use std::process::Command;
 
 /// `transition [<what>] [<input>] [<option> ...]`.
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let rest = &words[1..];
     let (what, rest) = match rest.split_first() {
         Some((first, rest)) if matches!(first.as_str(), "showdot" | "log" | "save" | "tags") => {
@@ -40,12 +40,12 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
     }
 }
 
-/// What a word adds to the simulation.
+/// Translates an argument into options of `simulate`. Returns `None` if it is not an option.
 fn option(word: &str) -> Option<&'static [&'static str]> {
     match word {
         "scores" => Some(&["-s"]),
         "utilization" => Some(&["-U"]),
-        // The graph is a picture of its own, the actions are in the text.
+        // Accepted and ignored: this command draws no graph, and always lists the actions.
         "nograph" | "actions" => Some(&[]),
         word if !word.is_empty() && word.bytes().all(|letter| letter == b'v') => Some(&["-V"]),
         _ => None,
@@ -57,17 +57,17 @@ fn copy(shell: &mut Shell, input: Option<&str>) -> Result<Scratch, Failure> {
     Scratch::new(&text(shell, &place)?, "xml")
 }
 
-fn simulate(shell: &mut Shell, input: Option<&str>, options: &[&str]) -> Done {
+fn simulate(shell: &mut Shell, input: Option<&str>, options: &[&str]) -> CommandResult {
     let copy = copy(shell, input)?;
     let file = copy.path().to_string_lossy();
     let words: Vec<&str> = ["simulate", "-x", &file].into_iter().chain(options.iter().copied()).collect();
     code(shell.host.command(&words))
 }
 
-/// What was told from this transition to the next one.
-fn log(shell: &mut Shell, input: Option<&str>) -> Done {
-    crate::elsewhere::of_cluster(shell)?;
-    let Place::Kept(found, at) = find(shell, input)? else {
+/// Prints the log from this transition to the next.
+fn log(shell: &mut Shell, input: Option<&str>) -> CommandResult {
+    crate::delegated::ensure_live_cluster(shell)?;
+    let InputRef::Stored(found, at) = find(shell, input)? else {
         return Err("a file does not say when its transition was; name one that 'peinputs' lists".into());
     };
     let since = format_local(found[at].seconds());
@@ -77,12 +77,12 @@ fn log(shell: &mut Shell, input: Option<&str>) -> Done {
     code(shell.host.command(&words))
 }
 
-/// A copy to work on, by the name of the input where none is given.
-fn save(shell: &mut Shell, input: Option<&str>, name: Option<&String>) -> Done {
+/// Saves an input as a shadow CIB, which by default is named after the input.
+fn save(shell: &mut Shell, input: Option<&str>, name: Option<&String>) -> CommandResult {
     let place = find(shell, input)?;
     let own = match &place {
-        Place::Kept(found, at) => found[*at].name.clone(),
-        Place::File(file) => file.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+        InputRef::Stored(found, at) => found[*at].name.clone(),
+        InputRef::File(file) => file.file_name().unwrap_or_default().to_string_lossy().into_owned(),
     };
     let own = own.trim_end_matches(".bz2").trim_end_matches(".xml").to_owned();
     let cib = Cib::parse(&text(shell, &place)?).map_err(|error| error.to_string())?;
@@ -93,7 +93,7 @@ fn save(shell: &mut Shell, input: Option<&str>, name: Option<&String>) -> Done {
 }
 
 /// `graph [<input>] [dot [<file> [<format>]]]`.
-pub fn graph(shell: &mut Shell, words: &[String]) -> Done {
+pub fn graph(shell: &mut Shell, words: &[String]) -> CommandResult {
     let rest: Vec<&str> = words[1..].iter().map(String::as_str).collect();
     let (input, rest) = match rest.split_first() {
         Some((first, more)) if *first != "dot" => (Some(*first), more),
@@ -103,9 +103,9 @@ pub fn graph(shell: &mut Shell, words: &[String]) -> Done {
         [] | ["dot"] => dot(shell, input),
         ["dot", file] => simulate(shell, input, &["-S", "-Q", "-D", file]),
         ["dot", file, format] => {
-            let drawn = drawn(shell, input)?;
+            let dot_file = dot_file(shell, input)?;
             let mut program = Command::new("dot");
-            match program.arg(format!("-T{format}")).arg("-o").arg(file).arg(drawn.path()).status() {
+            match program.arg(format!("-T{format}")).arg("-o").arg(file).arg(dot_file.path()).status() {
                 Ok(done) if done.success() => Ok(()),
                 Ok(_) => Err(Failure::Reported),
                 Err(error) => {
@@ -117,20 +117,20 @@ pub fn graph(shell: &mut Shell, words: &[String]) -> Done {
     }
 }
 
-/// The graph for Graphviz, which shows or draws it.
-fn dot(shell: &mut Shell, input: Option<&str>) -> Done {
-    say::line(drawn(shell, input)?.read()?.trim());
+/// Prints the transition graph in Graphviz's format.
+fn dot(shell: &mut Shell, input: Option<&str>) -> CommandResult {
+    say::line(dot_file(shell, input)?.read()?.trim());
     Ok(())
 }
 
-fn drawn(shell: &mut Shell, input: Option<&str>) -> Result<Scratch, Failure> {
-    let drawn = Scratch::new("", "dot")?;
-    simulate(shell, input, &["-S", "-Q", "-D", &drawn.path().to_string_lossy()])?;
-    Ok(drawn)
+fn dot_file(shell: &mut Shell, input: Option<&str>) -> Result<Scratch, Failure> {
+    let dot_file = Scratch::new("", "dot")?;
+    simulate(shell, input, &["-S", "-Q", "-D", &dot_file.path().to_string_lossy()])?;
+    Ok(dot_file)
 }
 
-/// `show <input> [status]`: as `configure show` or `status` would have said it then.
-pub fn show(shell: &mut Shell, words: &[String]) -> Done {
+/// `show <input> [status]`: runs `configure show` or `status` on an input.
+pub fn show(shell: &mut Shell, words: &[String]) -> CommandResult {
     let of_status = match words.get(2).map(String::as_str) {
         None => false,
         Some("status") => true,
@@ -149,8 +149,8 @@ pub fn show(shell: &mut Shell, words: &[String]) -> Done {
     done
 }
 
-/// `diff <input> <input>`: the configurations, as `configure show` says them.
-pub fn diff(shell: &mut Shell, words: &[String]) -> Done {
+/// `diff <input> <input>`: compares two configurations in the format of `configure show`.
+pub fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut texts = Vec::new();
     for word in &words[1..] {
         let cib = match word.as_str() {
@@ -162,5 +162,5 @@ pub fn diff(shell: &mut Shell, words: &[String]) -> Done {
         };
         texts.push((word.clone(), configure::text_of(cib).into_bytes()));
     }
-    difference::tell(&texts, false)
+    difference::print(&texts, false)
 }

@@ -1,15 +1,15 @@
-//! `role` and `acl_target`, both ways: `ID read|write|deny WHAT ...`.
+//! Parses and renders `role` and `acl_target`. A role is `ID read|write|deny TARGET ...`.
 //!
-//! WHAT is `xpath:PATH`, `ref:ID`, `type:ELEMENT [attribute:NAME]`, or a short name of a usual path.
+//! TARGET is `xpath:PATH`, `ref:ID`, `type:ELEMENT [attribute:NAME]`, or the short name of a common path.
 
-use super::Page;
+use super::RenderContext;
 use super::line::{Line, quoted};
 use super::words::{Syntax, Words};
 use rhapsody_xml::{Document, Element};
 
 const KINDS: [&str; 3] = ["read", "write", "deny"];
 
-/// Short names and their paths: alone, with one word and with two behind a colon.
+/// Short names and their XPaths, for use with no, one or two colon-separated arguments.
 const PATHS: &[(&str, [&str; 3])] = &[
     (
         "meta",
@@ -51,7 +51,7 @@ fn path(word: &str) -> Option<String> {
     let path = paths.get(rest.len()).filter(|path| !path.is_empty())?;
     let mut path = (*path).to_owned();
     for (i, part) in rest.iter().enumerate() {
-        // The names stand where the numbers are; none of the paths has other digits.
+        // The digits 1 and 2 are placeholders for the arguments. The paths contain no other digits.
         path = path.replace(&format!("{}'", i + 1), &format!("{part}'"));
     }
     Some(path)
@@ -59,7 +59,7 @@ fn path(word: &str) -> Option<String> {
 
 /// The short form of a path, if there is one.
 fn short(found: &str) -> Option<String> {
-    // What a name of a path is compared with is the only thing in single quotes.
+    // The arguments are the only parts of a path in single quotes.
     let names: Vec<&str> = found.split('\'').skip(1).step_by(2).collect();
     let name = |i: usize| names.get(i).map(|name| name.strip_prefix("cli-prefer-").unwrap_or(name));
     let words = [
@@ -93,7 +93,7 @@ fn permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), 
     let root = doc.root();
     let mut description = None;
     let mut last: Option<Element> = None;
-    let mut of_next = None;
+    let mut next_attribute = None;
     while let Some(word) = words.peek().filter(|_| !words.is_any(&KINDS)) {
         if let Some(text) = words.take_value("description") {
             description = Some(text);
@@ -106,7 +106,9 @@ fn permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), 
             match last.filter(|e| doc.has_attr(*e, "object-type")) {
                 Some(e) => doc.set_attr(e, "attribute", text),
                 // `show` writes the attribute first, as crmsh does.
-                None if ahead.peek().is_some_and(|next| next.starts_with("type:")) => of_next = Some(text),
+                None if ahead.peek().is_some_and(|next| next.starts_with("type:")) => {
+                    next_attribute = Some(text)
+                }
                 None => return Err(words.fail("attribute is only valid after type:<element>")),
             }
             words.next();
@@ -131,7 +133,7 @@ fn permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), 
             doc.set_attr(e, "description", text);
         }
         doc.set_attr(e, attribute, &text);
-        if let Some(name) = of_next.take() {
+        if let Some(name) = next_attribute.take() {
             doc.set_attr(e, "attribute", name);
         }
         last = Some(e);
@@ -157,11 +159,11 @@ pub fn read_target(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> 
     Ok(())
 }
 
-// ---- the other way
+// ---- rendering
 
-pub fn write_role(page: &Page, e: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
-    super::attributes::write_description(page, e, lines);
+pub fn write_role(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
+    super::attributes::write_description(context, e, lines);
     for permission in doc.children_named(e, "acl_permission") {
         let mut line = Line::new(1);
         let part = |name: &str| doc.attr(permission, name);
@@ -188,10 +190,10 @@ pub fn write_role(page: &Page, e: Element, lines: &mut Vec<Line>) {
     }
 }
 
-pub fn write_target(page: &Page, e: Element, lines: &mut Vec<Line>) {
-    for role in page.doc.children_named(e, "role") {
+pub fn write_target(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+    for role in context.doc.children_named(e, "role") {
         let mut line = Line::new(1);
-        line.word(page.doc.attr(role, "id").unwrap_or_default());
+        line.word(context.doc.attr(role, "id").unwrap_or_default());
         lines.push(line);
     }
 }

@@ -1,8 +1,8 @@
-//! `alert`, both ways: `ID PATH [attributes ...] [meta ...] [select ...] to RECIPIENT ...`.
+//! Parses and renders `alert`: `ID PATH [attributes ...] [meta ...] [select ...] to RECIPIENT ...`.
 //!
-//! Lists behind a recipient are the recipient's; where they are not, it stands in braces.
+//! Lists after a recipient belong to that recipient. If lists of the alert follow, the recipient is put in braces.
 
-use super::Page;
+use super::RenderContext;
 use super::attributes;
 use super::line::{Line, quoted, value};
 use super::words::{Syntax, Words};
@@ -69,24 +69,24 @@ fn recipient(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     Ok(())
 }
 
-// ---- the other way
+// ---- rendering
 
-pub fn write(page: &Page, e: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+pub fn write(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     let path = doc.attr(e, "path").unwrap_or_default();
     lines[0].shown_as(quoted(path), path);
-    attributes::write_description(page, e, lines);
+    attributes::write_description(context, e, lines);
     let children: Vec<Element> = doc.children(e).collect();
     for (i, child) in children.iter().enumerate() {
         let mut line = Line::new(1);
         match doc.name(*child) {
-            "instance_attributes" => attributes::write(page, *child, "attributes", &mut line),
-            "meta_attributes" => attributes::write(page, *child, "meta", &mut line),
+            "instance_attributes" => attributes::write(context, *child, "attributes", &mut line),
+            "meta_attributes" => attributes::write(context, *child, "meta", &mut line),
             "select" => write_select(doc, *child, &mut line),
             _ => {
                 let next = children.get(i + 1).map(|next| doc.name(*next));
                 let braces = matches!(next, Some("instance_attributes" | "meta_attributes"));
-                write_recipient(page, *child, braces, &mut line);
+                write_recipient(context, *child, braces, &mut line);
             }
         }
         lines.push(line);
@@ -107,8 +107,8 @@ fn write_select(doc: &Document, select: Element, line: &mut Line) {
     }
 }
 
-fn write_recipient(page: &Page, e: Element, braces: bool, line: &mut Line) {
-    let doc = page.doc;
+fn write_recipient(context: &RenderContext, e: Element, braces: bool, line: &mut Line) {
+    let doc = context.doc;
     let text = doc.attr(e, "value").unwrap_or_default();
     line.word("to");
     if braces {
@@ -120,7 +120,7 @@ fn write_recipient(page: &Page, e: Element, braces: bool, line: &mut Line) {
     }
     for list in doc.children(e) {
         let keyword = if doc.name(list) == "meta_attributes" { "meta" } else { "attributes" };
-        attributes::write(page, list, keyword, line);
+        attributes::write(context, list, keyword, line);
     }
     if braces {
         line.word("}");

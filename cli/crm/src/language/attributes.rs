@@ -1,14 +1,14 @@
-//! Lists of attributes: `params`, `meta`, `utilization`, ... both ways.
+//! Parses and renders attribute lists, such as `params`, `meta` and `utilization`.
 //!
-//! `[$id=ID] [SCORE:] [rule ...] NAME=VALUE ... | $id-ref=ID`, where a pair may have a name of its
-//! own (`$ID:NAME=VALUE`) by which others refer to it (`@ID`).
+//! The syntax is `[$id=ID] [SCORE:] [rule ...] NAME=VALUE ... | $id-ref=ID`. A pair may have its own id
+//! (`$ID:NAME=VALUE`), by which other lists refer to it (`@ID`).
 
 use super::line::{Line, OBSCURED, value};
 use super::words::{Syntax, Words};
-use super::{Page, rule};
+use super::{RenderContext, rule};
 use rhapsody_xml::{Document, Element};
 
-/// Keywords before a list, and the element that it becomes.
+/// Each keyword that begins a list, and the list's element name.
 pub const LISTS: [(&str, &str); 5] = [
     ("params", "instance_attributes"),
     ("attributes", "instance_attributes"),
@@ -41,7 +41,7 @@ const KEYWORDS: &[&str] = &[
     "description",
 ];
 
-/// A score as the CIB has it.
+/// Converts a score to the CIB's spelling.
 pub fn score(text: &str) -> String {
     match text.to_ascii_lowercase().as_str() {
         "inf" | "infinity" => "INFINITY".to_owned(),
@@ -51,7 +51,7 @@ pub fn score(text: &str) -> String {
     }
 }
 
-/// A score as crm shows it.
+/// Converts a score to crm's spelling.
 pub fn short_score(text: &str) -> String {
     text.replace("INFINITY", "inf")
 }
@@ -88,7 +88,7 @@ pub fn rules(words: &mut Words, doc: &mut Document, list: Element) -> Result<(),
     Ok(())
 }
 
-/// Reads one pair, if that is what comes next. `bare`: a name without a value is one too.
+/// Reads the next word if it is a pair, and returns whether it was. With `bare`, a name without a value also counts.
 pub fn pair(words: &mut Words, doc: &mut Document, list: Element, bare: bool) -> Result<bool, Syntax> {
     let Some(word) = words.peek() else { return Ok(false) };
     if let Some(reference) = word.strip_prefix('@').filter(|rest| !rest.is_empty()) {
@@ -123,7 +123,7 @@ pub fn pair(words: &mut Words, doc: &mut Document, list: Element, bare: bool) ->
     Ok(true)
 }
 
-/// `description=TEXT`, which may stand between the lists.
+/// Reads an optional `description=TEXT`, which may appear between lists. Returns whether it was there.
 pub fn description(words: &mut Words, doc: &mut Document, e: Element) -> bool {
     let text = words.take_value("description");
     if let Some(text) = text {
@@ -132,7 +132,7 @@ pub fn description(words: &mut Words, doc: &mut Document, e: Element) -> bool {
     text.is_some()
 }
 
-/// Reads lists by their keywords, and the description, as long as there are any.
+/// Reads any sequence of descriptions and of lists that begin with one of `keywords`.
 pub fn read_all(words: &mut Words, doc: &mut Document, e: Element, keywords: &[&str]) -> Result<(), Syntax> {
     loop {
         if description(words, doc, e) {
@@ -145,11 +145,11 @@ pub fn read_all(words: &mut Words, doc: &mut Document, e: Element, keywords: &[&
     }
 }
 
-// ---- the other way
+// ---- rendering
 
-/// The list behind `keyword`, on one line.
-pub fn write(page: &Page, list: Element, keyword: &str, line: &mut Line) {
-    let doc = page.doc;
+/// Appends `keyword` and the list to `line`.
+pub fn write(context: &RenderContext, list: Element, keyword: &str, line: &mut Line) {
+    let doc = context.doc;
     line.word(keyword);
     if let Some(id) = doc.attr(list, "id-ref") {
         line.word(format!("$id-ref={id}"));
@@ -160,15 +160,15 @@ pub fn write(page: &Page, list: Element, keyword: &str, line: &mut Line) {
     }
     for rule in doc.children_named(list, "rule") {
         line.word("rule");
-        rule::write(page, rule, line);
+        rule::write(context, rule, line);
     }
     for nvpair in doc.children_named(list, "nvpair") {
-        write_pair(page, nvpair, line);
+        write_pair(context, nvpair, line);
     }
 }
 
-pub fn write_pair(page: &Page, nvpair: Element, line: &mut Line) {
-    let doc = page.doc;
+pub fn write_pair(context: &RenderContext, nvpair: Element, line: &mut Line) {
+    let doc = context.doc;
     let name = doc.attr(nvpair, "name");
     if let Some(id) = doc.attr(nvpair, "id-ref") {
         let name = name.map(|name| format!(":{name}")).unwrap_or_default();
@@ -177,7 +177,7 @@ pub fn write_pair(page: &Page, nvpair: Element, line: &mut Line) {
     }
     let name = name.unwrap_or_default();
     match doc.attr(nvpair, "value") {
-        Some(text) if page.is_secret(name) => {
+        Some(text) if context.is_secret(name) => {
             line.shown_as(format!("{name}={}", value(OBSCURED)), format!("{name}={text}"))
         }
         Some(text) => line.pair(name, text),
@@ -185,9 +185,9 @@ pub fn write_pair(page: &Page, nvpair: Element, line: &mut Line) {
     };
 }
 
-/// The lists of an object in the order in which it has them, each on a line of its own.
-pub fn write_all(page: &Page, e: Element, instance: &str, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+/// Renders an object's lists in document order, one on each line. `instance` is the keyword for `instance_attributes`.
+pub fn write_all(context: &RenderContext, e: Element, instance: &str, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     for child in doc.children(e) {
         let keyword = match doc.name(child) {
             "instance_attributes" => instance,
@@ -196,13 +196,13 @@ pub fn write_all(page: &Page, e: Element, instance: &str, lines: &mut Vec<Line>)
             _ => continue,
         };
         let mut line = Line::new(1);
-        write(page, child, keyword, &mut line);
+        write(context, child, keyword, &mut line);
         lines.push(line);
     }
 }
 
-pub fn write_description(page: &Page, e: Element, lines: &mut Vec<Line>) {
-    if let Some(text) = page.doc.attr(e, "description") {
+pub fn write_description(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+    if let Some(text) = context.doc.attr(e, "description") {
         let mut line = Line::new(1);
         line.pair("description", text);
         lines.push(line);

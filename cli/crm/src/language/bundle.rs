@@ -1,10 +1,10 @@
-//! `bundle`, both ways: `ID docker|podman|rkt NAME=VALUE ... [network ... [port-mapping ...]]
-//! [storage [storage-mapping ...]] [primitive ID] [meta ...]`.
+//! Parses and renders `bundle`:
+//! `ID docker|podman|rkt NAME=VALUE ... [network ... [port-mapping ...]] [storage [storage-mapping ...]] [primitive ID] [meta ...]`.
 
 use super::attributes;
 use super::line::Line;
 use super::words::{Syntax, Words};
-use super::{CHILD, Page};
+use super::{CHILD, RenderContext};
 use rhapsody_xml::{Document, Element};
 
 const ENGINES: [&str; 3] = ["docker", "podman", "rkt"];
@@ -21,13 +21,13 @@ pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
         if let Some(engine) = ENGINES.into_iter().find(|engine| words.is(engine)) {
             words.next();
             let e = doc.append(root, engine);
-            plain(words, doc, e);
+            read_xml_attributes(words, doc, e);
             if !doc.has_attr(e, "image") {
                 return Err(words.fail_before(format!("{engine} requires 'image' attribute")));
             }
         } else if words.take("network") {
             let e = doc.append(root, "network");
-            plain(words, doc, e);
+            read_xml_attributes(words, doc, e);
             mappings(words, doc, e, "port-mapping");
         } else if words.take("storage") {
             let e = doc.append(root, "storage");
@@ -49,12 +49,12 @@ pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
 fn mappings(words: &mut Words, doc: &mut Document, parent: Element, tag: &str) {
     while words.take(tag) {
         let e = doc.append(parent, tag);
-        plain(words, doc, e);
+        read_xml_attributes(words, doc, e);
     }
 }
 
-/// Pairs that become attributes of the element.
-fn plain(words: &mut Words, doc: &mut Document, e: Element) {
+/// Reads `NAME=VALUE` pairs as XML attributes of `e`.
+fn read_xml_attributes(words: &mut Words, doc: &mut Document, e: Element) {
     while let Some((name, text)) = words.peek().and_then(|word| word.split_once('=')) {
         if name == "description" {
             return;
@@ -64,16 +64,16 @@ fn plain(words: &mut Words, doc: &mut Document, e: Element) {
     }
 }
 
-// ---- the other way
+// ---- rendering
 
-pub fn write(page: &Page, e: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
-    attributes::write_description(page, e, lines);
+pub fn write(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
+    attributes::write_description(context, e, lines);
     for child in doc.children(e) {
         let mut line = Line::new(1);
         match doc.name(child) {
-            "meta_attributes" => attributes::write(page, child, "meta", &mut line),
-            "instance_attributes" => attributes::write(page, child, "params", &mut line),
+            "meta_attributes" => attributes::write(context, child, "meta", &mut line),
+            "instance_attributes" => attributes::write(context, child, "params", &mut line),
             "network" | "storage" => {
                 line.word(doc.name(child));
                 pairs(doc, child, &mut line);
@@ -88,7 +88,7 @@ pub fn write(page: &Page, e: Element, lines: &mut Vec<Line>) {
             }
             "primitive" | CHILD => _ = line.word("primitive").word(doc.attr(child, "id").unwrap_or_default()),
             engine => {
-                // The image, then everything else on lines of its own.
+                // The first attribute, normally the image, shares the engine's line. Each other one gets its own.
                 line.word(engine);
                 let mut more = Vec::new();
                 for (i, (name, text)) in doc.attrs(child).enumerate() {

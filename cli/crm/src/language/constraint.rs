@@ -1,13 +1,13 @@
-//! `location`, `colocation`, `order`, `rsc_ticket`, both ways.
+//! Parses and renders `location`, `colocation`, `order` and `rsc_ticket`.
 
 use super::line::Line;
 use super::sets::{self, Member};
 use super::words::{Syntax, Words};
-use super::{Page, attributes, rule};
+use super::{RenderContext, attributes, rule};
 use rhapsody_xml::{Document, Element};
 
 const KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
-/// What becomes of a resource whose ticket is lost.
+/// The valid values of `loss-policy`.
 const POLICIES: [&str; 4] = ["stop", "demote", "fence", "freeze"];
 
 fn put_member(doc: &mut Document, member: &Member, names: (&str, &str)) {
@@ -141,10 +141,10 @@ pub fn read_ticket(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> 
     Ok(())
 }
 
-// ---- the other way
+// ---- rendering
 
-pub fn write_location(page: &Page, e: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+pub fn write_location(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     let line = &mut lines[0];
     if let Some(pattern) = doc.attr(e, "rsc-pattern") {
         line.word(format!("/{pattern}/"));
@@ -152,7 +152,7 @@ pub fn write_location(page: &Page, e: Element, lines: &mut Vec<Line>) {
         line.word(id);
     } else {
         line.word("{");
-        sets::write(page, e, "role", line);
+        sets::write(context, e, "role", line);
         line.word("}");
     }
     for name in ["role", "resource-discovery"] {
@@ -167,29 +167,29 @@ pub fn write_location(page: &Page, e: Element, lines: &mut Vec<Line>) {
     for rule in doc.children_named(e, "rule") {
         let mut line = Line::new(1);
         line.word("rule");
-        rule::write(page, rule, &mut line);
+        rule::write(context, rule, &mut line);
         lines.push(line);
     }
 }
 
-/// What colocations and orders have in common: a pair or sets, and attributes behind it.
-fn write_pair(page: &Page, e: Element, part: &str, names: [(&str, &str); 2], line: &mut Line) {
-    let doc = page.doc;
+/// Renders the resources of a colocation or an order, either as a pair or as sets.
+fn write_pair(context: &RenderContext, e: Element, part: &str, names: [(&str, &str); 2], line: &mut Line) {
+    let doc = context.doc;
     if doc.has_attr(e, names[0].0) {
         for (id, part) in names {
             sets::write_member(line, doc.attr(e, id), doc.attr(e, part));
         }
     } else {
-        sets::write(page, e, part, line);
+        sets::write(context, e, part, line);
     }
 }
 
-pub fn write_colocation(page: &Page, e: Element, line: &mut Line) {
-    let doc = page.doc;
+pub fn write_colocation(context: &RenderContext, e: Element, line: &mut Line) {
+    let doc = context.doc;
     if let Some(score) = doc.attr(e, "score") {
         line.word(format!("{}:", attributes::short_score(score)));
     }
-    write_pair(page, e, "role", [("rsc", "rsc-role"), ("with-rsc", "with-rsc-role")], line);
+    write_pair(context, e, "role", [("rsc", "rsc-role"), ("with-rsc", "with-rsc-role")], line);
     for name in ["node-attribute", "influence"] {
         if let Some(text) = doc.attr(e, name) {
             line.pair(name, text);
@@ -197,23 +197,23 @@ pub fn write_colocation(page: &Page, e: Element, line: &mut Line) {
     }
 }
 
-pub fn write_order(page: &Page, e: Element, line: &mut Line) {
-    let doc = page.doc;
+pub fn write_order(context: &RenderContext, e: Element, line: &mut Line) {
+    let doc = context.doc;
     if let Some(kind) = doc.attr(e, "kind") {
         line.word(format!("{kind}:"));
     }
-    write_pair(page, e, "action", [("first", "first-action"), ("then", "then-action")], line);
+    write_pair(context, e, "action", [("first", "first-action"), ("then", "then-action")], line);
     if let Some(text) = doc.attr(e, "symmetrical") {
         line.pair("symmetrical", text);
     }
 }
 
-pub fn write_ticket(page: &Page, e: Element, line: &mut Line) {
-    let doc = page.doc;
+pub fn write_ticket(context: &RenderContext, e: Element, line: &mut Line) {
+    let doc = context.doc;
     line.word(format!("{}:", doc.attr(e, "ticket").unwrap_or_default()));
     match doc.attr(e, "rsc") {
         Some(id) => sets::write_member(line, Some(id), doc.attr(e, "rsc-role")),
-        None => sets::write(page, e, "role", line),
+        None => sets::write(context, e, "role", line),
     }
     if let Some(text) = doc.attr(e, "loss-policy") {
         line.pair("loss-policy", text);

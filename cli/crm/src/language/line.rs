@@ -1,15 +1,15 @@
-//! How an object is written: lines of words, with quotes where a value needs them.
+//! The rendered form of an object: lines of words, with quotes where a value needs them.
 
 use rhapsody_text::printable::is_unprintable;
 
-/// A word as it is shown, and as it is meant.
+/// A word in two forms: `shown` is printed, possibly quoted or masked, and `raw` is the value that it represents.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Word {
     pub shown: String,
-    pub meant: String,
+    pub raw: String,
 }
 
-/// A line of an object, indented by so many tabs.
+/// A line of an object, indented by `depth` tabs.
 #[derive(Debug, Clone, Default)]
 pub struct Line {
     pub depth: usize,
@@ -33,19 +33,19 @@ pub fn quoted(text: &str) -> String {
     shown + "\""
 }
 
-/// What is shown in place of a secret.
+/// The mask that is shown in place of a secret.
 pub const OBSCURED: &str = "******";
 
-/// Whether every word is read back as it is meant. The language has no escape for a line break.
+/// Whether every printed word parses back to its raw value. The language has no escape for a line break.
 pub fn is_readable(lines: &[Line]) -> bool {
     let obscured = format!("={}", value(OBSCURED));
-    lines.iter().flat_map(|line| &line.words).all(|Word { shown, meant }| {
-        let is_exact = || crate::script::reads_as(shown, meant) || shown.ends_with(&obscured);
-        (shown.is_empty() && meant.is_empty()) || (!shown.contains(is_unprintable) && is_exact())
+    lines.iter().flat_map(|line| &line.words).all(|Word { shown, raw }| {
+        let is_exact = || crate::script::reads_as(shown, raw) || shown.ends_with(&obscured);
+        (shown.is_empty() && raw.is_empty()) || (!shown.contains(is_unprintable) && is_exact())
     })
 }
 
-/// `text`, in quotes if it has to be.
+/// Returns `text`, quoted if necessary.
 pub fn value(text: &str) -> String {
     if needs_quotes(text) { quoted(text) } else { text.to_owned() }
 }
@@ -55,15 +55,15 @@ impl Line {
         Line { depth, words: Vec::new() }
     }
 
-    /// A word that needs no quotes.
+    /// Appends a word that needs no quotes.
     pub fn word(&mut self, text: impl Into<String>) -> &mut Line {
         let text = text.into();
-        self.words.push(Word { shown: text.clone(), meant: text });
+        self.words.push(Word { shown: text.clone(), raw: text });
         self
     }
 
-    pub fn shown_as(&mut self, shown: impl Into<String>, meant: impl Into<String>) -> &mut Line {
-        self.words.push(Word { shown: shown.into(), meant: meant.into() });
+    pub fn shown_as(&mut self, shown: impl Into<String>, raw: impl Into<String>) -> &mut Line {
+        self.words.push(Word { shown: shown.into(), raw: raw.into() });
         self
     }
 
@@ -72,7 +72,7 @@ impl Line {
     }
 }
 
-/// The object as text, one line for each with a backslash at its end.
+/// Joins the lines of an object with backslash continuations.
 pub fn join(lines: &[Line]) -> String {
     let mut text = String::new();
     for (i, line) in lines.iter().enumerate() {
@@ -86,10 +86,10 @@ pub fn join(lines: &[Line]) -> String {
     text
 }
 
-/// The words that were meant, as if somebody had typed them.
-pub fn meant(lines: &[Line]) -> Vec<String> {
+/// Returns the raw words, as the parser would receive them.
+pub fn unquoted_words(lines: &[Line]) -> Vec<String> {
     let words = lines.iter().flat_map(|line| &line.words);
-    words.filter(|word| !word.shown.is_empty()).map(|word| word.meant.clone()).collect()
+    words.filter(|word| !word.shown.is_empty()).map(|word| word.raw.clone()).collect()
 }
 
 #[cfg(test)]
@@ -108,6 +108,6 @@ mod tests {
         second.word("params").pair("state", "/a");
         let lines = [first, second];
         assert_eq!(join(&lines), "primitive x \\\n\tparams state=\"/a\"");
-        assert_eq!(meant(&lines), ["primitive", "x", "params", "state=/a"]);
+        assert_eq!(unquoted_words(&lines), ["primitive", "x", "params", "state=/a"]);
     }
 }

@@ -1,23 +1,23 @@
-//! The language: a command's words become the XML of an object, and back.
+//! Translates between the words of a command and the XML of an object.
 //!
-//! Each object has a file with both directions. What is read is a small document of its own, in
-//! which the resources of a group, clone or bundle are named by [`CHILD`] elements; ids that nobody
-//! gave are left out. [`crate::work`] puts it into a configuration. Nothing here knows one.
+//! Each kind of object has a file with its parser and its renderer. Parsing yields a small document, in which [`CHILD`]
+//! elements refer to the members of a group, clone or bundle, and which has only the ids that the user gave. This
+//! module knows no configuration: [`crate::work`] inserts the result into one.
 
 mod access;
 mod alert;
 pub mod attributes;
 mod bundle;
 mod constraint;
-mod faithful;
 pub mod line;
 mod node;
+pub mod normalize;
 mod options;
 mod resource;
+mod round_trip;
 mod rule;
 mod sets;
 mod topology;
-pub mod typed;
 mod words;
 
 pub use words::{Syntax, Words};
@@ -26,10 +26,10 @@ use line::Line;
 use rhapsody_xml::{Document, Element};
 use rustc_hash::FxHashSet;
 
-/// Stands for a resource that is in a group, clone or bundle; crmsh's own `xml` has it too.
+/// The element that refers to a member of a group, clone or bundle. crmsh's `xml` command uses the same one.
 pub const CHILD: &str = "crmsh-ref";
 
-/// Everything that has a command of its own, in the order in which it is shown.
+/// The kinds of objects, in display order. Each has its own command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
     Node,
@@ -53,7 +53,7 @@ pub enum Kind {
     Alert,
 }
 
-/// Kind, command, element, section.
+/// Each kind with its command, element name and CIB section, in the order of the variants.
 const KINDS: [(Kind, &str, &str, &str); 19] = [
     (Kind::Node, "node", "node", "nodes"),
     (Kind::Template, "rsc_template", "template", "resources"),
@@ -93,18 +93,18 @@ impl Kind {
         self.row().2
     }
 
-    /// The section of the configuration; the topology is one itself.
+    /// The CIB section that holds this kind. Empty for the fencing topology, which is itself a section.
     pub fn section(self) -> &'static str {
         self.row().3
     }
 
-    /// By its command, `master` being another word for `ms`.
+    /// Looks a kind up by its command. `master` is an alias of `ms`.
     pub fn of_command(command: &str) -> Option<Kind> {
         let command = if command == "master" { "ms" } else { command };
         KINDS.iter().find(|row| row.1 == command).map(|row| row.0)
     }
 
-    /// By the element and the section that it is in.
+    /// Looks a kind up by its element name and section.
     pub fn of_tag(tag: &str, section: &str) -> Option<Kind> {
         KINDS.iter().find(|row| row.2 == tag && (row.3 == section || row.3.is_empty())).map(|row| row.0)
     }
@@ -121,39 +121,39 @@ impl Kind {
         matches!(self, Kind::Location | Kind::Colocation | Kind::Order | Kind::Ticket)
     }
 
-    /// Sets of options: a command adds to what is there.
+    /// Whether this is a set of options. Defining one that exists adds to it.
     pub fn is_options(self) -> bool {
         matches!(self, Kind::Property | Kind::RscDefaults | Kind::OpDefaults)
     }
 }
 
-/// An object by itself.
+/// The XML of one object, outside any configuration.
 #[derive(Debug, Clone)]
 pub struct Fragment {
     pub kind: Kind,
     pub doc: Document,
 }
 
-/// Class, provider and type of an agent, found from how it was written.
+/// The class, provider and type of an agent.
 pub type AgentParts = (String, Option<String>, String);
 
-/// What reading needs to know about the cluster.
-pub struct Scene<'a> {
+/// The facts about the cluster that parsing needs.
+pub struct ParseContext<'a> {
     pub nodes: &'a [String],
     pub agent: &'a dyn Fn(&str) -> Result<AgentParts, String>,
 }
 
-/// What writing needs to know.
-pub struct Page<'a> {
+/// The document and settings that rendering needs.
+pub struct RenderContext<'a> {
     pub doc: &'a Document,
     pub nodes: &'a [String],
-    /// Ids that something refers to: they are shown.
+    /// Ids that are the target of an `id-ref`, and so must be shown.
     pub referenced: &'a FxHashSet<String>,
     /// Patterns of names whose values are hidden.
     pub secrets: &'a [String],
 }
 
-impl Page<'_> {
+impl RenderContext<'_> {
     fn is_referenced(&self, id: &str) -> bool {
         self.referenced.contains(id)
     }
@@ -163,11 +163,11 @@ impl Page<'_> {
     }
 }
 
-/// `*` stands for anything, `?` for one letter.
+/// Matches `text` against a pattern in which `*` is any string and `?` is any one character.
 pub fn glob(pattern: &str, text: &str) -> bool {
     let (pattern, text): (Vec<char>, Vec<char>) = (pattern.chars().collect(), text.chars().collect());
     let (mut p, mut t) = (0, 0);
-    // Where to go on when the last star takes one letter more.
+    // The backtracking point: the position of the last `*`, and that in the text where its match ends.
     let mut star: Option<(usize, usize)> = None;
     while t < text.len() {
         match pattern.get(p) {
@@ -192,13 +192,13 @@ pub fn glob(pattern: &str, text: &str) -> bool {
     pattern[p..].iter().all(|c| *c == '*')
 }
 
-/// A name that may stand before a colon.
+/// Whether `text` is valid as a label before a colon.
 fn is_label(text: &str) -> bool {
     !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-'))
 }
 
-/// Reads a command, its name first.
-pub fn read(words: &[String], scene: &Scene) -> Result<Fragment, Syntax> {
+/// Parses a definition. The first word is the command's name.
+pub fn read(words: &[String], context: &ParseContext) -> Result<Fragment, Syntax> {
     let command = words.first().map(|word| word.to_ascii_lowercase()).unwrap_or_default();
     let Some(kind) = Kind::of_command(&command) else {
         let near = words.first().cloned();
@@ -209,14 +209,14 @@ pub fn read(words: &[String], scene: &Scene) -> Result<Fragment, Syntax> {
     match kind {
         Kind::Node => node::read_node(&mut words, &mut doc),
         Kind::Tag => node::read_tag(&mut words, &mut doc),
-        Kind::Primitive | Kind::Template => resource::read_primitive(&mut words, &mut doc, scene),
+        Kind::Primitive | Kind::Template => resource::read_primitive(&mut words, &mut doc, context),
         Kind::Group | Kind::Clone | Kind::Ms => resource::read_container(&mut words, &mut doc),
         Kind::Bundle => bundle::read(&mut words, &mut doc),
         Kind::Location => constraint::read_location(&mut words, &mut doc),
         Kind::Colocation => constraint::read_colocation(&mut words, &mut doc),
         Kind::Order => constraint::read_order(&mut words, &mut doc),
         Kind::Ticket => constraint::read_ticket(&mut words, &mut doc),
-        Kind::Topology => topology::read(&mut words, &mut doc, scene),
+        Kind::Topology => topology::read(&mut words, &mut doc, context),
         Kind::Property | Kind::RscDefaults | Kind::OpDefaults => {
             let set = doc.root();
             options::read(&mut words, &mut doc, set)
@@ -228,55 +228,55 @@ pub fn read(words: &[String], scene: &Scene) -> Result<Fragment, Syntax> {
     Ok(Fragment { kind, doc })
 }
 
-/// A resource in a container, or what stands for one.
+/// Whether `tag` is a member of a container, or a reference to one.
 pub fn is_child(tag: &str) -> bool {
     matches!(tag, "primitive" | "group" | CHILD)
 }
 
-/// The object as lines; `id` is what it is called.
-fn lines(page: &Page, kind: Kind, e: Element) -> Vec<Line> {
+/// Renders an object as lines.
+fn lines(context: &RenderContext, kind: Kind, e: Element) -> Vec<Line> {
     let mut first = Line::new(0);
     first.word(kind.command());
     if !matches!(kind, Kind::Node | Kind::Topology) && !kind.is_options() {
-        first.word(page.doc.attr(e, "id").unwrap_or_default());
+        first.word(context.doc.attr(e, "id").unwrap_or_default());
     }
     let mut lines = vec![first];
     match kind {
-        Kind::Node => node::write_node(page, e, &mut lines),
-        Kind::Template | Kind::Primitive => resource::write_primitive(page, e, &mut lines),
-        Kind::Group | Kind::Ms | Kind::Clone => resource::write_container(page, e, &mut lines),
-        Kind::Bundle => bundle::write(page, e, &mut lines),
+        Kind::Node => node::write_node(context, e, &mut lines),
+        Kind::Template | Kind::Primitive => resource::write_primitive(context, e, &mut lines),
+        Kind::Group | Kind::Ms | Kind::Clone => resource::write_container(context, e, &mut lines),
+        Kind::Bundle => bundle::write(context, e, &mut lines),
         Kind::Tag => {
-            for reference in page.doc.children_named(e, "obj_ref") {
-                lines[0].word(page.doc.attr(reference, "id").unwrap_or_default());
+            for reference in context.doc.children_named(e, "obj_ref") {
+                lines[0].word(context.doc.attr(reference, "id").unwrap_or_default());
             }
         }
-        Kind::Location => constraint::write_location(page, e, &mut lines),
-        Kind::Colocation => constraint::write_colocation(page, e, &mut lines[0]),
-        Kind::Order => constraint::write_order(page, e, &mut lines[0]),
-        Kind::Ticket => constraint::write_ticket(page, e, &mut lines[0]),
-        Kind::Topology => topology::write(page, e, &mut lines),
-        Kind::Property | Kind::RscDefaults | Kind::OpDefaults => options::write(page, e, &mut lines),
-        Kind::Role => access::write_role(page, e, &mut lines),
-        Kind::Target => access::write_target(page, e, &mut lines),
-        Kind::Alert => alert::write(page, e, &mut lines),
+        Kind::Location => constraint::write_location(context, e, &mut lines),
+        Kind::Colocation => constraint::write_colocation(context, e, &mut lines[0]),
+        Kind::Order => constraint::write_order(context, e, &mut lines[0]),
+        Kind::Ticket => constraint::write_ticket(context, e, &mut lines[0]),
+        Kind::Topology => topology::write(context, e, &mut lines),
+        Kind::Property | Kind::RscDefaults | Kind::OpDefaults => options::write(context, e, &mut lines),
+        Kind::Role => access::write_role(context, e, &mut lines),
+        Kind::Target => access::write_target(context, e, &mut lines),
+        Kind::Alert => alert::write(context, e, &mut lines),
     }
     lines
 }
 
-/// An object as it is shown.
+/// A rendered object.
 pub struct Shown {
     pub text: String,
-    /// Why it could not be said in the language, if the reason is more than a detail that it lacks.
+    /// The syntax error, if the object is shown as XML because its rendered command does not parse.
     pub problem: Option<Syntax>,
 }
 
-/// The command that makes this object; what the language cannot say is shown as `xml`.
-pub fn show(page: &Page, kind: Kind, e: Element) -> Shown {
-    let lines = lines(page, kind, e);
-    let as_xml = || page.doc.write(e).trim_end().replace("\r\n", "\n").replace('\n', " \\\n");
-    let selects = |e| matches!(page.doc.name(e), "rsc_expression" | "op_expression");
-    if !line::is_readable(&lines) || (kind.is_options() && page.doc.descendants(e).any(selects)) {
+/// Renders the command that defines this object. Falls back to `xml` if the language cannot express it.
+pub fn show(context: &RenderContext, kind: Kind, e: Element) -> Shown {
+    let lines = lines(context, kind, e);
+    let as_xml = || context.doc.write(e).trim_end().replace("\r\n", "\n").replace('\n', " \\\n");
+    let selects = |e| matches!(context.doc.name(e), "rsc_expression" | "op_expression");
+    if !line::is_readable(&lines) || (kind.is_options() && context.doc.descendants(e).any(selects)) {
         // Both kinds of defaults hold the same elements, so only the section tells which is meant.
         let text = match kind.section() {
             section if section.ends_with("_defaults") => format!("xml <{section}>{}</{section}>", as_xml()),
@@ -284,15 +284,15 @@ pub fn show(page: &Page, kind: Kind, e: Element) -> Shown {
         };
         return Shown { text, problem: None };
     }
-    let problem = match faithful::check(page, kind, e, &lines) {
-        Ok(true) => return Shown { text: comments(page.doc, e) + &line::join(&lines), problem: None },
+    let problem = match round_trip::check(context, kind, e, &lines) {
+        Ok(true) => return Shown { text: comments(context.doc, e) + &line::join(&lines), problem: None },
         Ok(false) => None,
         Err(problem) => Some(problem),
     };
     Shown { text: format!("xml {}", as_xml()), problem }
 }
 
-/// Comments in an object stand before it.
+/// Renders the comments within an object, which are printed before it.
 fn comments(doc: &Document, e: Element) -> String {
     let comments = doc.nodes(e).filter_map(|node| doc.comment(node));
     // A line without its `#` would be read as a command.

@@ -1,9 +1,9 @@
-//! `node` and `tag`, both ways.
+//! Parses and renders `node` and `tag`.
 
 use super::attributes;
 use super::line::Line;
 use super::words::{Syntax, Words};
-use super::{Page, is_label};
+use super::{RenderContext, is_label};
 use rhapsody_xml::Document;
 
 const TYPES: [&str; 3] = ["normal", "member", "remote"];
@@ -57,10 +57,10 @@ pub fn read_tag(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     Ok(())
 }
 
-// ---- the other way
+// ---- rendering
 
-pub fn write_node(page: &Page, e: rhapsody_xml::Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+pub fn write_node(context: &RenderContext, e: rhapsody_xml::Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     let name = doc.attr(e, "uname").unwrap_or_default();
     if let Some(id) = doc.attr(e, "id").filter(|id| *id != name) {
         lines[0].word(format!("{id}:"));
@@ -69,6 +69,6 @@ pub fn write_node(page: &Page, e: rhapsody_xml::Element, lines: &mut Vec<Line>) 
         Some(kind) => lines[0].word(format!("{name}:{kind}")),
         None => lines[0].word(name),
     };
-    attributes::write_description(page, e, lines);
-    attributes::write_all(page, e, "attributes", lines);
+    attributes::write_description(context, e, lines);
+    attributes::write_all(context, e, "attributes", lines);
 }

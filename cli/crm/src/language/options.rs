@@ -1,12 +1,12 @@
-//! `property`, `rsc_defaults`, `op_defaults`, both ways: `[$id=]ID: [rule ...] NAME=VALUE ...`.
+//! Parses and renders `property`, `rsc_defaults` and `op_defaults`: `[$id=]ID: [rule ...] NAME=VALUE ...`.
 
 use super::attributes;
 use super::line::Line;
 use super::words::{Syntax, Words};
-use super::{Page, is_label, rule};
+use super::{RenderContext, is_label, rule};
 use rhapsody_xml::{Document, Element};
 
-/// Reads into `set`; without an id it is the usual one of its section.
+/// Parses into `set`. If no id is given, the set later gets the default id of its section.
 pub fn read(words: &mut Words, doc: &mut Document, set: Element) -> Result<(), Syntax> {
     if let Some(id) = words.take_value("id") {
         doc.set_attr(set, "id", id);
@@ -29,17 +29,17 @@ pub fn read(words: &mut Words, doc: &mut Document, set: Element) -> Result<(), S
     words.end()
 }
 
-pub fn write(page: &Page, set: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+pub fn write(context: &RenderContext, set: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     lines[0].word(format!("{}:", doc.attr(set, "id").unwrap_or_default()));
     for child in doc.children(set) {
         let mut line = Line::new(1);
         match doc.name(child) {
             "rule" => {
                 line.word("rule");
-                rule::write(page, child, &mut line);
+                rule::write(context, child, &mut line);
             }
-            _ => attributes::write_pair(page, child, &mut line),
+            _ => attributes::write_pair(context, child, &mut line),
         }
         lines.push(line);
     }

@@ -1,13 +1,13 @@
-//! `primitive`, `rsc_template`, `group`, `clone`, `ms`, both ways.
+//! Parses and renders `primitive`, `rsc_template`, `group`, `clone` and `ms`.
 
 use super::attributes;
 use super::line::Line;
 use super::words::{Syntax, Words};
-use super::{CHILD, Page, Scene};
+use super::{CHILD, ParseContext, RenderContext};
 use rhapsody_xml::{Document, Element};
 
-/// Attributes of an operation; all others are for the agent.
-const OF_OPERATION: [&str; 10] = [
+/// The XML attributes of an operation. Any other name is a parameter for the agent.
+const OPERATION_ATTRIBUTES: [&str; 10] = [
     "interval",
     "timeout",
     "role",
@@ -21,7 +21,7 @@ const OF_OPERATION: [&str; 10] = [
 ];
 
 /// `ID AGENT|@TEMPLATE` and all lists.
-pub fn read_primitive(words: &mut Words, doc: &mut Document, scene: &Scene) -> Result<(), Syntax> {
+pub fn read_primitive(words: &mut Words, doc: &mut Document, context: &ParseContext) -> Result<(), Syntax> {
     words.at_least(2)?;
     let root = doc.root();
     let id = name(words)?;
@@ -30,7 +30,7 @@ pub fn read_primitive(words: &mut Words, doc: &mut Document, scene: &Scene) -> R
     match agent.strip_prefix('@') {
         Some(template) if doc.name(root) == "primitive" => doc.set_attr(root, "template", template),
         _ => {
-            let (class, provider, kind) = (scene.agent)(agent).map_err(|text| words.fail_before(text))?;
+            let (class, provider, kind) = (context.agent)(agent).map_err(|text| words.fail_before(text))?;
             doc.set_attr(root, "class", &class);
             if let Some(provider) = provider {
                 doc.set_attr(root, "provider", &provider);
@@ -39,7 +39,7 @@ pub fn read_primitive(words: &mut Words, doc: &mut Document, scene: &Scene) -> R
         }
     }
     attributes::description(words, doc, root);
-    // Pairs right behind the agent are its parameters.
+    // Pairs directly after the agent are its parameters.
     if words.peek().is_some_and(|word| word.contains('=') && !word.starts_with("description=")) {
         attributes::read(words, doc, root, "instance_attributes")?;
     }
@@ -78,7 +78,7 @@ fn operation(words: &mut Words, doc: &mut Document, operations: Element) -> Resu
     while let Some((name, text)) = words.peek().and_then(|word| word.split_once('=')) {
         if name == "$id" {
             doc.set_attr(op, "id", text);
-        } else if !OF_OPERATION.contains(&name) {
+        } else if !OPERATION_ATTRIBUTES.contains(&name) {
             let list = *list.get_or_insert_with(|| doc.append(op, "instance_attributes"));
             attributes::pair(words, doc, list, false)?;
             continue;
@@ -124,7 +124,7 @@ pub fn read_container(words: &mut Words, doc: &mut Document) -> Result<(), Synta
         return Err(words.fail("Expected a resource"));
     }
     attributes::description(words, doc, root);
-    // As behind an agent, pairs without a keyword are parameters.
+    // As in a primitive, pairs without a keyword are parameters.
     if words.peek().is_some_and(|word| word.contains('=')) {
         attributes::read(words, doc, root, "instance_attributes")?;
     }
@@ -137,9 +137,9 @@ pub fn read_container(words: &mut Words, doc: &mut Document) -> Result<(), Synta
     Ok(())
 }
 
-// ---- the other way
+// ---- rendering
 
-/// The agent as it is written: the usual provider is left out.
+/// Renders the agent's name, omitting the default `ocf:heartbeat:`.
 pub fn agent(doc: &Document, e: Element) -> String {
     let part = |name: &str| doc.attr(e, name).unwrap_or_default();
     match (part("class"), doc.attr(e, "provider")) {
@@ -149,37 +149,37 @@ pub fn agent(doc: &Document, e: Element) -> String {
     }
 }
 
-pub fn write_primitive(page: &Page, e: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+pub fn write_primitive(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     match doc.attr(e, "template") {
         Some(template) => lines[0].word(format!("@{template}")),
         None => lines[0].word(agent(doc, e)),
     };
-    attributes::write_description(page, e, lines);
+    attributes::write_description(context, e, lines);
     for child in doc.children(e) {
         let keyword = match doc.name(child) {
             "instance_attributes" => "params",
             "meta_attributes" => "meta",
             "utilization" => "utilization",
             "operations" => {
-                write_operations(page, child, lines);
+                write_operations(context, child, lines);
                 continue;
             }
             _ => continue,
         };
         let mut line = Line::new(1);
-        attributes::write(page, child, keyword, &mut line);
+        attributes::write(context, child, keyword, &mut line);
         lines.push(line);
     }
 }
 
-fn write_operations(page: &Page, operations: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+fn write_operations(context: &RenderContext, operations: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     let named = [("id", doc.attr(operations, "id")), ("id-ref", doc.attr(operations, "id-ref"))];
     for (name, id) in named.into_iter().filter_map(|(name, id)| Some((name, id?))) {
         let mut line = Line::new(1);
         line.word("operations");
-        // Two blanks before a reference, as crmsh has it.
+        // crmsh prints two spaces before a reference.
         if name == "id-ref" {
             line.word("");
         }
@@ -200,17 +200,17 @@ fn write_operations(page: &Page, operations: Element, lines: &mut Vec<Line>) {
                 _ => continue,
             };
             let mut line = Line::new(1);
-            attributes::write(page, list, keyword, &mut line);
+            attributes::write(context, list, keyword, &mut line);
             lines.push(line);
         }
     }
 }
 
-pub fn write_container(page: &Page, e: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+pub fn write_container(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     for child in doc.children(e).filter(|child| super::is_child(doc.name(*child))) {
         lines[0].word(doc.attr(child, "id").unwrap_or_default());
     }
-    attributes::write_description(page, e, lines);
-    attributes::write_all(page, e, "params", lines);
+    attributes::write_description(context, e, lines);
+    attributes::write_all(context, e, "params", lines);
 }

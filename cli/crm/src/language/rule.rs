@@ -1,6 +1,6 @@
-//! Rules, both ways: `[$id=ID] [$role=ROLE] [SCORE:] EXPRESSION [and|or EXPRESSION ...]`.
+//! Parses and renders rules: `[$id=ID] [$role=ROLE] [SCORE:] EXPRESSION [and|or EXPRESSION ...]`.
 
-use super::Page;
+use super::RenderContext;
 use super::attributes::{score, short_score};
 use super::line::{Line, value};
 use super::words::{Syntax, Words};
@@ -8,7 +8,7 @@ use rhapsody_xml::{Document, Element};
 
 const COMPARISONS: [&str; 6] = ["lt", "gt", "lte", "gte", "eq", "ne"];
 const TYPES: [&str; 4] = ["string", "integer", "number", "version"];
-/// What a duration and a date specification may name.
+/// The fields of a duration or a date specification.
 const DATES: [&str; 12] = [
     "hours",
     "minutes",
@@ -143,16 +143,16 @@ fn date(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Synt
     Ok(())
 }
 
-// ---- the other way
+// ---- rendering
 
-/// What stands behind `rule`.
-pub fn write(page: &Page, rule: Element, line: &mut Line) {
-    let doc = page.doc;
+/// Renders the words that follow `rule`.
+pub fn write(context: &RenderContext, rule: Element, line: &mut Line) {
+    let doc = context.doc;
     if let Some(id) = doc.attr(rule, "id-ref") {
         line.word(format!("$id-ref={id}"));
         return;
     }
-    if let Some(id) = doc.attr(rule, "id").filter(|id| page.is_referenced(id)) {
+    if let Some(id) = doc.attr(rule, "id").filter(|id| context.is_referenced(id)) {
         line.word(format!("$id={id}"));
     }
     if let Some(role) = doc.attr(rule, "role") {
@@ -179,7 +179,7 @@ fn text(line: &mut Line, text: &str) {
     line.shown_as(value_of_expression(text), text);
 }
 
-/// Names of nodes begin with `#` and need no quotes.
+/// Quotes a value if necessary. The `#` of a built-in attribute such as `#uname` needs no quotes.
 fn value_of_expression(text: &str) -> String {
     match text.strip_prefix('#') {
         Some(rest) if value(rest) == rest => text.to_owned(),

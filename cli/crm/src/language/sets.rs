@@ -1,9 +1,9 @@
-//! Resources in constraints, both ways: one, a pair, or sets.
+//! Parses and renders the resources of a constraint: one, a pair, or sets.
 //!
-//! `( a b )` is a set without an order, `[ a b ]` one of which a single member is enough. Members
-//! with different roles (`a:Promoted`) or actions (`a:start`) become sets of their own.
+//! `( a b )` is an unordered set, and `[ a b ]` is a set of which one member suffices. Members with different roles
+//! (`a:Promoted`) or actions (`a:start`) are split into separate sets.
 
-use super::Page;
+use super::RenderContext;
 use super::line::Line;
 use super::words::{Syntax, Words};
 use rhapsody_xml::{Document, Element};
@@ -24,7 +24,7 @@ struct Set {
     members: Vec<Member>,
 }
 
-/// What was read, and how it is put into a constraint.
+/// The parsed resources and attributes of a constraint.
 pub struct Sets {
     sets: Vec<Set>,
     /// `role` or `action`.
@@ -33,8 +33,8 @@ pub struct Sets {
     pub attributes: Vec<(String, String)>,
 }
 
-/// Reads members up to the end of the line, or to `until`. `part` is what follows a colon, `own`
-/// are the attributes that belong to the constraint.
+/// Reads members up to the end of the line, or to `until`. `part` is `role` or `action`, and names the suffix after a
+/// colon. `own` lists the attributes that belong to the constraint rather than to a set.
 pub fn read(
     words: &mut Words,
     part: &'static str,
@@ -127,7 +127,7 @@ impl Sets {
         self.sets.iter().all(|set| set.members.is_empty())
     }
 
-    /// The members, if they stand there without sets and there are `count` of them.
+    /// Returns the members if there are exactly `count` of them, without brackets or set attributes.
     pub fn plain(&self, count: usize) -> Option<&[Member]> {
         match self.sets.as_slice() {
             [set] if set.bracket.is_none() && set.attributes.is_empty() => {
@@ -137,7 +137,7 @@ impl Sets {
         }
     }
 
-    /// Puts them into the constraint as sets.
+    /// Appends the members to the constraint as `resource_set` elements.
     pub fn put(&self, doc: &mut Document, constraint: Element) {
         for set in &self.sets {
             let mut last: Option<(Element, Option<&str>)> = None;
@@ -165,7 +165,7 @@ impl Set {
             doc.set_attr(e, "sequential", "false");
         }
         for (name, text) in &self.attributes {
-            // What is so by itself is not written.
+            // True is the default, so it is not written.
             match text.as_str() {
                 "true" | "yes" | "1" => _ = doc.remove_attr(e, name),
                 _ => doc.set_attr(e, name, "false"),
@@ -178,11 +178,11 @@ impl Set {
     }
 }
 
-// ---- the other way
+// ---- rendering
 
-/// The sets of a constraint; `part` is `role` or `action`.
-pub fn write(page: &Page, constraint: Element, part: &str, line: &mut Line) {
-    let doc = page.doc;
+/// Renders the sets of a constraint. `part` is `role` or `action`.
+pub fn write(context: &RenderContext, constraint: Element, part: &str, line: &mut Line) {
+    let doc = context.doc;
     for set in doc.children_named(constraint, "resource_set") {
         let is_off = |name: &str| matches!(doc.attr(set, name), Some("false" | "0"));
         let (open, close) = match (is_off("require-all"), is_off("sequential")) {

@@ -1,10 +1,10 @@
-//! `fencing_topology`, both ways: `[TARGET: LEVEL ...] ...`, a level being devices with commas.
+//! Parses and renders `fencing_topology`: `[TARGET: LEVEL ...] ...`. A level is a comma-separated list of devices.
 //!
 //! A target is a node, `pattern:REGEX` or `attr:NAME=VALUE`; levels without one are for all nodes.
 
 use super::line::Line;
 use super::words::{Syntax, Words};
-use super::{Page, Scene};
+use super::{ParseContext, RenderContext};
 use rhapsody_xml::{Document, Element};
 use std::collections::HashMap;
 
@@ -15,9 +15,9 @@ enum Target {
     Attribute(String, String),
 }
 
-pub fn read(words: &mut Words, doc: &mut Document, scene: &Scene) -> Result<(), Syntax> {
+pub fn read(words: &mut Words, doc: &mut Document, context: &ParseContext) -> Result<(), Syntax> {
     let mut targets: Vec<(Target, Vec<&str>)> = Vec::new();
-    let mut of_all: Vec<&str> = Vec::new();
+    let mut common_levels: Vec<&str> = Vec::new();
     while let Some(word) = words.next() {
         let target = if let Some(pattern) = word.strip_prefix("pattern:") {
             Target::Pattern(pattern.to_owned())
@@ -31,16 +31,16 @@ pub fn read(words: &mut Words, doc: &mut Document, scene: &Scene) -> Result<(), 
         } else {
             match targets.last_mut() {
                 Some((_, levels)) => levels.push(word),
-                None => of_all.push(word),
+                None => common_levels.push(word),
             }
             continue;
         };
         targets.push((target, Vec::new()));
     }
-    if !of_all.is_empty() {
-        let mut nodes: Vec<&String> = scene.nodes.iter().collect();
+    if !common_levels.is_empty() {
+        let mut nodes: Vec<&String> = context.nodes.iter().collect();
         nodes.sort();
-        let everywhere = nodes.into_iter().map(|node| (Target::Node(node.clone()), of_all.clone()));
+        let everywhere = nodes.into_iter().map(|node| (Target::Node(node.clone()), common_levels.clone()));
         targets.splice(0..0, everywhere);
     }
     let root = doc.root();
@@ -77,8 +77,8 @@ fn target(doc: &Document, level: Element) -> String {
     }
 }
 
-pub fn write(page: &Page, topology: Element, lines: &mut Vec<Line>) {
-    let doc = page.doc;
+pub fn write(context: &RenderContext, topology: Element, lines: &mut Vec<Line>) {
+    let doc = context.doc;
     let mut targets: Vec<(String, Vec<(u32, &str)>)> = Vec::new();
     for level in doc.children_named(topology, "fencing-level") {
         let name = target(doc, level);
@@ -97,8 +97,8 @@ pub fn write(page: &Page, topology: Element, lines: &mut Vec<Line>) {
             line.word(*devices);
         }
     };
-    // What is the same for all nodes is written once.
-    let mut nodes: Vec<String> = page.nodes.iter().map(|node| format!("{node}:")).collect();
+    // If all nodes have the same levels, they are written once, without targets.
+    let mut nodes: Vec<String> = context.nodes.iter().map(|node| format!("{node}:")).collect();
     nodes.sort();
     let names: Vec<&String> = targets.iter().map(|(name, _)| name).collect();
     if let Some((_, first)) = targets.first()

@@ -1,22 +1,22 @@
-//! The words of one command, read from left to right, and what is said when they make no sense.
+//! A cursor over the words of one command, and the type of syntax errors.
 
 use super::Kind;
 use crate::suggest::hint;
 use std::fmt;
 
-/// Those that begin a part of a command.
+/// The keywords that begin a part of a command, for spelling suggestions.
 const KEYWORDS: [&str; 9] =
     ["params", "meta", "utilization", "operations", "op", "op_params", "op_meta", "rule", "attributes"];
 
-/// Why a command cannot be understood.
+/// A syntax error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Syntax {
     /// The command: `primitive`, `location`, ...
     pub what: String,
     pub text: String,
-    /// The word at which it went wrong; None at the end of the line.
+    /// The offending word, or `None` at the end of the line.
     pub near: Option<String>,
-    /// Which of the words that is; the command is 0.
+    /// The index of that word. The command's name has index 0.
     pub at: usize,
 }
 
@@ -59,12 +59,12 @@ impl<'a> Words<'a> {
         Some(word)
     }
 
-    /// The next word, which must be there.
+    /// Consumes the next word. If there is none, fails with a message that names `wanted`.
     pub fn expect(&mut self, wanted: &str) -> Result<&'a str, Syntax> {
         self.next().ok_or_else(|| self.fail(format!("Expected {wanted}, but the line ends")))
     }
 
-    /// There are at least so many words after the command.
+    /// Fails unless at least `count` words follow the command's name.
     pub fn at_least(&self, count: usize) -> Result<(), Syntax> {
         if self.words.len() > count {
             return Ok(());
@@ -74,7 +74,7 @@ impl<'a> Words<'a> {
         Err(Syntax { what: self.what.to_owned(), text, near: self.words.first().cloned(), at: 0 })
     }
 
-    /// Keywords are known whatever their case.
+    /// Whether the next word is `keyword`, ignoring case.
     pub fn is(&self, keyword: &str) -> bool {
         self.peek().is_some_and(|word| word.eq_ignore_ascii_case(keyword))
     }
@@ -89,7 +89,7 @@ impl<'a> Words<'a> {
         is
     }
 
-    /// The value of `name=value` or `$name=value`, if that is what comes next.
+    /// Consumes the next word if it is `name=value` or `$name=value`, and returns the value.
     pub fn take_value(&mut self, name: &str) -> Option<&'a str> {
         let (found, value) = self.peek()?.split_once('=')?;
         if found.strip_prefix('$').unwrap_or(found) != name {
@@ -99,7 +99,7 @@ impl<'a> Words<'a> {
         Some(value)
     }
 
-    /// What stands before the colon of a word that ends with one.
+    /// Consumes the next word if it ends with a colon, and returns it without the colon.
     pub fn take_label(&mut self) -> Option<&'a str> {
         let label = self.peek()?.strip_suffix(':').filter(|label| !label.is_empty())?;
         self.at += 1;
@@ -115,14 +115,14 @@ impl<'a> Words<'a> {
         }
     }
 
-    /// The same, at the word that was just read.
+    /// Like `fail`, but points at the word that was just consumed.
     pub fn fail_before(&self, text: impl Into<String>) -> Syntax {
         let at = self.at.saturating_sub(1);
         let near = self.words.get(at).cloned();
         Syntax { what: self.what.to_owned(), text: text.into(), near, at }
     }
 
-    /// Everything must have been read.
+    /// Fails if any words remain.
     pub fn end(&self) -> Result<(), Syntax> {
         match self.words.get(self.at..) {
             None | Some([]) => Ok(()),

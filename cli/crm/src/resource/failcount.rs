@@ -1,13 +1,13 @@
 //! `resource failcount`. The cluster keeps one count for each operation: `fail-count-RSC#OPERATION_INTERVAL`.
 
-use super::steer::resource;
-use crate::shell::{Done, Shell, code};
+use super::control::resource;
+use crate::shell::{CommandResult, Shell, code};
 use rhapsody_cib::{Cib, Score, duration};
 
 const EXPECTED: &str = "resource.failcount: Expected <rsc> set <node> <value> [<operation> [<interval>]], \
                         delete <node> or show <node>";
 
-pub fn run(shell: &mut Shell, words: &[String]) -> Done {
+pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let [_, id, verb, node, rest @ ..] = words else { return Err(EXPECTED.into()) };
     let action = match (verb.as_str(), rest) {
         ("set", [value, operation @ ..]) => return set(shell, id, node, value, operation),
@@ -23,7 +23,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `operation` is empty, a name, or a name and an interval.
-fn set(shell: &mut Shell, id: &str, node: &str, value: &str, operation: &[String]) -> Done {
+fn set(shell: &mut Shell, id: &str, node: &str, value: &str, operation: &[String]) -> CommandResult {
     let count = Score::parse(value).filter(|count| count.0 >= 0);
     let count = count.ok_or_else(|| format!("resource.failcount: {value} is not a number of failures"))?;
     let cib = shell.host.read()?;

@@ -1,16 +1,16 @@
-//! `resource`: what is asked of resources.
+//! The `resource` level: starts, stops, moves and inspects resources.
 //!
-//! Attributes that steer a resource are set where they count (on the clone of what is cloned);
-//! everything that Pacemaker's own tool does is left to it.
+//! Meta attributes that control a resource are set where they take effect, which for a cloned resource is its clone.
+//! Anything that `crm_resource` can do is delegated to it.
 
+mod control;
 mod failcount;
-mod steer;
 mod trace;
 
-pub use steer::{at_once, maintenance, node_maintenance};
+pub use control::{change_live_cib, maintenance, node_maintenance};
 
 use crate::levels::{Command, Level, MANY, command};
-use crate::shell::{Done, Shell, code};
+use crate::shell::{CommandResult, Shell, code};
 
 pub static LEVEL: Level = Level {
     name: "resource",
@@ -20,20 +20,20 @@ pub static LEVEL: Level = Level {
 };
 
 static COMMANDS: [Command; 26] = [
-    command("status", (0, MANY), "[<rsc> ...]", "where resources run", status).once(&["show", "list"]),
-    command("start", (1, MANY), "<rsc> ...", "let resources run", steer::start),
-    command("stop", (1, MANY), "<rsc> ...", "stop resources", steer::stop),
+    command("status", (0, MANY), "[<rsc> ...]", "where resources run", status).old_names(&["show", "list"]),
+    command("start", (1, MANY), "<rsc> ...", "let resources run", control::start),
+    command("stop", (1, MANY), "<rsc> ...", "stop resources", control::stop),
     command("restart", (1, MANY), "<rsc> ...", "stop and start resources", restart),
-    command("promote", (1, 1), "<rsc>", "let instances be promoted", steer::promote),
-    command("demote", (1, 1), "<rsc>", "let no instance be promoted", steer::demote),
-    command("manage", (1, MANY), "<rsc> ...", "let the cluster act on resources", steer::manage),
-    command("unmanage", (1, MANY), "<rsc> ...", "leave resources as they are", steer::unmanage),
+    command("promote", (1, 1), "<rsc>", "let instances be promoted", control::promote),
+    command("demote", (1, 1), "<rsc>", "let no instance be promoted", control::demote),
+    command("manage", (1, MANY), "<rsc> ...", "let the cluster act on resources", control::manage),
+    command("unmanage", (1, MANY), "<rsc> ...", "leave resources as they are", control::unmanage),
     command(
         "maintenance",
         (1, 2),
         "<rsc> [on|off]",
         "leave a resource alone, monitors too",
-        steer::maintenance,
+        control::maintenance,
     ),
     command(
         "move",
@@ -42,7 +42,7 @@ static COMMANDS: [Command; 26] = [
         "let a resource run on another node",
         relocate,
     )
-    .once(&["migrate"]),
+    .old_names(&["migrate"]),
     command(
         "ban",
         (1, 4),
@@ -50,14 +50,20 @@ static COMMANDS: [Command; 26] = [
         "keep a resource away from a node",
         relocate,
     ),
-    command("clear", (1, 2), "<rsc> [<node>]", "forget move and ban", clear).once(&[
+    command("clear", (1, 2), "<rsc> [<node>]", "forget move and ban", clear).old_names(&[
         "unmove",
         "unmigrate",
         "unban",
     ]),
-    command("constraints", (1, 1), "<rsc>", "constraints that concern a resource", tool_of_one),
+    command(
+        "constraints",
+        (1, 1),
+        "<rsc>",
+        "constraints that concern a resource",
+        list_constraints_or_operations,
+    ),
     command("locate", (1, MANY), "<rsc> ...", "where resources run", locate),
-    command("operations", (0, 2), "[<rsc>] [<node>]", "recurring operations", tool_of_one),
+    command("operations", (0, 2), "[<rsc>] [<node>]", "recurring operations", list_constraints_or_operations),
     command("scores", (0, 0), "", "the score of each resource on each node", scores),
     command(
         "param",
@@ -94,9 +100,21 @@ static COMMANDS: [Command; 26] = [
         "how often a resource has failed",
         failcount::run,
     ),
-    command("cleanup", (0, 3), "[<rsc>] [<node>] [force]", "forget failures, and look again", renew),
-    command("refresh", (0, 3), "[<rsc>] [<node>] [force]", "forget all history, and look again", renew)
-        .once(&["reprobe"]),
+    command(
+        "cleanup",
+        (0, 3),
+        "[<rsc>] [<node>] [force]",
+        "forget failures, and look again",
+        cleanup_or_refresh,
+    ),
+    command(
+        "refresh",
+        (0, 3),
+        "[<rsc>] [<node>] [force]",
+        "forget all history, and look again",
+        cleanup_or_refresh,
+    )
+    .old_names(&["reprobe"]),
     command(
         "trace",
         (1, 4),
@@ -108,7 +126,7 @@ static COMMANDS: [Command; 26] = [
     command("why", (1, 2), "<rsc> [<node>]", "where the scores of a resource come from", why),
 ];
 
-fn secret(shell: &mut Shell, words: &[String]) -> Done {
+fn secret(shell: &mut Shell, words: &[String]) -> CommandResult {
     let [_, id, verb, rest @ ..] = words else {
         return Err("resource.secret: Expected <rsc> <command> <name>".into());
     };
@@ -117,7 +135,7 @@ fn secret(shell: &mut Shell, words: &[String]) -> Done {
     code(shell.host.tool("cibsecret", &words))
 }
 
-fn status(shell: &mut Shell, words: &[String]) -> Done {
+fn status(shell: &mut Shell, words: &[String]) -> CommandResult {
     if words.len() == 1 {
         return code(shell.host.tool("crm_resource", &["--list"]));
     }
@@ -125,15 +143,15 @@ fn status(shell: &mut Shell, words: &[String]) -> Done {
     code(words[1..].iter().map(locate).max().unwrap_or(0))
 }
 
-fn locate(shell: &mut Shell, words: &[String]) -> Done {
+fn locate(shell: &mut Shell, words: &[String]) -> CommandResult {
     for id in &words[1..] {
-        // Not to run is an answer too.
+        // A stopped resource is not an error here, so the exit code is ignored.
         shell.host.tool("crm_resource", &["--locate", "--resource", id]);
     }
     Ok(())
 }
 
-fn tool_of_one(shell: &mut Shell, words: &[String]) -> Done {
+fn list_constraints_or_operations(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut options = match words[0].as_str() {
         "constraints" => vec!["--constraints"],
         _ => vec!["--list-operations"],
@@ -145,21 +163,21 @@ fn tool_of_one(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-fn restart(shell: &mut Shell, words: &[String]) -> Done {
-    for id in steer::untagged(&shell.host.read()?, &words[1..]) {
+fn restart(shell: &mut Shell, words: &[String]) -> CommandResult {
+    for id in control::untagged(&shell.host.read()?, &words[1..]) {
         code(shell.host.command(&["resource", "restart", &id]))?;
     }
     Ok(())
 }
 
-fn why(shell: &mut Shell, words: &[String]) -> Done {
+fn why(shell: &mut Shell, words: &[String]) -> CommandResult {
     let words: Vec<&str> =
         ["resource", "why"].into_iter().chain(words[1..].iter().map(String::as_str)).collect();
     code(shell.host.command(&words))
 }
 
 /// `move` and `ban`.
-fn relocate(shell: &mut Shell, words: &[String]) -> Done {
+fn relocate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let name = words[0].as_str();
     let cib = shell.host.read()?;
     let nodes = crate::work::node_names(&cib);
@@ -188,7 +206,7 @@ fn relocate(shell: &mut Shell, words: &[String]) -> Done {
     if force {
         options.push("--force");
     }
-    // What a ban means is told, that a constraint is made only by us.
+    // Keep the tool's warning about the effect of a ban. The creation of the constraint is reported below.
     let done = match name {
         "move" => shell.host.quietly("crm_resource", &options),
         _ => shell.host.tool("crm_resource", &options),
@@ -201,7 +219,7 @@ fn relocate(shell: &mut Shell, words: &[String]) -> Done {
     shell.wait()
 }
 
-fn clear(shell: &mut Shell, words: &[String]) -> Done {
+fn clear(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut options = vec!["--clear", "--resource", &words[1]];
     if let Some(node) = words.get(2) {
         options.extend(["--node", node]);
@@ -212,7 +230,7 @@ fn clear(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `param`, `meta` and `utilization`.
-fn attribute(shell: &mut Shell, words: &[String]) -> Done {
+fn attribute(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut options = match words[0].as_str() {
         "meta" => vec!["--meta"],
         "utilization" => vec!["--utilization"],
@@ -230,7 +248,7 @@ fn attribute(shell: &mut Shell, words: &[String]) -> Done {
         }
         ("show", None) => {
             options.extend(["--get-parameter", &words[3]]);
-            // A missing attribute is an answer; a missing resource is an error.
+            // A missing attribute is not an error, but a missing resource is.
             let exit = shell.host.tool("crm_resource", &options);
             let exists = crate::work::find(&shell.host.read()?, &words[1]).is_some();
             code(if exists { 0 } else { exit })
@@ -244,18 +262,18 @@ fn attribute(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `cleanup` and `refresh`.
-fn renew(shell: &mut Shell, words: &[String]) -> Done {
+fn cleanup_or_refresh(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut line = vec!["resource", &words[0]];
     let given: Vec<&str> = words[1..].iter().map(String::as_str).filter(|word| *word != "force").collect();
     line.extend(given.first());
     let node = given.get(1).map(|node| format!("node={node}"));
     line.extend(node.as_deref());
-    // Without it the whole group or clone of the resource is meant.
+    // Without `--strict`, the command applies to the resource's whole group or clone.
     line.extend((given.len() + 1 < words.len()).then_some("--strict"));
     code(shell.host.command(&line))
 }
 
-fn scores(shell: &mut Shell, _: &[String]) -> Done {
+fn scores(shell: &mut Shell, _: &[String]) -> CommandResult {
     let file = shell.host.file().map(|file| file.to_string_lossy().into_owned());
     let mut words = vec!["simulate", "-s", "-U"];
     match &file {

@@ -1,9 +1,9 @@
-//! Letting an agent write down what it does: `trace_ra` as a parameter of its operations.
+//! `resource trace` and `untrace`, which set and remove the parameter `trace_ra` on a primitive's operations.
 
-use super::steer::{at_once, resource};
+use super::control::{change_live_cib, resource};
 use crate::language::Kind;
 use crate::say;
-use crate::shell::{Done, Shell};
+use crate::shell::{CommandResult, Shell};
 use crate::work::fill_ids;
 use rhapsody_cib::Cib;
 use rhapsody_host::system::AGENT_TRACES;
@@ -11,7 +11,7 @@ use rhapsody_xml::Element;
 
 const PARAMETERS: [&str; 2] = ["trace_ra", "trace_dir"];
 
-/// `probe` is the monitor that looks once.
+/// Returns the operation and interval that the arguments name. `probe` means a monitor with interval 0.
 fn operation(words: &[String]) -> (Option<&str>, Option<&str>) {
     let name = words.get(2).map(String::as_str).filter(|word| !word.starts_with('/'));
     let interval = words.get(3).map(String::as_str).filter(|word| !word.starts_with('/'));
@@ -36,12 +36,12 @@ fn ops(cib: &Cib, primitive: Element, name: Option<&str>, interval: Option<&str>
     .collect()
 }
 
-pub fn trace(shell: &mut Shell, words: &[String]) -> Done {
+pub fn trace(shell: &mut Shell, words: &[String]) -> CommandResult {
     let id = &words[1];
     let (name, interval) = operation(words);
-    let folder = words[2..].iter().find(|word| word.starts_with('/')).map_or(AGENT_TRACES, String::as_str);
+    let directory = words[2..].iter().find(|word| word.starts_with('/')).map_or(AGENT_TRACES, String::as_str);
     let mut kind = String::new();
-    at_once(shell, |work| {
+    change_live_cib(shell, |work| {
         let cib = &mut work.cib;
         let object = resource(cib, id)?;
         if object.kind != Kind::Primitive {
@@ -51,7 +51,7 @@ pub fn trace(shell: &mut Shell, words: &[String]) -> Done {
         let list = cib
             .child(object.element, "operations")
             .unwrap_or_else(|| cib.append(object.element, "operations"));
-        // Everything: what there is, and start and stop before it.
+        // Without an operation name, trace all operations, and add start and stop if they are missing.
         let wanted = name.map_or_else(|| vec!["start", "stop"], |name| vec![name]);
         for (at, name) in wanted.into_iter().enumerate() {
             if ops(cib, object.element, Some(name), interval).is_empty() {
@@ -64,7 +64,7 @@ pub fn trace(shell: &mut Shell, words: &[String]) -> Done {
         for op in ops(cib, object.element, name, interval) {
             let params =
                 cib.child(op, "instance_attributes").unwrap_or_else(|| cib.append(op, "instance_attributes"));
-            for (name, value) in PARAMETERS.into_iter().zip(["1", folder]) {
+            for (name, value) in PARAMETERS.into_iter().zip(["1", directory]) {
                 let there =
                     cib.children_named(params, "nvpair").find(|pair| cib.attr(*pair, "name") == Some(name));
                 let pair = there.unwrap_or_else(|| cib.append(params, "nvpair"));
@@ -75,31 +75,31 @@ pub fn trace(shell: &mut Shell, words: &[String]) -> Done {
         fill_ids(cib, object.element, id);
         Ok(())
     })?;
-    say::info(format!("Trace for {id} is written to {folder}/{kind}; a restart traces start and stop"));
+    say::info(format!("Trace for {id} is written to {directory}/{kind}; a restart traces start and stop"));
     Ok(())
 }
 
-pub fn untrace(shell: &mut Shell, words: &[String]) -> Done {
+pub fn untrace(shell: &mut Shell, words: &[String]) -> CommandResult {
     let id = &words[1];
     let (name, interval) = operation(words);
-    at_once(shell, |work| {
+    change_live_cib(shell, |work| {
         let cib = &mut work.cib;
         let object = resource(cib, id)?;
         for op in ops(cib, object.element, name, interval) {
             let Some(params) = cib.child(op, "instance_attributes") else { continue };
             let all: Vec<Element> = cib.children(params).collect();
-            let is_ours =
+            let is_trace_pair =
                 |pair: &Element| cib.attr(*pair, "name").is_some_and(|name| PARAMETERS.contains(&name));
-            let ours: Vec<Element> = all.iter().copied().filter(is_ours).collect();
-            if ours.is_empty() {
+            let trace_pairs: Vec<Element> = all.iter().copied().filter(is_trace_pair).collect();
+            if trace_pairs.is_empty() {
                 continue;
             }
-            if ours.len() < all.len() {
-                ours.into_iter().for_each(|pair| cib.remove(pair));
+            if trace_pairs.len() < all.len() {
+                trace_pairs.into_iter().for_each(|pair| cib.remove(pair));
                 continue;
             }
             cib.remove(params);
-            // An operation that says nothing else was made for the trace.
+            // An operation without other settings was added only for the trace.
             let bare = cib.attrs(op).all(|(name, value)| match name {
                 "id" | "name" => true,
                 "interval" => same_interval(Some(value), "0"),
@@ -121,7 +121,7 @@ pub fn untrace(shell: &mut Shell, words: &[String]) -> Done {
     Ok(())
 }
 
-/// An attribute of a node, in the list that Pacemaker's tools would use.
+/// Sets a node attribute, in the list that Pacemaker's tools would use.
 pub fn node_attribute(cib: &mut Cib, node: Element, name: &str, value: &str) {
     let lists: Vec<Element> = cib.children_named(node, "instance_attributes").collect();
     let pairs = lists.iter().flat_map(|list| cib.children_named(*list, "nvpair").collect::<Vec<_>>());

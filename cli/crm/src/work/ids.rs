@@ -1,10 +1,10 @@
-//! Ids for elements that have none: made of where an element is and what it says.
+//! Generates missing ids from an element's parent and content.
 
 use rhapsody_cib::{Cib, ids};
 use rhapsody_xml::{Document, Element};
 use std::collections::{HashMap, HashSet, VecDeque};
 
-/// What has an id, besides resources and constraints, which have one already.
+/// The elements that need a generated id. Resources and constraints always get theirs from the user.
 const NAMED: &[&str] = &[
     "instance_attributes",
     "meta_attributes",
@@ -27,7 +27,7 @@ const NAMED: &[&str] = &[
     "fencing-level",
 ];
 
-/// Gives ids to `top` and all below it; `prefix` is what the ids of its parts begin with.
+/// Generates the missing ids of `top` and its descendants. `prefix` is used where no ancestor supplies an id.
 pub fn fill(cib: &mut Cib, top: Element, prefix: &str) {
     let mut todo = vec![(top, prefix.to_owned())];
     let mut free = FreeIds::default();
@@ -74,13 +74,13 @@ impl FreeIds {
     /// For a small object, searching the document is cheaper than indexing it.
     const SEARCHES_MAX: usize = 64;
 
-    /// Recipients are counted from 1 in any case, everything else from 0 when its name is taken.
+    /// Returns `base` if it is free, and otherwise appends a number from 0. Recipients are always numbered, from 1.
     fn take(&mut self, base: String, tag: &str, doc: &Document) -> String {
         if tag != "recipient" && self.claim(&base, doc) {
             return base;
         }
         let first = self.next.get(&base).copied().unwrap_or(u64::from(tag == "recipient"));
-        // Ends: there are only as many taken ids as elements.
+        // The search terminates, because the document has finitely many ids.
         let mut numbered = (first..).map(|n| (n, format!("{base}-{n}")));
         let (number, id) = numbered.find(|(_, id)| self.claim(id, doc)).unwrap_or_default();
         self.next.insert(base, number + 1);
@@ -96,7 +96,7 @@ impl FreeIds {
     }
 }
 
-/// What an element is, for finding it again in another version of its object.
+/// The key that identifies an element across two versions of its object.
 fn key(doc: &Document, e: Element) -> String {
     let part = |name: &str| doc.attr(e, name).unwrap_or_default();
     match doc.name(e) {
@@ -107,21 +107,21 @@ fn key(doc: &Document, e: Element) -> String {
     }
 }
 
-/// Parts of `new` without an id take that of the same part of `old`, which is about to go.
+/// Gives each element of `new` that has no id the id of the matching element of `old`, which is about to be removed.
 pub fn inherit(cib: &mut Cib, old: Element, new: Element) {
     let mut todo = vec![(old, new)];
     while let Some((old, new)) = todo.pop() {
-        let mut theirs: HashMap<_, VecDeque<Element>> = HashMap::new();
+        let mut old_children: HashMap<_, VecDeque<Element>> = HashMap::new();
         for other in cib.children(old) {
-            theirs.entry((cib.name(other).to_owned(), key(cib, other))).or_default().push_back(other);
+            old_children.entry((cib.name(other).to_owned(), key(cib, other))).or_default().push_back(other);
         }
-        let mine: Vec<Element> = cib.children(new).collect();
-        for child in mine {
-            let same = theirs.get_mut(&(cib.name(child).to_owned(), key(cib, child)));
+        let new_children: Vec<Element> = cib.children(new).collect();
+        for child in new_children {
+            let same = old_children.get_mut(&(cib.name(child).to_owned(), key(cib, child)));
             let Some(other) = same.and_then(VecDeque::pop_front) else { continue };
             let id = cib.attr(other, "id").map(str::to_owned);
             if let Some(id) = id.filter(|_| !cib.has_attr(child, "id") && !cib.has_attr(child, "id-ref")) {
-                // One id cannot be there twice, not even for a moment.
+                // The document must never contain an id twice, even briefly.
                 cib.remove_attr(other, "id");
                 cib.set_attr(child, "id", &id);
             }

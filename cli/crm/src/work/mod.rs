@@ -1,7 +1,7 @@
 //! The working copy: a configuration that is changed object by object until it is committed.
 //!
-//! As crmsh keeps it, resources stand at the end of their group, clone or bundle, behind its
-//! attributes. A change that fails leaves nothing of itself ([`Work::attempt`]).
+//! As in crmsh, the members of a group, clone or bundle come after its attribute lists. [`WorkingCopy::attempt`] rolls a
+//! failed change back.
 
 mod ids;
 mod put;
@@ -13,7 +13,7 @@ pub use ids::fill as fill_ids;
 pub use put::name_in;
 pub use references::named as named_by;
 
-use crate::language::{Kind, Page, Shown, is_child, show};
+use crate::language::{Kind, RenderContext, Shown, is_child, show};
 use rhapsody_cib::merge::merge;
 use rhapsody_cib::{Cib, patch};
 use rhapsody_xml::Element;
@@ -25,17 +25,17 @@ pub struct Object {
     pub element: Element,
 }
 
-pub struct Work {
-    /// What was read.
+pub struct WorkingCopy {
+    /// The CIB as it was read.
     pub before: Cib,
-    /// The same, settled: what no change means.
-    settled: Cib,
+    /// `before` in normalized form: the baseline for detecting and merging changes.
+    baseline: Cib,
     pub cib: Cib,
     /// Names of objects that were made or changed since the last commit.
     pub touched: FxHashSet<(Kind, String)>,
 }
 
-/// What an object is called: nodes by their name, of the topology there is one.
+/// Returns an object's name: its id, the `uname` of a node, or a fixed name for the fencing topology.
 pub fn name_of(cib: &Cib, object: Object) -> &str {
     match object.kind {
         Kind::Node => cib.attr(object.element, "uname").unwrap_or_default(),
@@ -44,8 +44,8 @@ pub fn name_of(cib: &Cib, object: Object) -> &str {
     }
 }
 
-/// The end of a sentence about a name that nothing has.
-pub fn meant(cib: &Cib, name: &str) -> String {
+/// Returns a "did you mean" suffix for the error about an unknown object.
+pub fn did_you_mean(cib: &Cib, name: &str) -> String {
     crate::suggest::hint(name, objects(cib).into_iter().map(|object| name_of(cib, object)))
 }
 
@@ -73,7 +73,7 @@ pub fn objects(cib: &Cib) -> Vec<Object> {
     found
 }
 
-/// An object by its name; a node only if nothing else is called so.
+/// Finds an object by name. A node is returned only if no other object has that name.
 pub fn find(cib: &Cib, name: &str) -> Option<Object> {
     let configuration = cib.configuration()?;
     let topology = cib.fencing_topology().filter(|_| name == "fencing_topology");
@@ -83,7 +83,7 @@ pub fn find(cib: &Cib, name: &str) -> Option<Object> {
     named.or(topology).or_else(node).and_then(|e| object_at(cib, e))
 }
 
-/// The object that an element is, if [`objects`] lists it.
+/// Returns `element` as an object, if [`objects`] would list it.
 fn object_at(cib: &Cib, element: Element) -> Option<Object> {
     let (tag, parent) = (cib.name(element), cib.parent(element)?);
     let kind = if cib.name(parent) == "configuration" {
@@ -102,26 +102,26 @@ pub fn node_names(cib: &Cib) -> Vec<String> {
     nodes.filter_map(|node| cib.attr(node, "uname")).map(str::to_owned).collect()
 }
 
-impl Work {
-    pub fn new(before: Cib) -> Work {
+impl WorkingCopy {
+    pub fn new(before: Cib) -> WorkingCopy {
         let mut cib = before.clone();
-        settle(&mut cib);
+        normalize(&mut cib);
         cib.index_for_edits();
-        Work { before, settled: cib.clone(), cib, touched: FxHashSet::default() }
+        WorkingCopy { before, baseline: cib.clone(), cib, touched: FxHashSet::default() }
     }
 
     pub fn is_changed(&self) -> bool {
-        patch::diff(&self.settled, &self.cib).is_some()
+        patch::diff(&self.baseline, &self.cib).is_some()
     }
 
-    /// What was changed here, changed in what the cluster has by now.
+    /// Merges the changes of the working copy into `now`, the cluster's current CIB. Fails on a conflict.
     pub fn onto(&self, now: &Cib) -> Result<Cib, String> {
         if now.version() == self.before.version() {
             return Ok(self.cib.clone());
         }
         let mut theirs = now.clone();
-        settle(&mut theirs);
-        merge(&self.settled, &self.cib, &theirs).map_err(|clashes| {
+        normalize(&mut theirs);
+        merge(&self.baseline, &self.cib, &theirs).map_err(|clashes| {
             format!(
                 "the same objects were changed concurrently, nothing is committed:\n{}\n'refresh' in \
                  configure loads the current configuration and discards uncommitted changes",
@@ -142,8 +142,11 @@ impl Work {
         self.touched.contains(&(kind, name.to_owned()))
     }
 
-    /// Makes a change, or nothing of it.
-    pub fn attempt<T>(&mut self, change: impl FnOnce(&mut Work) -> Result<T, String>) -> Result<T, String> {
+    /// Applies `change`, and rolls it back if it fails.
+    pub fn attempt<T>(
+        &mut self,
+        change: impl FnOnce(&mut WorkingCopy) -> Result<T, String>,
+    ) -> Result<T, String> {
         let (cib, touched) = (self.cib.clone(), self.touched.clone());
         change(self).inspect_err(|_| {
             self.cib = cib;
@@ -158,17 +161,17 @@ impl Work {
         all.filter_map(|e| self.cib.attr(e, "id-ref")).map(str::to_owned).collect()
     }
 
-    /// Objects as they are shown; values of names that fit one of `secrets` are hidden.
+    /// Renders objects, masking the values whose names match one of `secrets`.
     pub fn show(&self, objects: &[Object], secrets: &[String]) -> Vec<Shown> {
         let nodes = node_names(&self.cib);
         let referenced = self.referenced();
-        let page = Page { doc: &self.cib, nodes: &nodes, referenced: &referenced, secrets };
-        objects.iter().map(|object| show(&page, object.kind, object.element)).collect()
+        let context = RenderContext { doc: &self.cib, nodes: &nodes, referenced: &referenced, secrets };
+        objects.iter().map(|object| show(&context, object.kind, object.element)).collect()
     }
 }
 
-/// Attributes that say what is so without them.
-const USUAL: [(&str, &str, &str); 5] = [
+/// Element, attribute and default value. Normalization removes attributes that have their default value.
+const DEFAULTS: [(&str, &str, &str); 5] = [
     ("node", "type", "member"),
     ("node", "type", "normal"),
     ("rule", "boolean-op", "and"),
@@ -176,11 +179,12 @@ const USUAL: [(&str, &str, &str); 5] = [
     ("resource_set", "require-all", "true"),
 ];
 
-fn settle(cib: &mut Cib) {
+fn normalize(cib: &mut Cib) {
     for e in cib.configuration().into_iter().flat_map(|top| cib.descendants(top)).collect::<Vec<_>>() {
-        let usual =
-            USUAL.iter().filter(|(tag, name, value)| cib.name(e) == *tag && cib.attr(e, name) == Some(value));
-        for name in usual.map(|(_, name, _)| *name).collect::<Vec<_>>() {
+        let defaults = DEFAULTS
+            .iter()
+            .filter(|(tag, name, value)| cib.name(e) == *tag && cib.attr(e, name) == Some(value));
+        for name in defaults.map(|(_, name, _)| *name).collect::<Vec<_>>() {
             cib.remove_attr(e, name);
         }
     }

@@ -1,6 +1,6 @@
-//! Putting objects into the configuration: new ones, and new versions of old ones.
+//! Inserts new objects into the working copy, and replaces or extends existing ones.
 
-use super::{Object, Work, find, ids, name_of, references};
+use super::{Object, WorkingCopy, find, ids, name_of, references};
 use crate::language::line::OBSCURED;
 use crate::language::{CHILD, Fragment, Kind, is_child};
 use crate::say;
@@ -9,8 +9,8 @@ use rhapsody_cib::ids::invalid_character;
 use rhapsody_xml::{Document, Element};
 use rustc_hash::FxHashSet;
 
-/// What a set of options is called when nobody says.
-fn usual_id(kind: Kind) -> Option<&'static str> {
+/// The default id of a set of options.
+fn default_id(kind: Kind) -> Option<&'static str> {
     match kind {
         Kind::Property => Some("cib-bootstrap-options"),
         Kind::RscDefaults => Some("rsc-options"),
@@ -29,18 +29,18 @@ pub fn name_in(fragment: &Fragment) -> String {
     }
 }
 
-/// The tag that begins an object, to tell which one is meant.
+/// Renders an object's opening tag, to identify it in an error message.
 fn opening(fragment: &Fragment) -> String {
     let attributes =
         fragment.doc.attrs(fragment.doc.root()).map(|(name, value)| format!(" {name}=\"{value}\""));
     format!("<{}{}>", fragment.kind.tag(), attributes.collect::<String>())
 }
 
-impl Work {
-    /// A command that defines an object. Nodes and sets of options that are there take what is new.
+impl WorkingCopy {
+    /// Adds a newly defined object. An existing node or set of options is extended instead.
     pub fn define(&mut self, mut fragment: Fragment) -> Result<(), String> {
         let kind = fragment.kind;
-        prepare(&mut fragment);
+        set_default_id(&mut fragment);
         self.restore_secrets(&mut fragment)?;
         let name = name_in(&fragment);
         if kind != Kind::Node && kind != Kind::Topology && invalid_character(&name).is_some() {
@@ -49,30 +49,30 @@ impl Work {
                 opening(&fragment)
             ));
         }
-        let there = match kind {
+        let existing = match kind {
             Kind::Node => self.same_node(&fragment),
             _ => find(&self.cib, &name).filter(|object| object.kind != Kind::Node),
         };
-        match there {
-            Some(there) if there.kind == kind && (kind == Kind::Node || kind.is_options()) => {
+        match existing {
+            Some(existing) if existing.kind == kind && (kind == Kind::Node || kind.is_options()) => {
                 let has_rule = |doc: &Document, e: Element| doc.child(e, "rule").is_some();
                 let is_new =
-                    has_rule(&fragment.doc, fragment.doc.root()) && !has_rule(&self.cib, there.element);
-                if kind.is_options() && is_new && self.cib.children(there.element).next().is_some() {
+                    has_rule(&fragment.doc, fragment.doc.root()) && !has_rule(&self.cib, existing.element);
+                if kind.is_options() && is_new && self.cib.children(existing.element).next().is_some() {
                     let command = kind.command();
                     return Err(format!(
                         "the rule would hold for all that is in {name}; make a set of its own: {command} <set>: rule ..."
                     ));
                 }
-                self.extend(there, &fragment.doc);
+                self.extend(existing, &fragment.doc);
                 self.touch(kind, &name);
                 Ok(())
             }
-            Some(there) => {
+            Some(existing) => {
                 let problem = format!(
                     "Cannot create {} with ID '{name}': Found existing {} with same ID.",
                     kind.command(),
-                    there.kind.command()
+                    existing.kind.command()
                 );
                 Err([self.missing_members(&fragment, &name), vec![problem]].concat().join("\n"))
             }
@@ -106,11 +106,11 @@ impl Work {
         let ids = doc.children_named(root, CHILD).filter_map(|child| doc.attr(child, "id"));
         let missing = ids.filter(|id| find(&self.cib, id).is_none());
         missing
-            .map(|id| format!("{name} refers to missing object {id}{}", super::meant(&self.cib, id)))
+            .map(|id| format!("{name} refers to missing object {id}{}", super::did_you_mean(&self.cib, id)))
             .collect()
     }
 
-    /// A node may be given by its id as well.
+    /// Finds the existing node with the same name or id as `fragment`.
     fn same_node(&self, fragment: &Fragment) -> Option<Object> {
         let part = |name| fragment.doc.attr(fragment.doc.root(), name);
         let nodes = self.cib.children_named(self.cib.nodes()?, "node");
@@ -147,14 +147,17 @@ impl Work {
         self.cib.copy_before(parent, next, doc, root)
     }
 
-    /// Resources that a container names move into it.
+    /// Moves the resources that a container refers to into it, and returns their ids.
     fn adopt(&mut self, kind: Kind, container: Element, name: &str) -> Result<Vec<String>, String> {
         let mut adopted = Vec::new();
         let places: Vec<Element> = self.cib.children_named(container, CHILD).collect();
         for place in places {
             let id = self.cib.attr(place, "id").unwrap_or_default().to_owned();
             let Some(child) = find(&self.cib, &id).filter(|child| child.kind != Kind::Node) else {
-                return Err(format!("{name} refers to missing object {id}{}", super::meant(&self.cib, &id)));
+                return Err(format!(
+                    "{name} refers to missing object {id}{}",
+                    super::did_you_mean(&self.cib, &id)
+                ));
             };
             let fits = match kind {
                 Kind::Group | Kind::Bundle => child.kind == Kind::Primitive,
@@ -187,42 +190,42 @@ impl Work {
         Ok(adopted)
     }
 
-    /// The group, clone or bundle that an element is.
+    /// Returns `e` as an object if it is a group, clone or bundle.
     pub(super) fn container(&self, e: Element) -> Option<Object> {
         let kind = Kind::of_tag(self.cib.name(e), "resources").filter(|kind| kind.is_container())?;
         Some(Object { kind, element: e })
     }
 
-    /// What is new in `doc` is added to the object; values that are there change in place.
-    fn extend(&mut self, there: Object, doc: &Document) {
-        let name = name_of(&self.cib, there).to_owned();
+    /// Merges `doc` into an existing object: new pairs are added, and existing ones are updated in place.
+    fn extend(&mut self, existing: Object, doc: &Document) {
+        let name = name_of(&self.cib, existing).to_owned();
         let parts: Vec<Element> = doc.children(doc.root()).collect();
-        if there.kind.is_options() {
-            parts.into_iter().for_each(|part| set_part(&mut self.cib, there.element, doc, part));
+        if existing.kind.is_options() {
+            parts.into_iter().for_each(|part| set_part(&mut self.cib, existing.element, doc, part));
         } else {
             for list in parts {
                 let id = doc.attr(list, "id");
-                let is_same = |there: &Element| id.is_none() || self.cib.attr(*there, "id") == id;
-                let same = self.cib.children_named(there.element, doc.name(list)).find(is_same);
+                let is_same = |existing: &Element| id.is_none() || self.cib.attr(*existing, "id") == id;
+                let same = self.cib.children_named(existing.element, doc.name(list)).find(is_same);
                 match same {
                     Some(same) => {
                         doc.children(list).for_each(|part| set_part(&mut self.cib, same, doc, part));
                     }
-                    None => _ = self.cib.copy_before(there.element, None, doc, list),
+                    None => _ = self.cib.copy_before(existing.element, None, doc, list),
                 }
             }
             if let Some(text) = doc.attr(doc.root(), "description") {
-                self.cib.set_attr(there.element, "description", text);
+                self.cib.set_attr(existing.element, "description", text);
             }
         }
-        ids::fill(&mut self.cib, there.element, &name);
+        ids::fill(&mut self.cib, existing.element, &name);
     }
 
-    /// New versions of objects, or new ones, as a text has them that was loaded or edited. With
-    /// `whole` sets of options are replaced too, else they take what is new.
+    /// Adds or replaces the objects of a loaded or edited text. Existing nodes and sets of options are replaced if
+    /// `whole` is set, and extended otherwise.
     pub fn update(&mut self, mut fragments: Vec<Fragment>, whole: bool) -> Result<(), String> {
         for fragment in &mut fragments {
-            prepare(fragment);
+            set_default_id(fragment);
             self.restore_secrets(fragment)?;
         }
         let mut names = FxHashSet::default();
@@ -238,18 +241,18 @@ impl Work {
         for fragment in fragments.iter_mut().filter(|fragment| fragment.kind.is_container()) {
             refer_to_children(&mut fragment.doc, &names);
         }
-        // What is in a container must be there before it.
+        // Members must be defined before their container.
         fragments.sort_by_key(|fragment| fragment.kind);
-        let there = |work: &Work, fragment: &Fragment| {
+        let existing = |work: &WorkingCopy, fragment: &Fragment| {
             let object = match fragment.kind {
                 Kind::Node => work.same_node(fragment),
                 _ => find(&work.cib, &name_in(fragment)),
             };
             object.filter(|object| object.kind == fragment.kind)
         };
-        // Members may go from one container to another: all are free first.
+        // Release all members first, because they may move from one container to another.
         for fragment in fragments.iter().filter(|fragment| fragment.kind.is_container()) {
-            if let Some(object) = there(self, fragment) {
+            if let Some(object) = existing(self, fragment) {
                 self.release(object.element);
             }
         }
@@ -259,7 +262,7 @@ impl Work {
             .map(|fragment| (fragment.kind, name_in(fragment)))
             .collect();
         for fragment in fragments {
-            match there(self, &fragment) {
+            match existing(self, &fragment) {
                 Some(object) if whole || !(object.kind == Kind::Node || object.kind.is_options()) => {
                     self.replace(object, fragment)?;
                 }
@@ -280,7 +283,7 @@ impl Work {
         Ok(())
     }
 
-    /// The children of a container become resources of their own.
+    /// Moves a container's members to the top level of the resources section, and returns their ids.
     pub(super) fn release(&mut self, container: Element) -> Vec<String> {
         let children: Vec<Element> =
             self.cib.children(container).filter(|child| is_child(self.cib.name(*child))).collect();
@@ -308,7 +311,8 @@ impl Work {
     }
 }
 
-/// A container that is shown as XML has its resources in it, and they are shown by themselves as well.
+/// Replaces a container's inline members with references, if they are also in `defined`. A container shown as XML
+/// includes its members, which are shown separately as well.
 fn refer_to_children(doc: &mut Document, defined: &FxHashSet<(Kind, String)>) {
     let root = doc.root();
     for child in doc.children(root).collect::<Vec<_>>() {
@@ -322,11 +326,11 @@ fn refer_to_children(doc: &mut Document, defined: &FxHashSet<(Kind, String)>) {
     }
 }
 
-/// A pair changes in place, everything else is added.
+/// Updates the pair of the same name in `list`, or else appends `part`.
 fn set_part(cib: &mut Cib, list: Element, doc: &Document, part: Element) {
     let name = doc.attr(part, "name").filter(|_| doc.name(part) == "nvpair");
     let same = name.and_then(|name| {
-        cib.children_named(list, "nvpair").find(|there| cib.attr(*there, "name") == Some(name))
+        cib.children_named(list, "nvpair").find(|existing| cib.attr(*existing, "name") == Some(name))
     });
     match (same, doc.attr(part, "value")) {
         (Some(same), Some(value)) => cib.set_attr(same, "value", value),
@@ -334,13 +338,13 @@ fn set_part(cib: &mut Cib, list: Element, doc: &Document, part: Element) {
     }
 }
 
-/// Ids that an object has by itself.
-fn prepare(fragment: &mut Fragment) {
+/// Gives a set of options or a node its default id, if it has none.
+fn set_default_id(fragment: &mut Fragment) {
     let root = fragment.doc.root();
     if fragment.doc.has_attr(root, "id") {
         return;
     }
-    if let Some(id) = usual_id(fragment.kind) {
+    if let Some(id) = default_id(fragment.kind) {
         fragment.doc.set_attr(root, "id", id);
     } else if fragment.kind == Kind::Node {
         let name = fragment.doc.attr(root, "uname").unwrap_or_default().to_owned();
@@ -348,7 +352,7 @@ fn prepare(fragment: &mut Fragment) {
     }
 }
 
-/// References may name the object instead of the list or rule in it.
+/// Resolves each `id-ref` that names an object to the list or rule within that object.
 fn resolve(cib: &mut Cib, top: Element) -> Result<(), String> {
     for e in cib.descendants(top).collect::<Vec<_>>() {
         let Some(id) = cib.attr(e, "id-ref").map(str::to_owned) else { continue };
@@ -368,7 +372,7 @@ fn resolve(cib: &mut Cib, top: Element) -> Result<(), String> {
     Ok(())
 }
 
-/// Instances of a clone that wait for the instance on their own node only are what people want.
+/// Defaults a clone of a primitive to `interleave=true`. Most users want instances to wait only for their own node.
 fn interleave(cib: &mut Cib, clone: Element, name: &str) {
     if cib.child(clone, "primitive").is_none() {
         return;

@@ -1,25 +1,25 @@
-//! What names a resource elsewhere: constraints, tags, permissions, fencing levels.
+//! Updates the references to a resource in constraints, tags, permissions and fencing levels.
 
 use crate::say;
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
 /// Attributes of constraints that name a resource, and its role or action.
-const OF_CONSTRAINT: [(&str, &str); 4] =
+const RESOURCE_ATTRIBUTES: [(&str, &str); 4] =
     [("rsc", "rsc-role"), ("with-rsc", "with-rsc-role"), ("first", "first-action"), ("then", "then-action")];
 
 /// The constraints that name a resource, in the order of the document.
 fn constraints_of(cib: &Cib, id: &str) -> Vec<Element> {
     let Some(section) = cib.constraints() else { return Vec::new() };
-    let names = OF_CONSTRAINT.into_iter().map(|(name, _)| name).chain(["id"]);
+    let names = RESOURCE_ATTRIBUTES.into_iter().map(|(name, _)| name).chain(["id"]);
     if !names.into_iter().any(|name| cib.with_attr(section, name, id, |_| true).next().is_some()) {
         return Vec::new();
     }
     cib.children(section).filter(|constraint| named(cib, *constraint).contains(&id)).collect()
 }
 
-/// `location:loc1`.
-fn called(cib: &Cib, constraint: Element) -> String {
+/// A constraint's name in messages, such as `location:loc1`.
+fn label(cib: &Cib, constraint: Element) -> String {
     let kind = cib.name(constraint).trim_start_matches("rsc_");
     let kind = if kind == "ticket" { "rsc_ticket" } else { kind };
     format!("{kind}:{}", cib.attr(constraint, "id").unwrap_or_default())
@@ -32,15 +32,15 @@ fn members(cib: &Cib, constraint: Element) -> Vec<Element> {
 
 /// The resources that a constraint names.
 pub fn named(cib: &Cib, constraint: Element) -> Vec<&str> {
-    let own = OF_CONSTRAINT.into_iter().filter_map(|(name, _)| cib.attr(constraint, name));
+    let own = RESOURCE_ATTRIBUTES.into_iter().filter_map(|(name, _)| cib.attr(constraint, name));
     own.chain(members(cib, constraint).into_iter().filter_map(|member| cib.attr(member, "id"))).collect()
 }
 
-/// Lets constraints name another resource.
+/// Makes the constraints that refer to `from` refer to `to`.
 pub fn point_to(cib: &mut Cib, from: &str, to: &str) {
     for constraint in constraints_of(cib, from) {
         let mut changed = false;
-        for (name, _) in OF_CONSTRAINT {
+        for (name, _) in RESOURCE_ATTRIBUTES {
             if cib.attr(constraint, name) == Some(from) {
                 cib.set_attr(constraint, name, to);
                 changed = true;
@@ -52,7 +52,7 @@ pub fn point_to(cib: &mut Cib, from: &str, to: &str) {
                 continue;
             }
             changed = true;
-            // A resource is in a constraint only once.
+            // A constraint must not list a resource twice.
             match is_there {
                 true => cib.remove(member),
                 false => cib.set_attr(member, "id", to),
@@ -62,16 +62,16 @@ pub fn point_to(cib: &mut Cib, from: &str, to: &str) {
             cib.has_attr(constraint, one) && cib.attr(constraint, one) == cib.attr(constraint, other)
         };
         if changed && (same("rsc", "with-rsc") || same("first", "then")) {
-            say::info(format!("{} would tie {to} to itself: deleted", called(cib, constraint)));
+            say::info(format!("{} would tie {to} to itself: deleted", label(cib, constraint)));
             cib.remove(constraint);
         } else if changed {
             drop_empty_sets(cib, constraint);
-            say::info(format!("modified {} from {from} to {to}", called(cib, constraint)));
+            say::info(format!("modified {} from {from} to {to}", label(cib, constraint)));
         }
     }
 }
 
-/// Everything else that names an object by its id.
+/// Updates all references to a renamed object.
 pub fn rename(cib: &mut Cib, from: &str, to: &str) {
     point_to(cib, from, to);
     let named = |cib: &Cib, section: Option<Element>, tag: &str, attribute: &str| -> Vec<Element> {
@@ -107,22 +107,22 @@ fn drop_empty_sets(cib: &mut Cib, constraint: Element) {
     }
 }
 
-/// Takes a resource that is gone out of constraints, tags and permissions.
+/// Removes a deleted resource from constraints, tags and permissions.
 pub fn forget(cib: &mut Cib, id: &str) {
     for constraint in constraints_of(cib, id) {
-        let is_named = OF_CONSTRAINT.iter().any(|(name, _)| cib.attr(constraint, name) == Some(id));
+        let is_named = RESOURCE_ATTRIBUTES.iter().any(|(name, _)| cib.attr(constraint, name) == Some(id));
         let mut members = members(cib, constraint);
         let gone: Vec<Element> =
             members.iter().copied().filter(|member| cib.attr(*member, "id") == Some(id)).collect();
         members.retain(|member| !gone.contains(member));
         if is_named || (!gone.is_empty() && members.is_empty()) {
-            say::info(format!("hanging {} deleted", called(cib, constraint)));
+            say::info(format!("hanging {} deleted", label(cib, constraint)));
             cib.remove(constraint);
         } else if !gone.is_empty() {
             gone.into_iter().for_each(|member| cib.remove(member));
             drop_empty_sets(cib, constraint);
             as_pair(cib, constraint);
-            say::info(format!("constraint {} updated", called(cib, constraint)));
+            say::info(format!("constraint {} updated", label(cib, constraint)));
         }
     }
     forget_in_tags(cib, id);
@@ -148,11 +148,11 @@ fn forget_in_tags(cib: &mut Cib, id: &str) {
     }
 }
 
-/// Two resources that are left of sets need none.
+/// Rewrites a constraint whose sets have only two resources left as a plain pair.
 fn as_pair(cib: &mut Cib, constraint: Element) {
     let (one, other) = match cib.name(constraint) {
-        "rsc_colocation" => (OF_CONSTRAINT[0], OF_CONSTRAINT[1]),
-        "rsc_order" => (OF_CONSTRAINT[2], OF_CONSTRAINT[3]),
+        "rsc_colocation" => (RESOURCE_ATTRIBUTES[0], RESOURCE_ATTRIBUTES[1]),
+        "rsc_order" => (RESOURCE_ATTRIBUTES[2], RESOURCE_ATTRIBUTES[3]),
         _ => return,
     };
     let sets: Vec<Element> = cib.children_named(constraint, "resource_set").collect();
@@ -171,7 +171,7 @@ fn as_pair(cib: &mut Cib, constraint: Element) {
     if pair.len() != 2 {
         return;
     }
-    // In one set the later ones are placed with the earlier ones.
+    // Within one set, a later resource is colocated with the earlier one, which is the reverse of the pair's order.
     if sets.len() == 1 && cib.name(constraint) == "rsc_colocation" {
         pair.reverse();
     }

@@ -1,11 +1,11 @@
-//! Deleting objects, and what hangs on them.
+//! Deletes objects and the references to them.
 
-use super::{Object, Work, find, name_of, references};
+use super::{Object, WorkingCopy, find, name_of, references};
 use crate::language::{Kind, is_child};
 
-impl Work {
-    /// Deletes objects. What was in a group, clone or bundle stays, unless it is named as well;
-    /// constraints go with the last resource that they name. The names that are not there are told.
+impl WorkingCopy {
+    /// Deletes objects, and returns the names that were not found. The members of a group, clone or bundle remain
+    /// unless they are named too. A constraint is deleted with its last resource.
     pub fn delete(&mut self, names: &[&str]) -> Vec<String> {
         let mut missing = Vec::new();
         let mut found: Vec<(Kind, &str)> = Vec::new();
@@ -15,10 +15,10 @@ impl Work {
                 None => missing.push((*name).to_owned()),
             }
         }
-        // Clones before groups before primitives: what is inside is free by then.
+        // Delete clones, then groups, then primitives, so that each has already left a deleted container.
         found.sort_by_key(|(kind, _)| std::cmp::Reverse(if kind.is_resource() { Some(*kind) } else { None }));
         for (_, name) in found {
-            // It may have gone with another one.
+            // An earlier deletion may have removed this object too.
             if let Some(object) = find(&self.cib, name) {
                 self.remove(object);
             }
@@ -43,7 +43,7 @@ impl Work {
     pub(super) fn remove(&mut self, object: Object) {
         let name = name_of(&self.cib, object).to_owned();
         if let Some(parent) = self.cib.parent(object.element).and_then(|parent| self.container(parent)) {
-            // A group may lose members, but not the last; a clone is nothing without what it clones.
+            // A clone is deleted with its child, and a group with its last member.
             let parent_element = parent.element;
             let children = self.cib.children(parent_element).filter(|e| is_child(self.cib.name(*e))).count();
             let may_stay = parent.kind == Kind::Bundle || (parent.kind == Kind::Group && children > 1);

@@ -1,10 +1,10 @@
-//! Giving an object another name.
+//! Renames an object and updates the references to it.
 
-use super::{Work, find, references};
+use super::{WorkingCopy, find, references};
 use crate::language::Kind;
 use rhapsody_cib::ids::{self, invalid_character};
 
-impl Work {
+impl WorkingCopy {
     pub fn rename(&mut self, from: &str, to: &str) -> Result<(), String> {
         let Some(object) = find(&self.cib, from) else {
             return Err(format!("object {from} does not exist"));

@@ -1,17 +1,17 @@
-//! Whether a text says all of an object: it is read again and compared.
+//! Checks that a rendered command represents its object completely, by parsing it again and comparing the XML.
 
-use super::line::{Line, meant};
-use super::{AgentParts, CHILD, Kind, Page, Scene, Syntax, is_child, read};
+use super::line::{Line, unquoted_words};
+use super::{AgentParts, CHILD, Kind, ParseContext, RenderContext, Syntax, is_child, read};
 use rhapsody_xml::{Document, Element};
 
-/// False if the text leaves something out.
-pub fn check(page: &Page, kind: Kind, e: Element, lines: &[Line]) -> Result<bool, Syntax> {
-    // crmsh only reads a bundle that begins with what it runs in.
-    let first = page.doc.children(e).next().map(|child| page.doc.name(child));
-    if has_no_words(page.doc, e) || (kind == Kind::Bundle && first.is_some_and(is_list)) {
+/// Returns false if `lines` lose any information of `e`.
+pub fn check(context: &RenderContext, kind: Kind, e: Element, lines: &[Line]) -> Result<bool, Syntax> {
+    // crmsh only parses a bundle that begins with its container engine.
+    let first = context.doc.children(e).next().map(|child| context.doc.name(child));
+    if is_inexpressible(context.doc, e) || (kind == Kind::Bundle && first.is_some_and(is_list)) {
         return Ok(false);
     }
-    // A short name is only used for the usual provider.
+    // Rendering abbreviates only agents of `ocf:heartbeat`, so no lookup is needed.
     let agent = |text: &str| -> Result<AgentParts, String> {
         let mut parts = text.split(':').map(str::to_owned);
         Ok(match (parts.next(), parts.next(), parts.next()) {
@@ -20,23 +20,23 @@ pub fn check(page: &Page, kind: Kind, e: Element, lines: &[Line]) -> Result<bool
             (kind, _, _) => ("ocf".to_owned(), Some("heartbeat".to_owned()), kind.unwrap_or_default()),
         })
     };
-    let scene = Scene { nodes: page.nodes, agent: &agent };
-    let again = read(&meant(lines), &scene)?;
-    debug_assert_eq!(again.kind, kind);
-    Ok(same(page.doc, e, &again.doc, again.doc.root(), true))
+    let context = ParseContext { nodes: context.nodes, agent: &agent };
+    let reparsed = read(&unquoted_words(lines), &context)?;
+    debug_assert_eq!(reparsed.kind, kind);
+    Ok(same(context.doc, e, &reparsed.doc, reparsed.doc.root(), true))
 }
 
-/// Rules in rules, and comments deep inside.
-fn has_no_words(doc: &Document, e: Element) -> bool {
-    // What a container holds speaks for itself.
+/// Whether `e` contains something that the language cannot express: a nested rule, or a comment within a child element.
+fn is_inexpressible(doc: &Document, e: Element) -> bool {
+    // The members of a container are checked as objects of their own.
     doc.children(e).filter(|part| !is_child(doc.name(*part))).any(|part| {
         let rule_in_rule = doc.name(part) == "rule" && doc.name(e) == "rule";
-        rule_in_rule || doc.nodes(part).any(|node| doc.comment(node).is_some()) || has_no_words(doc, part)
+        rule_in_rule || doc.nodes(part).any(|node| doc.comment(node).is_some()) || is_inexpressible(doc, part)
     })
 }
 
-/// Attributes that say what is so without them.
-fn is_usual(tag: &str, name: &str, value: &str) -> bool {
+/// Whether an attribute has its default value.
+fn is_default(tag: &str, name: &str, value: &str) -> bool {
     match name {
         "boolean-op" => value == "and",
         "sequential" | "require-all" => tag == "resource_set" && value == "true",
@@ -44,7 +44,7 @@ fn is_usual(tag: &str, name: &str, value: &str) -> bool {
     }
 }
 
-/// Elements whose id is what they say.
+/// Whether the element's `id` refers to another object, and is therefore significant.
 fn is_reference(tag: &str) -> bool {
     matches!(tag, "resource_ref" | "obj_ref" | "role") || is_child(tag)
 }
@@ -53,7 +53,7 @@ fn is_list(tag: &str) -> bool {
     matches!(tag, "instance_attributes" | "meta_attributes" | "utilization")
 }
 
-/// Equal but for ids, for what is so anyway, and for the place of rules among the pairs.
+/// Compares two elements, ignoring ids, default values and the position of rules among pairs.
 fn same(a: &Document, one: Element, b: &Document, other: Element, top: bool) -> bool {
     let (tag, other_tag) = (a.name(one), b.name(other));
     if !top && is_child(tag) {
@@ -63,7 +63,7 @@ fn same(a: &Document, one: Element, b: &Document, other: Element, top: bool) -> 
         return false;
     }
     let counts = |name: &str, value: &str| {
-        (name != "id" || (is_reference(tag) && !top)) && !is_usual(tag, name, value)
+        (name != "id" || (is_reference(tag) && !top)) && !is_default(tag, name, value)
     };
     let has = |doc: &Document, e: Element, name: &str, value: &str| doc.attr(e, name) == Some(value);
     let all_in = |x: &Document, ex: Element, y: &Document, ey: Element| {
@@ -78,14 +78,16 @@ fn same(a: &Document, one: Element, b: &Document, other: Element, top: bool) -> 
 }
 
 fn children(doc: &Document, e: Element) -> Vec<Element> {
-    let says_nothing =
+    let is_empty_operations =
         |child: &Element| doc.name(*child) == "operations" && doc.children(*child).next().is_none();
-    let mut found: Vec<Element> =
-        doc.children(e).filter(|child| !says_nothing(child) || doc.has_attr(*child, "id-ref")).collect();
+    let mut found: Vec<Element> = doc
+        .children(e)
+        .filter(|child| !is_empty_operations(child) || doc.has_attr(*child, "id-ref"))
+        .collect();
     if is_list(doc.name(e)) {
         found.sort_by_key(|child| doc.name(*child) != "rule");
     } else if matches!(doc.name(e), "group" | "clone" | "master") {
-        // Attributes stand before or behind what is in it.
+        // A container's attribute lists may come before or after its members.
         found.sort_by_key(|child| is_child(doc.name(*child)));
     }
     found

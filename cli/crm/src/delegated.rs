@@ -1,28 +1,32 @@
-//! Levels whose commands the program itself has, under names of its own.
+//! Levels whose commands are mostly translated into `rhapsody` commands.
 
 use crate::levels::{Command, Level, MANY, command};
-use crate::shell::{Done, Shell, code};
+use crate::shell::{CommandResult, Shell, code};
 use crate::{bootstrap, remote, say};
 use rhapsody_status::Status;
 
 pub static CLUSTER: Level = Level {
     name: "cluster",
     about: "set up, start and stop the cluster and its nodes",
-    commands: &OF_CLUSTER,
+    commands: &CLUSTER_COMMANDS,
     levels: &[],
 };
-pub static MAINTENANCE: Level =
-    Level { name: "maintenance", about: "leave everything as it is", commands: &OF_MAINTENANCE, levels: &[] };
+pub static MAINTENANCE: Level = Level {
+    name: "maintenance",
+    about: "leave everything as it is",
+    commands: &MAINTENANCE_COMMANDS,
+    levels: &[],
+};
 pub static SITE: Level =
-    Level { name: "site", about: "tickets of several sites", commands: &OF_SITE, levels: &[] };
+    Level { name: "site", about: "tickets of several sites", commands: &SITE_COMMANDS, levels: &[] };
 pub static CIBSTATUS: Level = Level {
     name: "cibstatus",
     about: "what if: a status to try things on",
-    commands: &OF_CIBSTATUS,
+    commands: &CIBSTATUS_COMMANDS,
     levels: &[],
 };
 pub static ASSIST: Level =
-    Level { name: "assist", about: "helpers for larger changes", commands: &OF_ASSIST, levels: &[] };
+    Level { name: "assist", about: "helpers for larger changes", commands: &ASSIST_COMMANDS, levels: &[] };
 pub static CIB: Level = Level {
     name: "cib",
     about: "copies of the configuration to work on",
@@ -43,18 +47,18 @@ pub const NOT_BUILT: &[&str] = &[
     "history.session",
 ];
 
-/// What a command of crm is here.
-type Row = (&'static str, &'static [&'static str]);
+/// The name of a crm command, and the `rhapsody` command that implements it.
+type Translation = (&'static str, &'static [&'static str]);
 
-static OF_CLUSTER: [Command; 16] = [
-    command("start", (0, MANY), "[--all|<node> ...]", "start cluster services", ours),
+static CLUSTER_COMMANDS: [Command; 16] = [
+    command("start", (0, MANY), "[--all|<node> ...]", "start cluster services", delegate),
     command("stop", (0, MANY), "[--all|<node> ...]", "stop cluster services", stop),
     command("restart", (0, MANY), "[--all|<node> ...]", "stop and start cluster services", restart),
     command("enable", (0, MANY), "[--now] [--all|<node> ...]", "start at boot", at_boot),
     command("disable", (0, MANY), "[--now] [--all|<node> ...]", "do not start at boot", at_boot),
-    command("status", (0, 0), "", "are the services running?", ours),
+    command("status", (0, 0), "", "are the services running?", delegate),
     command("health", (0, MANY), "[sbd]", "is everything in order?", health),
-    command("wait_for_startup", (0, 1), "[<seconds>]", "until the cluster has settled", ours),
+    command("wait_for_startup", (0, 1), "[<seconds>]", "until the cluster has settled", delegate),
     command(
         "init",
         (0, MANY),
@@ -76,8 +80,8 @@ static OF_CLUSTER: [Command; 16] = [
         "remove nodes or the quorum device",
         remove,
     )
-    .once(&["delete"]),
-    command("rename", (1, 1), "<name>", "rename the cluster", ours),
+    .old_names(&["delete"]),
+    command("rename", (1, 1), "<name>", "rename the cluster", delegate),
     command("copy", (1, MANY), "<file> [<node> ...]", "copy a file to other nodes by ssh", remote::copy),
     command(
         "diff",
@@ -90,13 +94,13 @@ static OF_CLUSTER: [Command; 16] = [
     command("crash_test", (0, MANY), "", "try the cluster out: 'rhapsody lab' does", missing),
 ];
 
-static OF_MAINTENANCE: [Command; 3] = [
+static MAINTENANCE_COMMANDS: [Command; 3] = [
     command("on", (0, 1), "[<rsc>]", "leave everything, or one resource, as it is", maintenance),
     command("off", (0, 1), "[<rsc>]", "act again", maintenance),
     command("action", (2, 3), "<rsc> <action>", "run an action of a resource by hand", action),
 ];
 
-static OF_SITE: [Command; 1] = [command(
+static SITE_COMMANDS: [Command; 1] = [command(
     "ticket",
     (2, 2),
     "{grant|revoke|standby|activate|show|time|delete} <ticket>",
@@ -104,7 +108,7 @@ static OF_SITE: [Command; 1] = [command(
     ticket,
 )];
 
-static OF_CIBSTATUS: [Command; 10] = [
+static CIBSTATUS_COMMANDS: [Command; 10] = [
     command("load", (1, 1), "<file>", "'rhapsody simulate' does it", missing),
     command("save", (0, 1), "[<file>]", "'rhapsody simulate' does it", missing),
     command("origin", (0, 0), "", "'rhapsody simulate' does it", missing),
@@ -123,7 +127,7 @@ static OF_CIBSTATUS: [Command; 10] = [
     command("simulate", (0, MANY), "", "'rhapsody simulate' does it", missing),
 ];
 
-static OF_ASSIST: [Command; 2] = [
+static ASSIST_COMMANDS: [Command; 2] = [
     command(
         "template",
         (0, MANY),
@@ -134,7 +138,7 @@ static OF_ASSIST: [Command; 2] = [
     command("weak-bond", (0, MANY), "<rsc> ...", "a weak colocation of resources", missing),
 ];
 
-const ROWS: &[Row] = &[
+const TRANSLATIONS: &[Translation] = &[
     ("start", &["cluster", "start"]),
     ("wait_for_startup", &["status", "wait"]),
     ("status", &["cluster", "status"]),
@@ -148,46 +152,46 @@ const ROWS: &[Row] = &[
     ("latest", &["status", "failover"]),
 ];
 
-pub fn run(shell: &mut Shell, ours: &[&str], rest: &[String]) -> Done {
-    let words: Vec<&str> = ours.iter().copied().chain(rest.iter().map(String::as_str)).collect();
+pub fn run(shell: &mut Shell, prefix: &[&str], rest: &[String]) -> CommandResult {
+    let words: Vec<&str> = prefix.iter().copied().chain(rest.iter().map(String::as_str)).collect();
     code(shell.host.command(&words))
 }
 
-/// Refused while a report is looked at: the answer would be about something else.
-pub fn of_cluster(shell: &Shell) -> Done {
+/// Fails while `history` reads a report, for commands that can only describe the live cluster.
+pub fn ensure_live_cluster(shell: &Shell) -> CommandResult {
     match &shell.report {
         None => Ok(()),
-        Some(folder) => Err(format!(
+        Some(directory) => Err(format!(
             "this looks at the cluster, not at a report: 'history source live' first; what happened then is in \
              {}/<node>/journal.jsonl",
-            folder.display()
+            directory.display()
         )
         .into()),
     }
 }
 
-pub fn ours(shell: &mut Shell, words: &[String]) -> Done {
+pub fn delegate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let level = shell.path.last().map_or("", |level| level.name);
     if level == "history" {
-        of_cluster(shell)?;
+        ensure_live_cluster(shell)?;
     }
-    match ROWS.iter().find(|(name, _)| *name == words[0]) {
-        Some((_, ours)) => run(shell, ours, &words[1..]),
+    match TRANSLATIONS.iter().find(|(name, _)| *name == words[0]) {
+        Some((_, prefix)) => run(shell, prefix, &words[1..]),
         None => missing(shell, words),
     }
 }
 
-/// A command that crmsh has and we do not, with the way there is.
-pub fn missing(shell: &mut Shell, words: &[String]) -> Done {
+/// Reports that a crmsh command is not implemented. The message includes its help text, which may name an alternative.
+pub fn missing(shell: &mut Shell, words: &[String]) -> CommandResult {
     let place: String = shell.path.iter().map(|level| format!("{} ", level.name)).collect();
     let about =
         shell.level().commands().find(|command| command.name == words[0]).map_or("", |command| command.about);
     Err(format!("'crm {place}{}' is not there yet ({about})", words.join(" ")).into())
 }
 
-/// What happened, of everything or of the nodes or resources that are named.
-pub fn log(shell: &mut Shell, words: &[String]) -> Done {
-    of_cluster(shell)?;
+/// Prints the log: all of it, or the entries of the named nodes or resources.
+pub fn log(shell: &mut Shell, words: &[String]) -> CommandResult {
+    ensure_live_cluster(shell)?;
     let option = if words[0] == "resource" { "--resource" } else { "--node" };
     if words.len() == 1 {
         return run(shell, &["log", "--all"], &[]);
@@ -195,8 +199,8 @@ pub fn log(shell: &mut Shell, words: &[String]) -> Done {
     words[1..].iter().try_for_each(|name| run(shell, &["log", "--all", option, name], &[]))
 }
 
-/// The configuration, and how nodes and resources are.
-fn health(shell: &mut Shell, words: &[String]) -> Done {
+/// Checks the configuration and the state of nodes and resources.
+fn health(shell: &mut Shell, words: &[String]) -> CommandResult {
     match &words[1..] {
         [] => {}
         [topic] if topic == "sbd" => {
@@ -227,7 +231,7 @@ fn health(shell: &mut Shell, words: &[String]) -> Done {
 }
 
 /// `enable` and `disable`. With `--now`, the cluster is also started or stopped.
-fn at_boot(shell: &mut Shell, words: &[String]) -> Done {
+fn at_boot(shell: &mut Shell, words: &[String]) -> CommandResult {
     let nodes: Vec<String> = words.iter().filter(|word| *word != "--now").cloned().collect();
     run(shell, &["cluster", &words[0]], &nodes[1..])?;
     match words[0].as_str() {
@@ -237,14 +241,14 @@ fn at_boot(shell: &mut Shell, words: &[String]) -> Done {
     }
 }
 
-/// With `-F` also where the others lose quorum by it.
-fn stop(shell: &mut Shell, words: &[String]) -> Done {
+/// With `-F`, stops the nodes even if the remaining ones lose quorum.
+fn stop(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut rest = words[1..].to_vec();
     rest.extend(shell.settings.force.then(|| "--force".to_owned()));
     run(shell, &["cluster", "stop"], &rest)
 }
 
-fn remove(shell: &mut Shell, words: &[String]) -> Done {
+fn remove(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (mut what, mut rest) = (["cluster", "node", "remove"], Vec::new());
     for word in &words[1..] {
         match word.as_str() {
@@ -257,41 +261,41 @@ fn remove(shell: &mut Shell, words: &[String]) -> Done {
     run(shell, &what, &rest)
 }
 
-fn restart(shell: &mut Shell, words: &[String]) -> Done {
+fn restart(shell: &mut Shell, words: &[String]) -> CommandResult {
     stop(shell, words)?;
     run(shell, &["cluster", "start"], &words[1..])
 }
 
-pub fn link(shell: &mut Shell, words: &[String]) -> Done {
+pub fn link(shell: &mut Shell, words: &[String]) -> CommandResult {
     match words.get(1).map(String::as_str) {
         None | Some("show") => run(shell, &["status", "links"], &[]),
         _ => run(shell, &["cluster", "link"], &words[1..]),
     }
 }
 
-fn maintenance(shell: &mut Shell, words: &[String]) -> Done {
+fn maintenance(shell: &mut Shell, words: &[String]) -> CommandResult {
     let on = words[0] == "on";
     match words.get(1) {
         Some(id) => {
             let line = ["maintenance".to_owned(), id.clone(), words[0].clone()];
             crate::resource::maintenance(shell, &line)
         }
-        None => crate::resource::at_once(shell, |work| {
+        None => crate::resource::change_live_cib(shell, |work| {
             let text = format!("maintenance-mode={on}");
             let words = ["property".to_owned(), text];
-            let scene = crate::language::Scene { nodes: &[], agent: &|text| Err(text.to_owned()) };
-            let fragment = crate::language::read(&words, &scene).map_err(|problem| problem.to_string())?;
+            let context = crate::language::ParseContext { nodes: &[], agent: &|text| Err(text.to_owned()) };
+            let fragment = crate::language::read(&words, &context).map_err(|problem| problem.to_string())?;
             work.define(fragment)
         }),
     }
 }
 
-fn action(shell: &mut Shell, words: &[String]) -> Done {
+fn action(shell: &mut Shell, words: &[String]) -> CommandResult {
     let action = format!("debug-{}", words[2]);
     run(shell, &["resource", &action], &words[1..2])
 }
 
-fn ticket(shell: &mut Shell, words: &[String]) -> Done {
+fn ticket(shell: &mut Shell, words: &[String]) -> CommandResult {
     let option = match words[1].as_str() {
         "grant" => "--grant",
         "revoke" => "--revoke",

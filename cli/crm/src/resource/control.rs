@@ -1,15 +1,18 @@
-//! Meta attributes that say what a resource shall do: `target-role`, `is-managed`, `maintenance`.
+//! Sets the meta attributes that control a resource: `target-role`, `is-managed` and `maintenance`.
 
 use crate::language::{Kind, is_child};
-use crate::shell::{Done, Shell, code};
-use crate::work::{Object, Work, fill_ids, find, meant, name_of, objects};
+use crate::shell::{CommandResult, Shell, code};
+use crate::work::{Object, WorkingCopy, did_you_mean, fill_ids, find, name_of, objects};
 use crate::{resource::trace, say};
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
-/// Changes the configuration at once, whatever `configure` is at.
-pub fn at_once(shell: &mut Shell, change: impl FnOnce(&mut Work) -> Result<(), String>) -> Done {
-    let mut work = Work::new(shell.host.read()?);
+/// Applies a change to the cluster immediately, independently of the working copy of `configure`.
+pub fn change_live_cib(
+    shell: &mut Shell,
+    change: impl FnOnce(&mut WorkingCopy) -> Result<(), String>,
+) -> CommandResult {
+    let mut work = WorkingCopy::new(shell.host.read()?);
     change(&mut work)?;
     if work.is_changed() {
         shell.host.write(&|now| work.onto(now))?;
@@ -19,7 +22,7 @@ pub fn at_once(shell: &mut Shell, change: impl FnOnce(&mut Work) -> Result<(), S
 
 pub fn resource(cib: &Cib, id: &str) -> Result<Object, String> {
     let found = find(cib, id).filter(|found| found.kind.is_resource());
-    found.ok_or_else(|| format!("Resource not found: {id}{}", meant(cib, id)))
+    found.ok_or_else(|| format!("Resource not found: {id}{}", did_you_mean(cib, id)))
 }
 
 /// The ids with each tag replaced by the resources that it names.
@@ -37,15 +40,15 @@ pub fn untagged(cib: &Cib, ids: &[String]) -> Vec<String> {
         let length = resources.len();
         resources.extend(members.map(str::to_owned));
         if resources.len() == length {
-            // Left in, it is reported as no resource.
+            // Keep the id of a tag without resources, so that the caller reports it as not found.
             resources.push(id.clone());
         }
     }
     resources
 }
 
-/// What is cloned is steered by its clone.
-fn steered(cib: &Cib, object: Object) -> Object {
+/// Returns the clone that directly contains `object`, or else `object` itself.
+fn clone_or_self(cib: &Cib, object: Object) -> Object {
     let parent = cib.parent(object.element);
     let clone =
         parent.and_then(|parent| Kind::of_tag(cib.name(parent), "resources").map(|kind| (kind, parent)));
@@ -61,7 +64,7 @@ fn pairs(cib: &Cib, e: Element, name: &str) -> Vec<Element> {
     pairs.into_iter().filter(|pair| cib.attr(*pair, "name") == Some(name)).collect()
 }
 
-/// Lists that have nothing in them any more.
+/// Removes the empty attribute lists of `e`.
 fn drop_empty(cib: &mut Cib, e: Element) {
     for list in cib.children(e).collect::<Vec<_>>() {
         let is_list = matches!(cib.name(list), "meta_attributes" | "instance_attributes");
@@ -71,8 +74,8 @@ fn drop_empty(cib: &mut Cib, e: Element) {
     }
 }
 
-/// Removes an attribute from what is inside of `object`, where it would hide that of `object`. A different value
-/// of a group's member is that member's own setting, and only goes by force.
+/// Removes an attribute from the descendants of `object`, where it would override that of `object`. A group member's
+/// differing value is a deliberate setting, and is removed only with `force`.
 fn unset_in_children(cib: &mut Cib, object: Object, (name, value): (&str, &str), force: bool) {
     let inside = cib.descendants(object.element).skip(1);
     for child in inside.filter(|e| is_child(cib.name(*e))).collect::<Vec<_>>() {
@@ -90,15 +93,15 @@ fn unset_in_children(cib: &mut Cib, object: Object, (name, value): (&str, &str),
     }
 }
 
-/// Sets a meta attribute; `other` is one that would contradict it.
+/// Sets a meta attribute, and removes the conflicting attribute `other`.
 fn set(
-    work: &mut Work,
+    work: &mut WorkingCopy,
     id: &str,
     (name, value): (&str, &str),
     other: Option<&str>,
     force: bool,
 ) -> Result<(), String> {
-    let object = steered(&work.cib, resource(&work.cib, id)?);
+    let object = clone_or_self(&work.cib, resource(&work.cib, id)?);
     let cib = &mut work.cib;
     let id = name_of(cib, object).to_owned();
     unset_in_children(cib, object, (name, value), force);
@@ -129,42 +132,48 @@ fn set(
     Ok(())
 }
 
-fn all(shell: &mut Shell, words: &[String], name: &str, value: &str, other: Option<&str>) -> Done {
+fn set_on_all(
+    shell: &mut Shell,
+    words: &[String],
+    name: &str,
+    value: &str,
+    other: Option<&str>,
+) -> CommandResult {
     let force = shell.settings.force;
-    at_once(shell, |work| {
+    change_live_cib(shell, |work| {
         untagged(&work.cib, &words[1..]).iter().try_for_each(|id| set(work, id, (name, value), other, force))
     })
 }
 
-pub fn start(shell: &mut Shell, words: &[String]) -> Done {
-    all(shell, words, "target-role", "Started", None)
+pub fn start(shell: &mut Shell, words: &[String]) -> CommandResult {
+    set_on_all(shell, words, "target-role", "Started", None)
 }
 
-pub fn stop(shell: &mut Shell, words: &[String]) -> Done {
-    all(shell, words, "target-role", "Stopped", None)
+pub fn stop(shell: &mut Shell, words: &[String]) -> CommandResult {
+    set_on_all(shell, words, "target-role", "Stopped", None)
 }
 
-pub fn manage(shell: &mut Shell, words: &[String]) -> Done {
-    all(shell, words, "is-managed", "true", Some("maintenance"))
+pub fn manage(shell: &mut Shell, words: &[String]) -> CommandResult {
+    set_on_all(shell, words, "is-managed", "true", Some("maintenance"))
 }
 
-pub fn unmanage(shell: &mut Shell, words: &[String]) -> Done {
-    all(shell, words, "is-managed", "false", Some("maintenance"))
+pub fn unmanage(shell: &mut Shell, words: &[String]) -> CommandResult {
+    set_on_all(shell, words, "is-managed", "false", Some("maintenance"))
 }
 
-pub fn maintenance(shell: &mut Shell, words: &[String]) -> Done {
+pub fn maintenance(shell: &mut Shell, words: &[String]) -> CommandResult {
     let value = match words.get(2).map(String::as_str) {
         None | Some("on" | "true" | "yes") => "true",
         Some("off" | "false" | "no") => "false",
         Some(other) => return Err(format!("resource.maintenance: Expected on or off, not {other}").into()),
     };
-    all(shell, &words[..2], "maintenance", value, Some("is-managed"))
+    set_on_all(shell, &words[..2], "maintenance", value, Some("is-managed"))
 }
 
-fn role(shell: &mut Shell, words: &[String], role: &str) -> Done {
+fn role(shell: &mut Shell, words: &[String], role: &str) -> CommandResult {
     let id = &words[1];
     let cib = shell.host.read()?;
-    let clone = steered(&cib, resource(&cib, id)?);
+    let clone = clone_or_self(&cib, resource(&cib, id)?);
     let is_promotable = clone.kind == Kind::Ms
         || pairs(&cib, clone.element, "promotable")
             .iter()
@@ -178,18 +187,18 @@ fn role(shell: &mut Shell, words: &[String], role: &str) -> Done {
     shell.wait()
 }
 
-pub fn promote(shell: &mut Shell, words: &[String]) -> Done {
+pub fn promote(shell: &mut Shell, words: &[String]) -> CommandResult {
     role(shell, words, "Promoted")
 }
 
-pub fn demote(shell: &mut Shell, words: &[String]) -> Done {
+pub fn demote(shell: &mut Shell, words: &[String]) -> CommandResult {
     role(shell, words, "Unpromoted")
 }
 
 /// Puts a node into maintenance. Resources lose their own `maintenance` only by force: it holds on other nodes too.
-pub fn node_maintenance(shell: &mut Shell, node: &str) -> Done {
+pub fn node_maintenance(shell: &mut Shell, node: &str) -> CommandResult {
     let force = shell.settings.force;
-    at_once(shell, |work| {
+    change_live_cib(shell, |work| {
         let nodes = objects(&work.cib).into_iter().filter(|object| object.kind == Kind::Node);
         let found = nodes.into_iter().find(|object| name_of(&work.cib, *object) == node);
         let Some(found) = found else { return Err(format!("node {node} not found")) };

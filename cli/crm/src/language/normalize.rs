@@ -1,4 +1,4 @@
-//! What people type, made what they mean: plain numbers are seconds, old roles have new names.
+//! Normalizes parsed objects: plain numbers in intervals become seconds, and deprecated roles get their current names.
 
 use super::Fragment;
 use crate::say;
@@ -6,8 +6,8 @@ use rhapsody_xml::Element;
 
 const ROLES: [(&str, &str); 2] = [("Master", "Promoted"), ("Slave", "Unpromoted")];
 
-/// With `new_roles` the schema knows them.
-pub fn tidy(fragment: &mut Fragment, new_roles: bool) -> Result<(), String> {
+/// Normalizes `fragment`. Roles are renamed only if `new_roles` is set, which means that the schema has the new names.
+pub fn apply(fragment: &mut Fragment, new_roles: bool) -> Result<(), String> {
     let doc = &mut fragment.doc;
     for e in doc.descendants(doc.root()).collect::<Vec<_>>() {
         if doc.name(e) == "op" {
@@ -34,7 +34,7 @@ fn set(doc: &mut rhapsody_xml::Document, e: Element, name: &str, text: &str) {
     doc.set_attr(e, name, text);
 }
 
-/// `10` is `10s`; what is no duration is refused.
+/// Validates a duration, and appends `s` to a plain number.
 pub fn seconds(text: &str) -> Result<String, String> {
     if rhapsody_cib::duration::parse_exact_ms(text).is_none() {
         return Err(format!("'{text}' is not a valid interval: type a number with s, m or h"));
