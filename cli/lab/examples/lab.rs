@@ -1,5 +1,4 @@
-//! The lab as a program of its own, for tests and for building only this crate.
-//! Users have it as `rhapsody lab ...`.
+//! The lab as a standalone program, for tests and for building only this crate. Users run it as `rhapsody lab`.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Processes of the lab's own that outlive the command which starts them.
+//! Starts the lab's background processes, which outlive the command that starts them.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -10,7 +10,7 @@ use crate::paths::Dir;
 use crate::state::State;
 use rhapsody_host::Process;
 
-/// Starts `rhapsody lab WORDS...` and waits until it says `ready`; what it says later is in the log.
+/// Starts `rhapsody lab WORDS...` and waits until it prints `ready`. Its stderr goes to the log named `log`.
 pub fn start(dir: &Dir, state: &State, words: &[&str], log: &str) -> Result<Process> {
     let path = dir.log(log);
     let file = File::options().create(true).append(true).open(&path);
@@ -28,7 +28,7 @@ pub fn start(dir: &Dir, state: &State, words: &[&str], log: &str) -> Result<Proc
     if let Some(out) = child.stdout.take() {
         BufReader::new(out).read_line(&mut line)?;
     }
-    // In a long-lived caller (a test) somebody has to take its exit status.
+    // Reap the child, so that a long-lived caller such as a test does not collect zombies.
     std::thread::spawn(move || child.wait());
     match (line.trim_end(), process) {
         ("ready", Some(process)) => Ok(process),

@@ -1,4 +1,4 @@
-//! Running a program of the host with a bound on time.
+//! Runs external programs with a timeout.
 
 use std::io::{Read, Write};
 use std::process::{Child, Command, Output, Stdio};
@@ -9,10 +9,10 @@ use anyhow::{Context, Result, bail};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 
-/// For the short commands that build the lab (`ip`, `nft`).
-const TOOL: Duration = Duration::from_secs(20);
+/// The timeout of the short commands that build the lab, such as `ip` and `nft`.
+const TOOL_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs to its end or kills it after `limit`.
+/// Runs a command with `input` on its stdin and collects its output. Kills it and fails after `limit`.
 pub fn output(command: &mut Command, input: &[u8], limit: Duration) -> Result<Output> {
     let name = command.get_program().to_string_lossy().into_owned();
     let mut child = command
@@ -57,13 +57,13 @@ pub fn output(command: &mut Command, input: &[u8], limit: Duration) -> Result<Ou
     })
 }
 
-/// Runs a tool that must succeed; its error text is ours.
+/// Runs a tool that must succeed. On failure, the error includes its stderr.
 pub fn tool(command: &mut Command) -> Result<()> {
     tool_with_input(command, b"")
 }
 
 pub fn tool_with_input(command: &mut Command, input: &[u8]) -> Result<()> {
-    let out = output(command, input, TOOL)?;
+    let out = output(command, input, TOOL_TIMEOUT)?;
     if !out.status.success() {
         let words: Vec<String> = std::iter::once(command.get_program())
             .chain(command.get_args())
@@ -78,7 +78,7 @@ fn ended_within(child: &Child, limit: Duration) -> bool {
     let Some(pid) = Pid::from_raw(child.id() as i32) else {
         return true;
     };
-    // Our own child: its pid cannot be reused before we wait for it.
+    // The pid of our own child cannot be reused before we wait for it.
     let Ok(fd) = pidfd_open(pid, PidfdFlags::empty()) else {
         return true;
     };
@@ -99,8 +99,8 @@ mod tests {
     use std::time::Instant;
 
     #[test]
-    fn what_does_not_end_is_killed() {
-        let out = output(&mut Command::new("cat"), b"hello", TOOL).unwrap();
+    fn a_command_is_killed_at_its_timeout() {
+        let out = output(&mut Command::new("cat"), b"hello", TOOL_TIMEOUT).unwrap();
         assert_eq!(out.stdout, b"hello");
         let began = Instant::now();
         let error = output(Command::new("sleep").arg("60"), b"", Duration::from_millis(50));

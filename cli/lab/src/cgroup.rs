@@ -1,5 +1,5 @@
-//! The control groups of nodes with a systemd, which wants a tree of its own. By them every process
-//! of a lab is found, wherever it went.
+//! The control groups of systemd nodes. Each systemd needs its own subtree, which also tracks all processes of its
+//! node.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-/// The kernel needs that long at most to end and forget the processes of a lab.
-const DEATH: Duration = Duration::from_secs(10);
+/// The time allowed for the kernel to kill and release the processes of a group.
+const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Where the machine has its tree of version 2.
+/// Returns the mount point of the host's cgroup v2 hierarchy.
 fn root() -> Result<PathBuf> {
     let mounts = fs::read_to_string("/proc/mounts").context("cannot read the mounts")?;
     let found = mounts.lines().find_map(|line| {
@@ -26,7 +26,7 @@ pub fn of_lab(lab: &str) -> Result<PathBuf> {
     Ok(root()?.join("rhapsody-lab").join(lab))
 }
 
-/// Makes the group of a node and goes there, with all that is started from here on.
+/// Creates a node's group and moves this process into it. Later children inherit the group.
 pub fn enter(lab: &str, node: &str) -> Result<()> {
     let group = of_lab(lab)?.join(node);
     fs::create_dir_all(&group)
@@ -34,20 +34,20 @@ pub fn enter(lab: &str, node: &str) -> Result<()> {
         .with_context(|| format!("cannot use the control group {}", group.display()))
 }
 
-/// Ends all processes of a lab's nodes, or of one, and removes their groups.
+/// Kills all processes in the group of a lab or node, and removes it with its subgroups.
 pub fn end(group: &Path) -> Result<()> {
     if !group.is_dir() {
         return Ok(());
     }
     let _ = fs::write(group.join("cgroup.kill"), "1");
-    let give_up = Instant::now() + DEATH;
+    let deadline = Instant::now() + KILL_TIMEOUT;
     while !remove(group) {
-        if Instant::now() >= give_up {
+        if Instant::now() >= deadline {
             bail!("the processes in {} do not end", group.display());
         }
         sleep(Duration::from_millis(2));
     }
-    // When it was the last lab.
+    // This succeeds only if the parent has no other groups left.
     let _ = group.parent().map(fs::remove_dir);
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The words of `rhapsody lab`.
+//! The command line of `rhapsody lab`.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -26,20 +26,20 @@ use crate::{forward, init, keep, machine, power, supervise};
 )]
 struct Cli {
     #[command(flatten)]
-    which: Which,
+    selector: LabSelector,
     #[command(subcommand)]
-    command: Words,
+    command: LabCommand,
 }
 
 #[derive(clap::Args)]
-struct Which {
+struct LabSelector {
     /// Name of the lab; by default `lab`, else the only one there is
     #[arg(long, global = true)]
     name: Option<String>,
 }
 
 #[derive(Subcommand)]
-enum Words {
+enum LabCommand {
     /// Create a lab and boot its nodes n1, n2, ... (10.77.0.11, .12, ...)
     #[command(after_help = "Example: rhapsody lab up --nodes 3 --cluster")]
     Up {
@@ -174,9 +174,9 @@ enum Words {
 
 const DEFAULT_NAME: &str = "lab";
 
-/// The entry of `rhapsody lab ...`. `args` begins with the program; a following `lab` is skipped.
+/// The entry point of `rhapsody lab`. `args` begins with the program's name; a following `lab` is skipped.
 ///
-/// Call it before any thread is started: some of its own sub-processes make user namespaces.
+/// Call it before starting any thread: some internal subcommands create user namespaces, which needs a single thread.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
     ExitCode::from(code(args))
 }
@@ -192,7 +192,7 @@ fn code(args: impl IntoIterator<Item = OsString>) -> u8 {
             internal(&word, &rest)
         }
         _ => match Cli::try_parse_from(args) {
-            Ok(cli) => run(cli.command, &cli.which),
+            Ok(cli) => run(cli.command, &cli.selector),
             Err(e) if !e.use_stderr() => {
                 print!("{e}");
                 return 0;
@@ -210,22 +210,22 @@ fn code(args: impl IntoIterator<Item = OsString>) -> u8 {
     })
 }
 
-fn run(words: Words, which: &Which) -> Result<u8> {
+fn run(words: LabCommand, selector: &LabSelector) -> Result<u8> {
     match words {
-        Words::Up { nodes, token, cluster, systemd, watchdog, bare, private } => {
-            let name = which.name.as_deref().unwrap_or(DEFAULT_NAME);
+        LabCommand::Up { nodes, token, cluster, systemd, watchdog, bare, private } => {
+            let name = selector.name.as_deref().unwrap_or(DEFAULT_NAME);
             let options =
                 Options { bare, systemd, watchdog, token_ms: token, private, ..Options::new(name, nodes) };
             up(&options, cluster)?;
         }
-        Words::List => list(which.name.as_deref()),
-        Words::Exec { node, command } => {
-            let lab = which.lab()?;
+        LabCommand::List => list(selector.name.as_deref()),
+        LabCommand::Exec { node, command } => {
+            let lab = selector.lab()?;
             let error = lab.command(&node)?.args(&command).exec();
             return Err(error).context("cannot run nsenter");
         }
-        Words::Shell { node } => {
-            let lab = which.lab()?;
+        LabCommand::Shell { node } => {
+            let lab = selector.lab()?;
             let prompt = format!("[{} {node}] \\w\\$ ", lab.name());
             let error = lab
                 .command(&node)?
@@ -235,25 +235,25 @@ fn run(words: Words, which: &Which) -> Result<u8> {
                 .exec();
             return Err(error).context("cannot run nsenter");
         }
-        Words::Console { node, port } => {
-            let address = forward::start(&which.lab()?, &node, port.unwrap_or(0))?;
+        LabCommand::Console { node, port } => {
+            let address = forward::start(&selector.lab()?, &node, port.unwrap_or(0))?;
             println!("console of {node}: https://{address}/");
             println!("log in as hacluster with the password rhapsody; the certificate is self-signed");
         }
-        Words::Crash { node } => {
-            which.lab()?.crash(&node)?;
+        LabCommand::Crash { node } => {
+            selector.lab()?.crash(&node)?;
         }
-        Words::Boot { node } => which.lab()?.boot(&node)?,
-        Words::Link { node, to } => {
-            which.lab()?.link(&node, to == "up")?;
+        LabCommand::Boot { node } => selector.lab()?.boot(&node)?,
+        LabCommand::Link { node, to } => {
+            selector.lab()?.link(&node, to == "up")?;
         }
-        Words::Partition { groups } => which.lab()?.partition(&groups.join(" "))?,
-        Words::Heal => which.lab()?.heal()?,
-        Words::Pause { node, stop_watchdog: true } => which.lab()?.pause_with_watchdog(&node)?,
-        Words::Pause { node, .. } => which.lab()?.pause(&node)?,
-        Words::Resume { node } => which.lab()?.resume(&node)?,
-        Words::Probe { from: Some(file), .. } => println!("{}", Report::read(&file, probe::GAP, None)?),
-        Words::Probe { address, crash, count, duration, interval, log, from: None } => {
+        LabCommand::Partition { groups } => selector.lab()?.partition(&groups.join(" "))?,
+        LabCommand::Heal => selector.lab()?.heal()?,
+        LabCommand::Pause { node, stop_watchdog: true } => selector.lab()?.pause_with_watchdog(&node)?,
+        LabCommand::Pause { node, .. } => selector.lab()?.pause(&node)?,
+        LabCommand::Resume { node } => selector.lab()?.resume(&node)?,
+        LabCommand::Probe { from: Some(file), .. } => println!("{}", Report::read(&file, probe::GAP, None)?),
+        LabCommand::Probe { address, crash, count, duration, interval, log, from: None } => {
             let address = address.unwrap_or_default();
             let options = ProbeOptions {
                 interval: Duration::from_millis(interval),
@@ -264,20 +264,20 @@ fn run(words: Words, which: &Which) -> Result<u8> {
                 },
                 log,
             };
-            let lab = which.lab()?;
+            let lab = selector.lab()?;
             return match crash {
                 Some(node) => probe_a_crash(&lab, &address, &node, options),
-                None => talk(&lab, &address, &options),
+                None => probe_in_foreground(&lab, &address, &options),
             };
         }
-        Words::Down { all: true } => {
+        LabCommand::Down { all: true } => {
             for name in Lab::list() {
                 Lab::down(&name)?;
                 println!("lab {name} is gone");
             }
         }
-        Words::Down { all: false } => {
-            let name = which.name()?;
+        LabCommand::Down { all: false } => {
+            let name = selector.name()?;
             Lab::down(&name)?;
             println!("lab {name} is gone");
         }
@@ -285,8 +285,8 @@ fn run(words: Words, which: &Which) -> Result<u8> {
     Ok(0)
 }
 
-/// Further processes of the lab's own: PID 1 of a node, the supervisor, ... (`rhapsody lab __init`).
-/// Not in the grammar, so that nobody is advised to type them.
+/// Runs an internal subcommand, such as `__init` (PID 1 of a node) or `__supervise`. These are hidden from clap so that
+/// its help and suggestions never offer them.
 fn internal(word: &str, args: &[String]) -> Result<u8> {
     let dir = |text: &String| Dir::at(PathBuf::from(text));
     match (word, args) {
@@ -318,7 +318,7 @@ fn internal(word: &str, args: &[String]) -> Result<u8> {
     Ok(0)
 }
 
-impl Which {
+impl LabSelector {
     fn lab(&self) -> Result<Lab> {
         Lab::open(&self.name()?)
     }
@@ -373,7 +373,7 @@ fn up(options: &Options, cluster: bool) -> Result<()> {
     Ok(())
 }
 
-/// What a user would type into n1 to have a cluster of all nodes.
+/// Sets up a cluster of all nodes, with the commands that a user would run on n1.
 fn form_cluster(lab: &Lab) -> Result<()> {
     let state = lab.state()?;
     let with_addresses: Vec<String> =
@@ -423,8 +423,8 @@ fn list(only: Option<&str>) {
     }
 }
 
-/// Probes in the foreground: outages as they end, the figures at the end.
-fn talk(lab: &Lab, address: &str, options: &ProbeOptions) -> Result<u8> {
+/// Runs a probe in the foreground. It prints each outage when it ends, and a summary at the end.
+fn probe_in_foreground(lab: &Lab, address: &str, options: &ProbeOptions) -> Result<u8> {
     let state = lab.state()?;
     state.holder(CLIENT)?;
     let dir = Dir::of(lab.name());
@@ -435,7 +435,7 @@ fn talk(lab: &Lab, address: &str, options: &ProbeOptions) -> Result<u8> {
         return Ok(1);
     }
     let report = Report::read(&log, probe::GAP, None)?;
-    // The outages were printed already, but for one that never ended.
+    // The probe has already printed every outage except one that never ended.
     if let Some(open) = report.outages.last().filter(|o| o.to_us.is_none()) {
         println!("{open}");
     }
@@ -443,7 +443,7 @@ fn talk(lab: &Lab, address: &str, options: &ProbeOptions) -> Result<u8> {
     Ok(u8::from(report.answers == 0))
 }
 
-/// How long an address is away when a node loses its power.
+/// Cuts a node's power and measures how long an address is unreachable.
 fn probe_a_crash(lab: &Lab, address: &str, node: &str, mut options: ProbeOptions) -> Result<u8> {
     let after = options.duration.take().unwrap_or_default();
     lab.state()?.holder(node)?;
@@ -454,7 +454,7 @@ fn probe_a_crash(lab: &Lab, address: &str, node: &str, mut options: ProbeOptions
     println!("power of {node} cut");
     std::thread::sleep(after.saturating_sub(Duration::from_micros(monotonic_us() - crash)));
     let report = probe.stop()?;
-    let mut lasts = false;
+    let mut is_ongoing = false;
     for outage in report.outages.iter().filter(|o| o.to_us.is_none_or(|to| to > crash)) {
         let ms = |us: u64| (us as f64 - crash as f64) / 1000.0;
         let to = outage.to_us.unwrap_or(report.ended_us);
@@ -462,17 +462,17 @@ fn probe_a_crash(lab: &Lab, address: &str, node: &str, mut options: ProbeOptions
             0 => String::new(),
             us => format!("; the probe itself was late by {} ms", us / 1000),
         };
-        lasts = outage.to_us.is_none();
+        is_ongoing = outage.to_us.is_none();
         println!(
             "outage {:.0} ms (no answer from {:+.0} ms to {:+.0} ms{}{late})",
             (to - outage.from_us) as f64 / 1000.0,
             ms(outage.from_us),
             ms(to),
-            if lasts { ", the end of the probe" } else { "" },
+            if is_ongoing { ", the end of the probe" } else { "" },
         );
     }
     println!("{}", report.summary());
-    Ok(u8::from(lasts))
+    Ok(u8::from(is_ongoing))
 }
 
 #[cfg(test)]
@@ -481,10 +481,10 @@ mod tests {
     use clap::CommandFactory;
 
     #[test]
-    fn the_words_are_sound() {
+    fn the_command_line_is_consistent_and_parses() {
         Cli::command().debug_assert();
         let exec = ["lab", "exec", "n1", "--", "ls", "-l"];
-        let Words::Exec { node, command, .. } = Cli::try_parse_from(exec).unwrap().command else {
+        let LabCommand::Exec { node, command, .. } = Cli::try_parse_from(exec).unwrap().command else {
             panic!("not exec");
         };
         assert_eq!((node.as_str(), command.len()), ("n1", 2));

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use rustix::mount::{MountFlags, mount};
 
 use crate::disk::{bind, tmpfs};
-use crate::overlay::make_folder;
+use crate::overlay::make_dir;
 use crate::paths::Dir;
 use crate::state::State;
 use crate::watchdog;
@@ -16,7 +16,7 @@ use crate::watchdog;
 /// Fills an empty directory with the devices that every node has.
 pub fn populate(dir: &Dir, state: &State, node: &str, dev: &Path) -> Result<()> {
     for name in ["pts", "shm", "mqueue"] {
-        make_folder(&dev.join(name))?;
+        make_dir(&dev.join(name))?;
     }
     let options = match state.rootless {
         // The group tty is not mapped.
@@ -45,7 +45,7 @@ pub fn populate(dir: &Dir, state: &State, node: &str, dev: &Path) -> Result<()> 
     Ok(())
 }
 
-/// A node without a systemd has the machine's devices, but never its watchdogs.
+/// Gives a node without systemd the host's devices, except for the host's watchdogs.
 pub fn share_with_machine(dir: &Dir, state: &State, node: &str) -> Result<()> {
     let is_watchdog = |entry: &DirEntry| entry.file_name().to_string_lossy().starts_with("watchdog");
     let (watchdogs, others): (Vec<_>, Vec<_>) = fs::read_dir("/dev")?.flatten().partition(is_watchdog);
@@ -53,7 +53,7 @@ pub fn share_with_machine(dir: &Dir, state: &State, node: &str) -> Result<()> {
         return Ok(());
     }
     let dev = state.disks.join(node).join("dev");
-    make_folder(&dev)?;
+    make_dir(&dev)?;
     tmpfs(&dev, c"mode=755")?;
     populate(dir, state, node, &dev)?;
     for entry in others {
@@ -66,7 +66,7 @@ pub fn share_with_machine(dir: &Dir, state: &State, node: &str) -> Result<()> {
             continue;
         }
         if kind.is_dir() {
-            make_folder(&path)?;
+            make_dir(&path)?;
         } else {
             File::create_new(&path)?;
         }
@@ -75,7 +75,7 @@ pub fn share_with_machine(dir: &Dir, state: &State, node: &str) -> Result<()> {
     bind(&dev, Path::new("/dev"))
 }
 
-/// Software that fences its own node tries sysrq first.
+/// Masks sysrq. Software that fences its own node tries it first, and would reset the host.
 pub fn hide_sysrq() -> Result<()> {
     let paths = ["/proc/sysrq-trigger", "/proc/sys/kernel/sysrq"].map(Path::new);
     paths.iter().filter(|path| path.exists()).try_for_each(|path| bind(Path::new("/dev/null"), path))

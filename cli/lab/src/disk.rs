@@ -1,9 +1,8 @@
-//! A node's own files, and how they get where programs look for them.
+//! Creates and mounts the private files of a node without systemd.
 //!
-//! /etc of a node is the machine's under a layer of its own. /var/lib is a folder on the node's disk
-//! in which the machine's entries are found again: files as copies, folders bound. In both, what a
-//! cluster writes to begins empty and is the node's own. So a folder that the machine does not have
-//! needs no mount point there.
+//! A node's /etc is an overlay on the host's. Its /var/lib is a directory on the node's disk that mirrors the host's
+//! entries: files are copied and directories are bind-mounted. In both, the directories that a cluster writes to start
+//! empty and are private to the node. The host therefore needs no mount point for a directory that it does not have.
 
 use std::fs;
 use std::io;
@@ -14,48 +13,48 @@ use anyhow::{Context, Result};
 use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_bind_recursive, mount_change};
 
 use crate::devices;
-use crate::overlay::{self, begin_empty, like, make_folder};
+use crate::overlay::{self, copy_owner_and_mode, copy_skeleton, make_dir};
 use crate::paths::Dir;
 use crate::state::State;
 
-/// Folders that each node has for itself, kept from one boot to the next.
+/// Directories that are private to each node and persist across boots.
 pub const OWN_ETC: &[&str] = &["corosync", "pacemaker", "rhapsody", "booth", "sysconfig"];
 pub const OWN_LIB: &[&str] =
     &["corosync", "heartbeat", "pacemaker", "pcsd", "pcs", "redis", "rhapsody", "booth"];
 
-/// /etc has no folder deeper than that.
-const ETC_DEEP: u32 = 32;
+/// The depth to which /etc is copied, which is more than any real /etc has.
+const ETC_DEPTH_MAX: u32 = 32;
 
-/// Mounts everything; called in the node's own mount namespace, by its init.
+/// Mounts all of a node's file systems. The node's init calls this in the node's mount namespace.
 pub fn mount_all(dir: &Dir, state: &State, node: &str) -> Result<()> {
     mount_change("/", MountPropagationFlags::REC | MountPropagationFlags::PRIVATE)
         .context("cannot detach from the host's mounts")?;
     let disk = state.disks.join(node);
     etc(&disk, state)?;
     devices::share_with_machine(dir, state, node)?;
-    state_folders(&disk_folder(&disk, "/var/lib"), &state.private)?;
-    let log = disk_folder(&disk, "/var/log");
+    populate_var_lib(&path_on_disk(&disk, "/var/lib"), &state.private)?;
+    let log = path_on_disk(&disk, "/var/log");
     if !log.exists() {
-        begin_empty(Path::new("/var/log"), &log)?;
-        make_folder(&log.join("rhapsody"))?;
+        copy_skeleton(Path::new("/var/log"), &log)?;
+        make_dir(&log.join("rhapsody"))?;
     }
-    names(&disk_folder(&disk, "/etc"), state, node)?;
-    let run = run_folder(dir, &disk)?;
+    write_host_names(&path_on_disk(&disk, "/etc"), state, node)?;
+    let run = prepare_run(dir, &disk)?;
 
-    let elsewhere: Vec<&PathBuf> = state.private.iter().filter(|p| !is_entry(p)).collect();
-    for path in &elsewhere {
-        let mine = disk_folder(&disk, &path.to_string_lossy());
-        if !mine.exists() {
-            begin_empty(path, &mine)?;
+    let extra_mounts: Vec<&PathBuf> = state.private.iter().filter(|p| !is_in_private_tree(p)).collect();
+    for path in &extra_mounts {
+        let node_path = path_on_disk(&disk, &path.to_string_lossy());
+        if !node_path.exists() {
+            copy_skeleton(path, &node_path)?;
         }
     }
     for host in ["/etc", "/var/lib", "/var/log"] {
-        bind(&disk_folder(&disk, host), Path::new(host))?;
+        bind(&path_on_disk(&disk, host), Path::new(host))?;
     }
-    for path in elsewhere {
-        // Below /var/log and the like the folder is there only where the host's was copied.
-        make_folder(path)?;
-        bind(&disk_folder(&disk, &path.to_string_lossy()), path)?;
+    for path in extra_mounts {
+        // Under a replaced directory such as /var/log, the mount point may not exist yet.
+        make_dir(path)?;
+        bind(&path_on_disk(&disk, &path.to_string_lossy()), path)?;
     }
     bind(&run, Path::new("/run"))?;
     tmpfs(Path::new("/dev/shm"), c"mode=1777,size=256m")?;
@@ -69,67 +68,67 @@ pub fn mount_all(dir: &Dir, state: &State, node: &str) -> Result<()> {
     Ok(())
 }
 
-fn disk_folder(disk: &Path, host: &str) -> PathBuf {
+fn path_on_disk(disk: &Path, host: &str) -> PathBuf {
     disk.join(host.trim_start_matches('/').replace('/', "-"))
 }
 
-/// Whether a folder lies in /etc or directly in /var/lib, which are the node's anyway.
-fn is_entry(path: &Path) -> bool {
+/// Whether `path` is in /etc or directly in /var/lib, where it needs no mount of its own to be private.
+fn is_in_private_tree(path: &Path) -> bool {
     path.starts_with("/etc") || path.parent() == Some(Path::new("/var/lib"))
 }
 
-/// Before anything is made: private folders that can be had.
-pub fn check_private(folders: &[PathBuf]) -> Result<()> {
-    for path in folders {
+/// Validates the directories given with `--private`, before anything is created.
+pub fn check_private(directories: &[PathBuf]) -> Result<()> {
+    for path in directories {
         if !path.is_absolute() || path.components().count() < 3 {
             anyhow::bail!(
                 "{} is not a directory that can be private to a node; give one like /var/lib/pcsd",
                 path.display()
             );
         }
-        if !is_entry(path) && !path.is_dir() {
+        if !is_in_private_tree(path) && !path.is_dir() {
             anyhow::bail!("there is no directory {} on this machine", path.display());
         }
     }
     Ok(())
 }
 
-/// /etc as the machine has it, but for what a cluster writes there.
+/// Prepares a node's /etc: the host's, with the cluster's directories emptied.
 fn etc(disk: &Path, state: &State) -> Result<()> {
     let machine = Path::new("/etc");
-    let mine = disk_folder(disk, "/etc");
-    let first = !mine.exists();
-    // An ordinary user may not write to files of others through an overlay, and not every disk can
-    // hold one (that of a container cannot): a copy does the same, and takes longer.
-    let laid =
-        !state.rootless && overlay::mount_over(machine, &disk_folder(disk, "/etc-layer"), &mine).is_ok();
+    let node_path = path_on_disk(disk, "/etc");
+    let first = !node_path.exists();
+    // Fall back to a slower copy if an overlay is not possible: an ordinary user cannot write to other users' files
+    // through one, and some file systems, such as a container's, cannot hold one.
+    let has_overlay = !state.rootless
+        && overlay::mount_over(machine, &path_on_disk(disk, "/etc-layer"), &node_path).is_ok();
     if !first {
         return Ok(());
     }
-    if !laid {
-        make_folder(&mine)?;
-        overlay::copy(machine, &mine, ETC_DEEP, true);
+    if !has_overlay {
+        make_dir(&node_path)?;
+        overlay::copy(machine, &node_path, ETC_DEPTH_MAX, true);
     }
     for name in OWN_ETC {
-        begin_empty(&machine.join(name), &mine.join(name))?;
+        copy_skeleton(&machine.join(name), &node_path.join(name))?;
     }
     for path in state.private.iter().filter_map(|p| p.strip_prefix(machine).ok()) {
-        make_folder(&mine.join(path))?;
+        make_dir(&node_path.join(path))?;
     }
-    // Where our package is installed: the nodes' users are their own, not the machine's.
-    let _ = fs::remove_file(mine.join("pam.d/rhapsody"));
-    settings(&mine, state)
+    // If Rhapsody is installed on the host, its PAM service would make pcsd ignore the node's own accounts.
+    let _ = fs::remove_file(node_path.join("pam.d/rhapsody"));
+    settings(&node_path, state)
 }
 
-/// What `lab up` was told about clusters that are set up in the nodes.
+/// Writes the token timeout of `lab up` into a node's pcsd.toml, as the default for `cluster setup`.
 pub fn settings(etc: &Path, state: &State) -> Result<()> {
     let Some(ms) = state.token_ms else { return Ok(()) };
     replace(&etc.join("rhapsody/pcsd.toml"), &format!("[setup]\ntoken_ms = {ms}\n"))
 }
 
-/// Fills a node's /var/lib with what the machine's has: copies of files (once), and every folder
-/// bound unless own or private.
-fn state_folders(to: &Path, private: &[PathBuf]) -> Result<()> {
+/// Fills a node's /var/lib from the host's. Files are copied at the first boot. Directories are bind-mounted, except
+/// for the private ones.
+fn populate_var_lib(to: &Path, private: &[PathBuf]) -> Result<()> {
     let from = Path::new("/var/lib");
     let first = !to.exists();
     let own: Vec<PathBuf> = OWN_LIB
@@ -139,12 +138,12 @@ fn state_folders(to: &Path, private: &[PathBuf]) -> Result<()> {
         .collect();
     if first {
         for machine in &own {
-            begin_empty(machine, &to.join(machine.file_name().unwrap_or_default()))?;
+            copy_skeleton(machine, &to.join(machine.file_name().unwrap_or_default()))?;
         }
     }
     let entries = fs::read_dir(from).with_context(|| format!("cannot read {}", from.display()))?;
     for entry in entries.flatten() {
-        let (host, mine) = (entry.path(), to.join(entry.file_name()));
+        let (host, node_path) = (entry.path(), to.join(entry.file_name()));
         let Ok(kind) = entry.file_type() else {
             continue;
         };
@@ -152,24 +151,24 @@ fn state_folders(to: &Path, private: &[PathBuf]) -> Result<()> {
             continue;
         }
         if kind.is_dir() {
-            make_folder(&mine)?;
-            bind(&host, &mine)?;
+            make_dir(&node_path)?;
+            bind(&host, &node_path)?;
         } else if first && kind.is_symlink() {
             if let Ok(target) = fs::read_link(&host) {
-                let _ = symlink(target, &mine);
+                let _ = symlink(target, &node_path);
             }
         } else if first && kind.is_file() {
-            // What an ordinary user may not read its nodes do not have.
-            if fs::copy(&host, &mine).is_ok() {
-                like(&host, &mine);
+            // Files that the user cannot read are skipped.
+            if fs::copy(&host, &node_path).is_ok() {
+                copy_owner_and_mode(&host, &node_path);
             }
         }
     }
     Ok(())
 }
 
-/// Host name and the addresses of all nodes, anew at each boot.
-pub fn names(etc: &Path, state: &State, node: &str) -> Result<()> {
+/// Sets the host name and writes /etc/hostname and /etc/hosts. Called at each boot.
+pub fn write_host_names(etc: &Path, state: &State, node: &str) -> Result<()> {
     rustix::system::sethostname(node.as_bytes()).context("cannot set the host name")?;
     replace(&etc.join("hostname"), &format!("{node}\n"))?;
     let mut hosts = String::from("127.0.0.1 localhost\n::1 localhost\n");
@@ -179,36 +178,36 @@ pub fn names(etc: &Path, state: &State, node: &str) -> Result<()> {
     replace(&etc.join("hosts"), &hosts)
 }
 
-/// Also where the host's file is a symlink out of /etc.
+/// Writes a file after removing the old one, which may be a symlink that points out of /etc.
 pub fn replace(path: &Path, text: &str) -> Result<()> {
     let _ = fs::remove_file(path);
     fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }
 
-/// A tmpfs for /run, filled before it is put there: the lab's own folder on the host lies below
-/// /run, too.
-fn run_folder(dir: &Dir, disk: &Path) -> Result<PathBuf> {
+/// Prepares the tmpfs for a node's /run. It is filled before it is mounted there, because that hides the lab's own
+/// directory under the host's /run.
+fn prepare_run(dir: &Dir, disk: &Path) -> Result<PathBuf> {
     let run = disk.join("run");
-    make_folder(&run)?;
+    make_dir(&run)?;
     tmpfs(&run, c"mode=755")?;
     for (name, mode) in [("lock", 0o1777), ("user", 0o755), ("resource-agents", 0o1755)] {
-        folder(&run.join(name), mode)?;
+        make_dir_with_mode(&run.join(name), mode)?;
     }
-    // Services find their owner's folder there, as a boot of the real machine would have made it.
+    // Create the runtime directories of services with their owners, as the boot of a real machine would.
     for (name, lib, mode) in [("redis", "redis", 0o2755), ("crm", "pacemaker", 0o750)] {
         if let Ok(owner) = fs::metadata(Path::new("/var/lib").join(lib)) {
-            folder(&run.join(name), mode)?;
+            make_dir_with_mode(&run.join(name), mode)?;
             let _ = chown(run.join(name), Some(owner.uid()), Some(owner.gid()));
         }
     }
     let shared = run.join("rhapsody-lab");
-    make_folder(&shared)?;
+    make_dir(&shared)?;
     bind(&dir.shared(), &shared)?;
     Ok(run)
 }
 
-fn folder(path: &Path, mode: u32) -> Result<()> {
-    make_folder(path)?;
+fn make_dir_with_mode(path: &Path, mode: u32) -> Result<()> {
+    make_dir(path)?;
     fs::set_permissions(path, fs::Permissions::from_mode(mode))
         .with_context(|| format!("cannot set the mode of {}", path.display()))
 }
@@ -224,8 +223,8 @@ pub fn tmpfs(at: &Path, options: &std::ffi::CStr) -> Result<()> {
         .with_context(|| format!("cannot mount a tmpfs on {}", at.display()))
 }
 
-/// Removes the disks of a lab. Refuses while anything is mounted below: a bound folder of the host
-/// must never be emptied through it.
+/// Removes the disks of a lab. Refuses while anything is mounted below them, because that could delete the host's files
+/// through a bind mount.
 pub fn remove(disks: &Path) -> Result<()> {
     if let Some(at) = overlay::mount_points()?.iter().find(|at| at.starts_with(disks)) {
         anyhow::bail!("{} is mounted, so {} is left alone", at.display(), disks.display());

@@ -8,17 +8,17 @@ use crate::cgroup;
 use crate::programs;
 use crate::state::{BRIDGE, CLIENT, State};
 
-/// A command up to its `--`; the caller adds program and arguments.
+/// Builds the command prefix that enters `name`, with a clean environment. The caller adds the program and arguments.
 pub fn command(state: &State, name: &str) -> Result<Command> {
     let mut command = raw(state, name)?;
     if !state.rootless {
-        // The clock and the modules of the kernel are the machine's.
+        // The clock and the kernel's modules are shared with the host, so a node must not change them.
         let inside = std::mem::replace(&mut command, Command::new("setpriv"));
         command.args(["--bounding-set=-sys_time,-sys_module", "--"]);
         command.arg(inside.get_program()).args(inside.get_args());
     }
     if state.systemd && state.nodes.contains_key(name) {
-        // As a process of the node also to those who ask for its control group.
+        // Join the node's control group, so that systemd and other tools see the command as a process of the node.
         let group = cgroup::of_lab(&state.name)?.join(name);
         let outside = std::mem::replace(&mut command, Command::new("sh"));
         let script = "{ echo 0 > \"$0/init.scope/cgroup.procs\" || echo 0 > \"$0/cgroup.procs\"; } 2> /dev/null; exec \"$@\"";
@@ -32,7 +32,7 @@ pub fn command(state: &State, name: &str) -> Result<Command> {
         }
     }
     for (name, value) in std::env::vars_os() {
-        // Settings of our own programs pass through; the host's folders do not.
+        // Pass Rhapsody's own settings through, except `RHAPSODY_ROOT`, which names a directory of the host.
         if name.to_str().is_some_and(|n| n.starts_with("RHAPSODY_") && n != "RHAPSODY_ROOT") {
             command.env(name, value);
         }
@@ -41,7 +41,7 @@ pub fn command(state: &State, name: &str) -> Result<Command> {
     Ok(command)
 }
 
-/// The same with the caller's environment: for tools of the host (`ip`, `nft`).
+/// Builds a plain `nsenter` prefix that keeps the caller's environment, for host tools such as `ip` and `nft`.
 pub fn raw(state: &State, name: &str) -> Result<Command> {
     let pid = state.holder(name)?.pid.to_string();
     let mut command = Command::new("nsenter");
@@ -58,7 +58,8 @@ pub fn raw(state: &State, name: &str) -> Result<Command> {
     Ok(command)
 }
 
-/// Into the lab's user namespace only, to make further namespaces; root needs no entering.
+/// Builds a command that runs the lab's program in the lab's user namespace, where it can create further namespaces.
+/// Root needs no user namespace.
 pub fn user_namespace(state: &State) -> Result<Command> {
     if !state.rootless || state.bridge.is_none() {
         return Ok(Command::new(&state.program));

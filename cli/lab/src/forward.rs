@@ -18,7 +18,7 @@ use crate::state::CLIENT;
 const PCSD_PORT: u16 = 2224;
 const CONNECT_TIME: Duration = Duration::from_secs(2);
 
-/// Port 0 takes a free one.
+/// Starts a forwarder to `node`, and returns the address that it listens on. Port 0 selects a free port.
 pub fn start(lab: &Lab, node: &str, port: u16) -> Result<SocketAddr> {
     let (state, target) = (lab.state()?, lab.address(node)?);
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))
@@ -38,7 +38,7 @@ pub fn start(lab: &Lab, node: &str, port: u16) -> Result<SocketAddr> {
     Ok(address)
 }
 
-/// Standard input is the listener.
+/// `__forward`: relays connections to pcsd at `address`. Standard input is the listening socket.
 pub fn run(address: &str) -> Result<()> {
     let target = SocketAddr::new(address.parse()?, PCSD_PORT);
     let listener = TcpListener::from(io::stdin().as_fd().try_clone_to_owned()?);

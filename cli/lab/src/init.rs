@@ -1,5 +1,5 @@
-//! The first processes of namespaces: `__init` is PID 1 of a node, `__hold` keeps the bridge's and
-//! the client's.
+//! The first process in each set of namespaces. `__init` is PID 1 of a node, and `__hold` keeps the namespaces of the
+//! bridge or the client alive.
 
 use std::io::Write;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use crate::paths::Dir;
 use crate::state::State;
 use crate::systemd;
 
-/// Mounts the node's files, says that it is ready, then reaps orphans until the power is cut; or
-/// leaves all that to a systemd.
+/// Mounts the node's files, prints `ready`, and reaps orphans until it is killed. In a systemd node it executes systemd
+/// instead.
 pub fn init(dir: &Dir, node: &str) -> Result<()> {
     let _ = rustix::process::setsid();
     let mounted = State::load(dir).and_then(|mut state| match state.systemd {
@@ -21,15 +21,15 @@ pub fn init(dir: &Dir, node: &str) -> Result<()> {
         false => disk::mount_all(dir, &state, node),
     });
     if let Err(e) = mounted {
-        say(&format!("error {e:#}"));
+        notify_parent(&format!("error {e:#}"));
         return Err(e);
     }
     std::env::set_current_dir("/")?;
-    say("ready");
+    notify_parent("ready");
     loop {
         match wait(WaitOptions::empty()) {
             Ok(_) | Err(rustix::io::Errno::INTR) => {}
-            // Without children there is nothing to wait for; orphans come without notice.
+            // `wait` fails while there are no children, and nothing signals the arrival of an orphan, so poll.
             Err(_) => std::thread::sleep(Duration::from_millis(100)),
         }
     }
@@ -37,13 +37,13 @@ pub fn init(dir: &Dir, node: &str) -> Result<()> {
 
 pub fn hold() -> ! {
     let _ = rustix::process::setsid();
-    say("ready");
+    notify_parent("ready");
     loop {
         std::thread::park();
     }
 }
 
-fn say(line: &str) {
+fn notify_parent(line: &str) {
     let mut out = std::io::stdout();
     let _ = writeln!(out, "{line}");
     let _ = out.flush();

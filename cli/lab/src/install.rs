@@ -1,5 +1,4 @@
-//! What an installation of ours puts on a machine, in a node with a systemd: units, the PAM service,
-//! the programs under test, and an account that may log in.
+//! Installs Rhapsody in a systemd node: the units, the PAM service, the programs under test, and a login account.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -10,13 +9,13 @@ use anyhow::Result;
 
 use crate::bounded;
 use crate::disk::replace;
-use crate::overlay::make_folder;
+use crate::overlay::make_dir;
 use crate::power::PASSWORD;
 use crate::programs;
 use crate::state::State;
 
-/// Where a node finds the folder of the programs under test. Below /run/host is what the machine
-/// around a container lends it; a systemd leaves that alone to the end.
+/// The directory in which a node sees the programs under test. systemd treats /run/host as provided by the container's
+/// host, and leaves it mounted until the end of a shutdown.
 pub const PROGRAMS: &str = "/run/host/rhapsody";
 
 const FILES: [(&str, &str); 5] = [
@@ -44,7 +43,7 @@ const GENERATOR: (&str, &str) = (
     include_str!("../../../packaging/systemd/rhapsody-sbd-generator"),
 );
 
-const PLACES: [(&str, &str); 4] = [
+const INSTALL_DIRS: [(&str, &str); 4] = [
     ("rhapsody", "/usr/bin"),
     ("rhapsody-pcsd", "/usr/sbin"),
     ("rhapsody-core", "/usr/sbin"),
@@ -57,18 +56,18 @@ const AGENT_LINKS: [(&str, &[&str]); 2] = [
     ("usr/lib/rhapsody/alerts", &["webhook", "mail"]),
 ];
 
-/// Into the tree at `root`, which is not that of the machine any more.
+/// Installs the files into the node's root directory `root`.
 pub fn files(root: &Path, state: &State) -> Result<()> {
     for (path, text) in FILES.into_iter().chain([GENERATOR]) {
         let path = root.join(path);
-        path.parent().map_or(Ok(()), make_folder)?;
+        path.parent().map_or(Ok(()), make_dir)?;
         replace(&path, text)?;
     }
     fs::set_permissions(root.join(GENERATOR.0), fs::Permissions::from_mode(0o755))?;
-    let folder = programs::folder(&state.program);
-    for (name, place) in PLACES {
+    let program_dir = programs::directory(&state.program);
+    for (name, place) in INSTALL_DIRS {
         let Some(found) = programs::beside(&state.program, name) else { continue };
-        let target = match found.parent() == folder {
+        let target = match found.parent() == program_dir {
             true => Path::new(PROGRAMS).join(name),
             false => found, // installed on the machine, so it is in the node as well
         };
@@ -80,19 +79,19 @@ pub fn files(root: &Path, state: &State) -> Result<()> {
         }
     }
     for (directory, names) in AGENT_LINKS {
-        make_folder(&root.join(directory))?;
+        make_dir(&root.join(directory))?;
         for link in names.iter().map(|name| root.join(directory).join(name)) {
             let _ = fs::remove_file(&link);
             symlink("/usr/sbin/rhapsody-agent", link)?;
         }
     }
     let wanted = root.join("etc/systemd/system/multi-user.target.wants");
-    make_folder(&wanted)?;
+    make_dir(&wanted)?;
     symlink("/lib/systemd/system/rhapsody-pcsd.service", wanted.join("rhapsody-pcsd.service"))?;
     Ok(())
 }
 
-/// In the node itself, where the tools that change accounts mean its own.
+/// Creates `hacluster` and sets its password. Must run after the change of root, or it would alter the host's accounts.
 pub fn account() -> Result<()> {
     let script = "getent group haclient > /dev/null || groupadd --system haclient\n\
                   getent passwd hacluster > /dev/null || \

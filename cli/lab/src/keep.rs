@@ -1,5 +1,5 @@
-//! `__keep`: runs a daemon in a node and starts it again when a signal has ended it, as systemd's
-//! Restart=on-abnormal would. A daemon that exits by itself has its reasons.
+//! `__keep`: runs a daemon in a node and restarts it if a signal kills it, like systemd's `Restart=on-abnormal`. A
+//! daemon that exits by itself is not restarted.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::Command;
@@ -7,28 +7,28 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-const PAUSE: Duration = Duration::from_millis(100);
-/// So many deaths within so long are no accident.
-const DEATHS_MAX: usize = 10;
-const DEATHS_WITHIN: Duration = Duration::from_secs(10);
+const RESTART_DELAY: Duration = Duration::from_millis(100);
+/// A daemon that is killed this often within `CRASH_WINDOW` is not restarted again.
+const CRASHES_MAX: usize = 10;
+const CRASH_WINDOW: Duration = Duration::from_secs(10);
 
 pub fn run(words: &[String]) -> Result<()> {
     let [program, args @ ..] = words else {
         bail!("no program was named");
     };
-    let mut deaths: Vec<Instant> = Vec::new();
+    let mut crashes: Vec<Instant> = Vec::new();
     loop {
         let status =
             Command::new(program).args(args).status().with_context(|| format!("cannot start {program}"))?;
         let Some(signal) = status.signal() else {
             return Ok(());
         };
-        deaths.retain(|d| d.elapsed() < DEATHS_WITHIN);
-        deaths.push(Instant::now());
-        if deaths.len() >= DEATHS_MAX {
-            bail!("{program} died {DEATHS_MAX} times within {DEATHS_WITHIN:?}, at last by signal {signal}");
+        crashes.retain(|d| d.elapsed() < CRASH_WINDOW);
+        crashes.push(Instant::now());
+        if crashes.len() >= CRASHES_MAX {
+            bail!("{program} died {CRASHES_MAX} times within {CRASH_WINDOW:?}, at last by signal {signal}");
         }
         eprintln!("{program} was ended by signal {signal}; starting it again");
-        std::thread::sleep(PAUSE);
+        std::thread::sleep(RESTART_DELAY);
     }
 }

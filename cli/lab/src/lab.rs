@@ -1,4 +1,4 @@
-//! The lab as a value: what `rhapsody lab` and the tests call.
+//! [`Lab`], the interface that `rhapsody lab` and the tests use.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,11 +25,11 @@ use crate::unshare::Kind;
 use crate::watchdog;
 use rhapsody_host::Process;
 
-/// Commands in a node end within this, unless the caller says otherwise.
-const EXEC: Duration = Duration::from_secs(120);
+/// The default timeout of a command in a node.
+const EXEC_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The first words of our own processes, by which `down` finds them.
-const OWN_WORDS: &[&str] = &["__spawn", "__init", "__hold", "__supervise", "__machine", "__probe"];
+/// The internal subcommands by which `down` recognises the lab's processes.
+const INTERNAL_COMMANDS: &[&str] = &["__spawn", "__init", "__hold", "__supervise", "__machine", "__probe"];
 
 #[derive(Debug, Clone)]
 pub struct Options {
@@ -41,11 +41,11 @@ pub struct Options {
     pub systemd: bool,
     /// Each node has a `/dev/watchdog` that cuts its power.
     pub watchdog: bool,
-    /// What `cluster setup` in the nodes takes as the token timeout when it is told none.
+    /// The default token timeout of `cluster setup` in the nodes.
     pub token_ms: Option<u32>,
-    /// Further folders that each node has for itself.
+    /// Additional directories that are private to each node.
     pub private: Vec<PathBuf>,
-    /// The `rhapsody` program to use; by default this one, or the one beside this one.
+    /// The `rhapsody` program to use. The default is the running program, or the one next to it.
     pub program: Option<PathBuf>,
 }
 
@@ -68,7 +68,7 @@ impl Options {
     }
 }
 
-/// A running lab. One that was made by [`Lab::up`] ends when it is dropped, unless it is kept.
+/// A running lab. One created by [`Lab::up`] is removed when it is dropped, unless [`Lab::keep`] was called.
 #[derive(Debug)]
 pub struct Lab {
     dir: Dir,
@@ -77,7 +77,7 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// Makes a lab and boots its nodes. Whatever was made is removed again when that fails.
+    /// Creates a lab and boots its nodes. On failure, everything created so far is removed.
     pub fn up(options: &Options) -> Result<Lab> {
         paths::check_name(&options.name)?;
         programs::check_tools()?;
@@ -106,9 +106,9 @@ impl Lab {
 
     fn make(&self, options: &Options, program: PathBuf) -> Result<()> {
         let disks = paths::disks(&self.name);
-        disk::remove(&disks)?; // of a lab from before a reboot
-        for folder in [self.dir.path(), &self.dir.shared(), &disks] {
-            fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        disk::remove(&disks)?; // left over if the host rebooted while a lab was up
+        for directory in [self.dir.path(), &self.dir.shared(), &disks] {
+            fs::create_dir_all(directory).with_context(|| format!("cannot make {}", directory.display()))?;
         }
         let node = |number: u8| {
             let node = NodeState {
@@ -163,7 +163,7 @@ impl Lab {
         Ok(())
     }
 
-    /// A lab that runs already.
+    /// Opens an existing lab.
     pub fn open(name: &str) -> Result<Lab> {
         paths::check_name(name)?;
         let lab = Lab { dir: Dir::of(name), name: name.to_owned(), owned: false };
@@ -198,7 +198,7 @@ impl Lab {
         State::load(&self.dir)
     }
 
-    /// The lab's folder on the host (logs of the inits, raw logs of probes).
+    /// The lab's directory on the host, which holds the logs of the init processes and of probes.
     pub fn folder(&self) -> &Path {
         self.dir.path()
     }
@@ -207,20 +207,20 @@ impl Lab {
         Ok(self.state()?.node(node)?.address.clone())
     }
 
-    /// Where the host sees a file of a running node.
+    /// Returns the host's path to a file of a running node.
     pub fn path(&self, node: &str, path: &str) -> Result<PathBuf> {
         let pid = self.state()?.holder(node)?.pid;
         Ok(PathBuf::from(format!("/proc/{pid}/root")).join(path.trim_start_matches('/')))
     }
 
-    /// A command inside a node (or `client`); add the program and its arguments.
+    /// Builds a command that runs in a node, or in `client`. The caller adds the program and its arguments.
     pub fn command(&self, node: &str) -> Result<Command> {
         enter::command(&self.state()?, node)
     }
 
-    /// Runs a command in a node to its end, whatever its exit status.
+    /// Runs a command in a node and returns its output. A non-zero exit status is not an error.
     pub fn exec(&self, node: &str, words: &[&str]) -> Result<Output> {
-        self.exec_within(node, words, b"", EXEC)
+        self.exec_within(node, words, b"", EXEC_TIMEOUT)
     }
 
     pub fn exec_within(&self, node: &str, words: &[&str], input: &[u8], limit: Duration) -> Result<Output> {
@@ -229,18 +229,17 @@ impl Lab {
         bounded::output(&mut command, input, limit).with_context(|| format!("on {node}: {}", words.join(" ")))
     }
 
-    /// Starts a program as a child of the node's init, its output in /var/log/rhapsody/`log`.
+    /// Starts a program as a child of the node's init. Its output goes to the file `log` in /var/log/rhapsody.
     pub fn spawn(&self, node: &str, words: &[&str], log: &str) -> Result<()> {
         power::spawn_daemon(&self.state()?, node, words, log)
     }
 
-    /// Power cut. Returns the monotonic time in microseconds after which nothing of the node was
-    /// heard any more.
+    /// Cuts a node's power. Returns the monotonic time, in microseconds, after which the node sent no more packets.
     pub fn crash(&self, node: &str) -> Result<u64> {
         power::crash(&self.dir, node)
     }
 
-    /// Power on, and pcsd with it (unless the lab is bare).
+    /// Powers a node on and, unless the lab is bare, starts its pcsd.
     pub fn boot(&self, node: &str) -> Result<()> {
         power::boot(&self.dir, node)?;
         power::start_daemons(&self.dir, node)
@@ -259,12 +258,12 @@ impl Lab {
         Ok(at)
     }
 
-    /// `n1,n2 / n3`: frames between the groups are dropped, carriers stay. Replaces an earlier one.
+    /// Drops frames between groups such as `n1,n2 / n3`, while the links stay up. Replaces any earlier partition.
     pub fn partition(&self, groups: &str) -> Result<()> {
         self.set_cuts(|state| net::partition(state, &[groups.to_owned()]))
     }
 
-    /// Drops what goes from one to the other, one way only, in addition to what is cut already.
+    /// Drops frames from `from` to `to`, in that direction only. Existing cuts remain.
     pub fn cut(&self, from: &str, to: &str) -> Result<()> {
         self.set_cuts(|state| {
             for name in [from, to].into_iter().filter(|n| *n != CLIENT) {
@@ -276,7 +275,7 @@ impl Lab {
         })
     }
 
-    /// Ends all partitions and cuts; cables that were pulled stay out.
+    /// Ends all partitions and cuts. Links that were taken down stay down.
     pub fn heal(&self) -> Result<()> {
         self.set_cuts(|_| Ok(Vec::new()))
     }
@@ -308,49 +307,49 @@ impl Lab {
         Ok(())
     }
 
-    /// Watches an address from the client, in the background.
+    /// Starts pinging an address from the client, in the background.
     pub fn probe(&self, address: &str, options: &ProbeOptions) -> Result<Probe> {
         Probe::start(&self.dir, &self.state()?, address, options)
     }
 
-    /// Ends everything and leaves nothing behind, also when the lab's own processes were killed or
-    /// its state is damaged.
+    /// Kills all processes of a lab and deletes its files. This also works if its own processes were killed or its
+    /// state is damaged.
     pub fn down(name: &str) -> Result<()> {
         paths::check_name(name)?;
         let dir = Dir::of(name);
         if !dir.path().is_dir() {
             bail!("there is no lab {name}; see `rhapsody lab list`");
         }
-        // All nodes at once and before anything that takes time: none shall act on the death of another.
+        // Kill all nodes together and before anything slow, so that no node reacts to the loss of another.
         let nodes = |state: &State| state.nodes.values().filter_map(|n| n.init).collect::<Vec<_>>();
         let inits: Vec<Process> = State::load(&dir).iter().flat_map(nodes).collect();
         inits.iter().for_each(|init| init.signal(Signal::KILL));
-        inits.into_iter().flat_map(process::visitors).for_each(|visitor| visitor.signal(Signal::KILL));
-        // Before the lock: one who holds it may be waiting for something that must die now.
+        inits.into_iter().flat_map(process::visitors).for_each(|nsenter| nsenter.signal(Signal::KILL));
+        // Kill these before taking the lock, because its holder may be waiting for one of them.
         kill_all(process::working_for(dir.path(), &["__supervise", "__machine"]))?;
         let _lock = lock(&dir)?;
         let state = State::load(&dir).ok();
-        let mut doomed = Vec::new();
+        let mut to_kill = Vec::new();
         if let Some(state) = &state {
-            doomed.extend(nodes(state));
-            doomed.extend(state.supervisor);
+            to_kill.extend(nodes(state));
+            to_kill.extend(state.supervisor);
         }
         let own_net = process::namespace(std::process::id(), "net");
-        let holders = process::working_for(dir.path(), OWN_WORDS);
+        let holders = process::working_for(dir.path(), INTERNAL_COMMANDS);
         for holder in &holders {
-            // Whatever still runs beside a holder: probes, shells in the client.
+            // Include other processes in the holder's network namespace, such as probes and shells in the client.
             if let Some(net) = process::namespace(holder.pid, "net").filter(|n| Some(n) != own_net.as_ref()) {
-                doomed.extend(process::in_namespace("net", &net));
+                to_kill.extend(process::in_namespace("net", &net));
             }
         }
-        doomed.extend(holders);
-        kill_all(doomed)?;
+        to_kill.extend(holders);
+        kill_all(to_kill)?;
         if let Ok(group) = cgroup::of_lab(name) {
             cgroup::end(&group)?;
         }
         disk::remove(&paths::disks(name))?;
         fs::remove_dir_all(dir.path()).with_context(|| format!("cannot remove {}", dir.path().display()))?;
-        // When it was the last lab.
+        // These succeed only if this was the last lab.
         let _ = fs::remove_dir(paths::base());
         if let Some(disks) = paths::disks(name).parent() {
             let _ = fs::remove_dir(disks);

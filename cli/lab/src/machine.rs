@@ -1,5 +1,5 @@
-//! `__machine`: the mainboard of a node with a systemd. It is the parent of the node's first process,
-//! so it sees how that ends: a reboot switches the node on again, a power-off or a power cut does not.
+//! `__machine`: the parent of a systemd node's PID 1. It sees how that process ends, and starts the node again after a
+//! reboot, but not after a power-off or a power cut.
 
 use std::fs;
 use std::os::unix::net::UnixDatagram;
@@ -17,12 +17,12 @@ use crate::unshare::Kind;
 use crate::{cgroup, net, power, systemd};
 use rhapsody_host::Process;
 
-/// A boot that takes longer hangs.
-const BOOT: Duration = Duration::from_secs(60);
-/// So often it is looked whether a node shuts down.
-const LOOK: Timespec = Timespec { tv_sec: 0, tv_nsec: 300_000_000 };
+/// A boot that takes longer than this is treated as hung.
+const BOOT_TIMEOUT: Duration = Duration::from_secs(60);
+/// How often to check whether the node is shutting down.
+const POLL_INTERVAL: Timespec = Timespec { tv_sec: 0, tv_nsec: 300_000_000 };
 
-/// There while the node's systemd has nothing of its boot left to do.
+/// The marker file that exists once the node's systemd has finished booting.
 fn booted(dir: &Dir, node: &str) -> PathBuf {
     dir.path().join(format!("{node}.booted"))
 }
@@ -30,7 +30,7 @@ fn booted(dir: &Dir, node: &str) -> PathBuf {
 /// Waits until a node's boot is over.
 pub fn wait_booted(dir: &Dir, node: &str) -> Result<()> {
     let init = State::load(dir)?.holder(node)?;
-    let end = Instant::now() + BOOT;
+    let end = Instant::now() + BOOT_TIMEOUT;
     while !booted(dir, node).exists() {
         if !init.is_alive() {
             anyhow::bail!("node {node} went off while it booted; see {}", dir.log(node).display());
@@ -38,7 +38,7 @@ pub fn wait_booted(dir: &Dir, node: &str) -> Result<()> {
         if Instant::now() >= end {
             anyhow::bail!(
                 "node {node} still boots after {} s; `systemctl list-jobs` in there says what it waits for",
-                BOOT.as_secs()
+                BOOT_TIMEOUT.as_secs()
             );
         }
         std::thread::sleep(Duration::from_millis(5));
@@ -48,16 +48,16 @@ pub fn wait_booted(dir: &Dir, node: &str) -> Result<()> {
 
 pub fn run(dir: &Dir, node: &str) -> Result<()> {
     let _ = rustix::process::setsid();
-    // The one who makes the namespaces ends, and the first process in them becomes our child.
+    // `__spawn` exits after creating the namespaces. As a subreaper, this process then inherits the node's PID 1.
     rustix::process::set_child_subreaper(Some(rustix::process::getpid()))?;
-    let notices = systemd::notices(dir, node);
-    let _ = fs::remove_file(&notices);
-    let socket =
-        UnixDatagram::bind(&notices).with_context(|| format!("cannot listen on {}", notices.display()))?;
+    let socket_path = systemd::notify_socket(dir, node);
+    let _ = fs::remove_file(&socket_path);
+    let socket = UnixDatagram::bind(&socket_path)
+        .with_context(|| format!("cannot listen on {}", socket_path.display()))?;
     socket.set_nonblocking(true)?;
     let mut before = None;
     while let Some(init) = switch_on(dir, node, before)? {
-        println!("ready"); // heard at the first time only
+        println!("ready"); // the caller reads this only after the first boot
         if watch(dir, node, init, &socket)? != Some(Signal::HUP.as_raw()) {
             return switch_off(dir, node, init);
         }
@@ -66,7 +66,8 @@ pub fn run(dir: &Dir, node: &str) -> Result<()> {
     Ok(())
 }
 
-/// Boots the node, for a reboot only if nobody has cut or switched its power since.
+/// Boots the node. For a reboot, `before` is the previous PID 1, and nothing is done if the node's power has been cut
+/// or switched since.
 fn switch_on(dir: &Dir, node: &str, before: Option<Process>) -> Result<Option<Process>> {
     let _lock = lock(dir)?;
     let mut state = State::load(dir)?;
@@ -85,17 +86,17 @@ fn switch_on(dir: &Dir, node: &str, before: Option<Process>) -> Result<Option<Pr
     Ok(Some(init))
 }
 
-/// Until the node's end; the signal that tells what kind of end.
+/// Waits until PID 1 ends, and returns its terminating signal. The kernel reports a reboot as `SIGHUP`.
 fn watch(dir: &Dir, node: &str, init: Process, socket: &UnixDatagram) -> Result<Option<i32>> {
     let pid = Pid::from_raw(i32::try_from(init.pid)?).context("no pid")?;
     let end = pidfd_open(pid, PidfdFlags::empty())?;
     loop {
         let mut waits = [PollFd::new(&end, PollFlags::IN), PollFd::new(socket, PollFlags::IN)];
         if process::is_called(init, "systemd-shutdow") {
-            // It stops all processes before it ends them, and visitors stop with theirs.
-            process::visitors(init).into_iter().for_each(|visitor| visitor.signal(Signal::CONT));
+            // systemd-shutdown stops all processes before it kills them, and `nsenter` stops along with its child.
+            process::visitors(init).into_iter().for_each(|nsenter| nsenter.signal(Signal::CONT));
         }
-        match poll(&mut waits, Some(&LOOK)) {
+        match poll(&mut waits, Some(&POLL_INTERVAL)) {
             Err(rustix::io::Errno::INTR) => continue,
             done => done?,
         };

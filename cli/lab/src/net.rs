@@ -1,4 +1,4 @@
-//! The segment: a bridge, cables, and rules for what it drops.
+//! The lab's network segment: a bridge, a veth pair for each node, and the nftables rules that drop frames.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -13,7 +13,7 @@ use crate::state::{BRIDGE, CLIENT, State};
 
 pub const CLIENT_HOST: u8 = 250;
 const FIRST_HOST: u8 = 10;
-/// Host parts up to 42: room for addresses of services on the segment.
+/// Nodes use host parts up to 42, which leaves the rest of the segment for service addresses.
 pub const NODES_MAX: u8 = 32;
 
 pub fn address(host: u8) -> String {
@@ -35,7 +35,7 @@ pub fn make_bridge(state: &State) -> Result<()> {
     .context("cannot make the segment")
 }
 
-/// Gives a node or the client its cable and its addresses.
+/// Connects a node or the client to the bridge, and assigns its addresses.
 pub fn wire(state: &State, name: &str) -> Result<()> {
     // A path, because versions of `ip` differ in whether a number counts in their PID namespace or in /proc.
     let namespace = format!("/proc/{}/ns/net", state.holder(name)?.pid);
@@ -49,7 +49,7 @@ pub fn wire(state: &State, name: &str) -> Result<()> {
     let port = port(name);
     unplug(state, name);
     let up = if link { "up" } else { "down" };
-    // A machine keeps its hardware address over a reboot; neighbours rely on it.
+    // The MAC address is fixed, so that the neighbours' caches remain valid across a reboot.
     batch(
         state,
         BRIDGE,
@@ -71,19 +71,19 @@ pub fn wire(state: &State, name: &str) -> Result<()> {
         ),
     )
     .with_context(|| format!("cannot give {name} its address"))?;
-    // A kernel without IPv6 is no reason to fail.
+    // Ignore errors, because the kernel may lack IPv6.
     let _ = batch(state, name, &format!("addr add fd00:77::{host}/64 dev eth0 nodad\n"));
     Ok(())
 }
 
-/// Pulls the cable out or puts it back: the node's interface loses its carrier.
+/// Sets the bridge's end of a link up or down, so that the node's interface gains or loses its carrier.
 pub fn set_link(state: &State, name: &str, up: bool) -> Result<()> {
     let to = if up { "up" } else { "down" };
     batch(state, BRIDGE, &format!("link set {} {to}\n", port(name)))
         .with_context(|| format!("cannot take the link of {name} {to}"))
 }
 
-/// Takes the port away; it goes by itself, later, with the node's last process.
+/// Deletes a node's bridge port now. The kernel would remove it only some time after the node's last process exits.
 pub fn unplug(state: &State, name: &str) {
     let _ = batch(state, BRIDGE, &format!("link del {}\n", port(name)));
 }
@@ -92,11 +92,11 @@ fn port(name: &str) -> String {
     format!("v-{name}")
 }
 
-/// Puts the cuts and pauses of the state into force, all at once.
+/// Atomically replaces the nftables rules with those for the cuts and pauses in `state`.
 pub fn apply_rules(state: &State) -> Result<()> {
     let rules = rules(state);
     if rules.is_empty() && programs::check_nft().is_err() {
-        return Ok(()); // nothing can be in force either
+        return Ok(()); // without nft, no earlier rules can exist either
     }
     programs::check_nft()?;
     let mut command = enter::raw(state, BRIDGE)?;
@@ -121,8 +121,8 @@ fn rules(state: &State) -> String {
     rules
 }
 
-/// `n1,n2 / n3` as directed cuts between every two names of different groups. Names that are in
-/// no group (the client, say) reach everybody.
+/// Translates a partition such as `n1,n2 / n3` into directed cuts between all members of different groups. A name that
+/// is in no group, such as the client, stays connected to all.
 pub fn partition(state: &State, words: &[String]) -> Result<Vec<(String, String)>> {
     let text = words.join(" ");
     let mut group_of: BTreeMap<&str, usize> = BTreeMap::new();
@@ -160,7 +160,7 @@ fn batch(state: &State, name: &str, lines: &str) -> Result<()> {
     let mut command: Command = enter::raw(state, name)?;
     command.args(["ip", "-batch", "-"]);
     match lines.trim_end().split_once('\n') {
-        // One line as words: its error message then names it.
+        // Pass a single command as arguments, so that an error message includes it.
         None => {
             let mut command = enter::raw(state, name)?;
             command.arg("ip").args(lines.split_whitespace());

@@ -1,17 +1,17 @@
-//! Where a lab keeps its things on the host.
+//! The paths of a lab's files on the host.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 
-/// Also a limit for the socket's path, which the kernel takes up to 107 bytes only.
+/// This also keeps the socket's path within the kernel's limit of 107 bytes.
 const NAME_CHARS_MAX: usize = 32;
 
 pub fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
-/// State of running labs: one folder each, gone after `down` (and after a reboot).
+/// The directory with one subdirectory for each running lab. `down` removes that, and so does a reboot.
 pub fn base() -> PathBuf {
     if is_root() {
         return PathBuf::from("/run/rhapsody-lab");
@@ -22,7 +22,7 @@ pub fn base() -> PathBuf {
     }
 }
 
-/// The nodes' disks: not on a tmpfs, so that a sync costs what it costs.
+/// The directory of a lab's disks. It is not on a tmpfs, so that `fsync` takes a realistic time.
 pub fn disks(name: &str) -> PathBuf {
     PathBuf::from(format!("/var/tmp/rhapsody-lab-{}", uid())).join(name)
 }
@@ -50,7 +50,7 @@ impl Dir {
         Dir(base().join(name))
     }
 
-    /// As a sub-process was told it.
+    /// Opens the directory that was passed to an internal subcommand.
     pub fn at(path: PathBuf) -> Result<Self> {
         if !path.is_absolute() || !path.is_dir() {
             bail!("{} is not a lab's directory", path.display());
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_names() {
+    fn invalid_lab_names_are_rejected() {
         for good in ["demo", "a", "test-1_x"] {
             assert!(check_name(good).is_ok());
         }

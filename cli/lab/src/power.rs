@@ -1,4 +1,4 @@
-//! On, off and paused: what users, tests and the fence device do to a node.
+//! Boots, crashes and pauses nodes, and starts their daemons.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -23,12 +23,12 @@ use crate::state::{State, lock};
 use crate::unshare::{self, Kind};
 use rhapsody_host::Process;
 
-/// The kernel needs that long at most to end all processes of a node.
-const DEATH: Duration = Duration::from_secs(10);
-const PCSD_START: Duration = Duration::from_secs(10);
+/// The time allowed for the kernel to kill all processes of a node.
+const KILL_TIMEOUT: Duration = Duration::from_secs(10);
+const PCSD_START_TIMEOUT: Duration = Duration::from_secs(10);
 pub const PASSWORD: &str = "rhapsody";
 
-/// Starts the namespaces' first process and writes its pid down.
+/// Creates a set of namespaces, and returns its first process.
 pub fn spawn(dir: &Dir, state: &State, kind: Kind, name: &str) -> Result<Process> {
     let mut command = enter::user_namespace(state)?;
     command.args(["lab", "__spawn"]).arg(dir.path()).args([kind.word(), name]);
@@ -36,7 +36,7 @@ pub fn spawn(dir: &Dir, state: &State, kind: Kind, name: &str) -> Result<Process
     Process::of(pid).with_context(|| format!("{name} died at once; see {}", dir.log(name).display()))
 }
 
-/// Namespaces, files, cable. Daemons are another step ([`start_daemons`]).
+/// Creates a node's namespaces, mounts and link. Call [`start_daemons`] afterwards.
 pub fn boot(dir: &Dir, node: &str) -> Result<()> {
     let _lock = lock(dir)?;
     let mut state = State::load(dir)?;
@@ -59,9 +59,9 @@ pub fn boot(dir: &Dir, node: &str) -> Result<()> {
     net::wire(&state, node)
 }
 
-/// The power cut: cable and processes at once, and only true when both are gone. The cable first,
-/// because the dead node's kernel would answer for its addresses until its network namespace is
-/// torn down. Returns when the cable was out: nothing of the node was heard after that.
+/// Cuts a node's power, and returns once its link and processes are gone. The link goes first, because the kernel would
+/// answer for the node's addresses until its network namespace is torn down. The result is the time at which the link
+/// went down.
 pub fn crash(dir: &Dir, node: &str) -> Result<u64> {
     let _lock = lock(dir)?;
     cut_power(dir, State::load(dir)?, node)
@@ -80,7 +80,8 @@ pub fn expire_watchdog(dir: &Dir, node: &str, init: Process) -> Result<()> {
 
 fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     let Some(init) = state.node(node)?.init.filter(|p| p.is_alive()) else {
-        // Off is off; and who is between the halves of a reboot does not come back.
+        // The node is already off. Clearing `init` also keeps a node that is in the middle of a reboot from starting
+        // again.
         state.node_mut(node)?.init = None;
         state.save(dir)?;
         return Ok(monotonic_us());
@@ -88,9 +89,9 @@ fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     let cut = net::set_link(&state, node, false);
     let at = monotonic_us();
     init.signal(Signal::KILL);
-    process::visitors(init).into_iter().for_each(|visitor| visitor.signal(Signal::KILL));
-    if !init.wait_dead(DEATH) {
-        bail!("node {node} still has processes {} s after its power was cut", DEATH.as_secs());
+    process::visitors(init).into_iter().for_each(|nsenter| nsenter.signal(Signal::KILL));
+    if !init.wait_dead(KILL_TIMEOUT) {
+        bail!("node {node} still has processes {} s after its power was cut", KILL_TIMEOUT.as_secs());
     }
     cut?;
     net::unplug(&state, node);
@@ -102,8 +103,8 @@ fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     Ok(at)
 }
 
-/// Stops the node's clockwork: no process of it runs and nothing passes its cable, yet the carrier
-/// stays, as with a virtual machine that its host has put aside.
+/// Pauses or resumes a node. As with a suspended virtual machine, its processes stop and its frames are dropped, but
+/// its link stays up.
 pub fn pause(dir: &Dir, node: &str, paused: bool) -> Result<()> {
     let _lock = lock(dir)?;
     let mut state = State::load(dir)?;
@@ -116,7 +117,7 @@ pub fn pause(dir: &Dir, node: &str, paused: bool) -> Result<()> {
         programs::check_nft()?;
         state.save(dir)?;
         net::apply_rules(&state)?;
-        // A process may be born between two looks; so look until nobody new is there.
+        // A process may fork between two scans, so repeat until a scan finds no new one.
         let mut stopped = Vec::new();
         for _ in 0..100 {
             let new: Vec<Process> =
@@ -140,7 +141,7 @@ pub fn pause(dir: &Dir, node: &str, paused: bool) -> Result<()> {
     Ok(())
 }
 
-/// A note for people when there is nothing to start.
+/// Returns a warning for the user if `rhapsody-pcsd` cannot be found.
 pub fn pcsd_missing(state: &State) -> Option<String> {
     programs::beside(&state.program, "rhapsody-pcsd").is_none().then(|| {
         format!(
@@ -161,7 +162,8 @@ pub fn set_password(state: &State, node: &str) -> Result<()> {
         .with_context(|| format!("cannot set the password of hacluster on {node}"))
 }
 
-/// What a boot starts, but for the enabled cluster: back when pcsd takes connections.
+/// Starts a node's pcsd, or lets its systemd do so, and waits until it accepts connections. Does not wait for the
+/// cluster.
 pub fn start_daemons(dir: &Dir, node: &str) -> Result<()> {
     let state = State::load(dir)?;
     if state.systemd {
@@ -181,7 +183,7 @@ pub fn start_daemons(dir: &Dir, node: &str) -> Result<()> {
         spawn_daemon(&state, node, &[&*keeper, "lab", "__keep", &*pcsd], "pcsd.out")?;
     }
     let socket = format!("/proc/{}/root/run/rhapsody/pcsd.sock", init.pid);
-    let end = Instant::now() + PCSD_START;
+    let end = Instant::now() + PCSD_START_TIMEOUT;
     while UnixStream::connect(&socket).is_err() {
         if !init.is_alive() {
             bail!("node {node} went off while its pcsd started");
@@ -189,27 +191,27 @@ pub fn start_daemons(dir: &Dir, node: &str) -> Result<()> {
         if Instant::now() >= end {
             bail!(
                 "rhapsody-pcsd on {node} takes no connections after {} s; it said: {}",
-                PCSD_START.as_secs(),
+                PCSD_START_TIMEOUT.as_secs(),
                 tail(&log_file(init, "pcsd.out"))
             );
         }
         std::thread::sleep(Duration::from_millis(5));
     }
-    link_names(&state, node)
+    link_tools(&state, node)
 }
 
-/// `pcs`, `crm`, `crm_mon` and the others, as the packages bring them: whoever follows a guide in a node would
-/// else find none, or the machine's own.
-fn link_names(state: &State, node: &str) -> Result<()> {
+/// Links `pcs`, `crm`, `crm_mon` and the other tools to Rhapsody, as the packages do. Otherwise a user who follows a
+/// guide in a node would find none, or the host's.
+fn link_tools(state: &State, node: &str) -> Result<()> {
     if programs::beside(&state.program, "rhapsody").is_none() {
         return Ok(());
     }
-    // Only a node with a systemd has a /usr of its own, and only it reboots without us.
-    let folder = if state.systemd { "/usr/lib/rhapsody/tools" } else { "/run/rhapsody/tools" };
+    // Only a systemd node has a private /usr. It needs persistent links, because it reboots without running this code.
+    let directory = if state.systemd { "/usr/lib/rhapsody/tools" } else { "/run/rhapsody/tools" };
     let mut command = enter::command(state, node)?;
-    // The names of daemons stay the machine's: ours only describe themselves, and start nothing.
+    // Remove the links for daemons: Rhapsody's versions only describe themselves, and would hide the host's real ones.
     let script = "rhapsody tools --install $0 && ln -sf crm $0/pcs && rm $0/corosync $0/pacemaker*";
-    command.args(["sh", "-c", script, folder]);
+    command.args(["sh", "-c", script, directory]);
     bounded::tool(&mut command).with_context(|| format!("cannot link the names of the tools on {node}"))
 }
 

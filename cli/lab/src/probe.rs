@@ -1,10 +1,9 @@
-//! A client that asks an address all the time: how long was the service away?
+//! Measures outages by pinging an address continuously from the client.
 //!
-//! An ICMP echo goes out every few milliseconds. An outage is the time between two answers, both
-//! as received here, when it is longer than `gap`. Each answer is a line of the raw log
-//! (`SEQUENCE SENT_US RECEIVED_US`, monotonic), from which every figure can be computed again.
-//! A probe that was itself kept waiting by a busy machine says so (`# late AT_US BY_US`): an
-//! outage of that length at that time is the machine's and not the cluster's.
+//! An ICMP echo request is sent every few milliseconds. An outage is an interval longer than `gap` between the arrivals
+//! of two replies. Each reply is a line of the raw log (`SEQUENCE SENT_US RECEIVED_US`, on the monotonic clock), from
+//! which all figures can be recomputed. If a busy host delays the probe itself, it logs `# late AT_US BY_US`. An outage
+//! of that length at that time was caused by the host, not by the cluster.
 
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
@@ -28,7 +27,7 @@ pub struct ProbeOptions {
     pub interval: Duration,
     pub count: Option<u64>,
     pub duration: Option<Duration>,
-    /// Raw log; by default a new file in the lab's folder, which goes with the lab.
+    /// The path of the raw log. The default is a new file in the lab's directory, which is deleted with the lab.
     pub log: Option<PathBuf>,
 }
 
@@ -38,10 +37,10 @@ impl Default for ProbeOptions {
     }
 }
 
-/// Longer than this between two answers is an outage, unless the caller says otherwise.
+/// The default threshold above which the time between two replies is an outage.
 pub const GAP: Duration = Duration::from_millis(25);
 
-/// A probe in the background; stopped when dropped, its log stays.
+/// A probe that runs in the background. Dropping it stops the probe and keeps its log.
 #[derive(Debug)]
 pub struct Probe {
     child: Child,
@@ -64,12 +63,12 @@ impl Probe {
         &self.log
     }
 
-    /// What has been seen so far.
+    /// Returns the results so far.
     pub fn report(&self) -> Result<Report> {
         Report::read(&self.log, GAP, Some(monotonic_us()))
     }
 
-    /// Waits until answers have come without a gap for that long.
+    /// Waits until there has been no outage for `steady`. Fails after `limit`.
     pub fn wait_steady(&self, steady: Duration, limit: Duration) -> Result<()> {
         let end = Instant::now() + limit;
         loop {
@@ -88,7 +87,7 @@ impl Probe {
         }
     }
 
-    /// Waits until an answer sent after `since_us` has come; returns when it came.
+    /// Waits for the reply to a ping sent at or after `since_us`, and returns its time of arrival.
     pub fn wait_answer(&self, since_us: u64, limit: Duration) -> Result<u64> {
         let end = Instant::now() + limit;
         loop {
@@ -104,7 +103,7 @@ impl Probe {
         }
     }
 
-    /// Ends it and tells all.
+    /// Stops the probe and returns its results.
     pub fn stop(mut self) -> Result<Report> {
         self.end();
         Report::read(&self.log, GAP, None)
@@ -127,7 +126,8 @@ impl Drop for Probe {
     }
 }
 
-/// The probe's process in the client's namespace, and its log.
+/// Builds the command that runs a probe in the client's namespace, and returns it with the path of its log. With
+/// `talk`, the probe prints outages as they end.
 pub fn command(
     dir: &Dir,
     state: &State,
@@ -180,10 +180,10 @@ pub fn run(args: &[String]) -> Result<()> {
     writeln!(log, "# probe {ip} every {interval} us")?;
     writeln!(log, "# begin {began}")?;
 
-    let mut talker = (talk == "talk").then(|| Tracker::new(GAP));
+    let mut tracker = (talk == "talk").then(|| Tracker::new(GAP));
     let end = began.saturating_add(duration);
     let (mut due, mut sent, mut answered) = (began, 0, 0);
-    'asking: loop {
+    'probing: loop {
         let now = monotonic_us();
         let complete = sent >= count && answered >= count;
         if complete || now >= end || (sent >= count && now >= due.saturating_add(1_000_000)) {
@@ -192,23 +192,23 @@ pub fn run(args: &[String]) -> Result<()> {
         if now >= due && sent < count {
             if now - due > GAP.as_micros() as u64 {
                 writeln!(log, "# late {now} {}", now - due)?;
-                due = now; // and no burst to make up for it
+                due = now; // skip the missed pings rather than send a burst
             }
             echo.send(sent, now);
             sent += 1;
             due += interval;
         }
-        // The last answers get a second to arrive.
+        // After the last ping, wait one second for outstanding replies.
         let until = if sent < count { due } else { due + 1_000_000 };
         echo.wait(until.min(end).saturating_sub(monotonic_us()));
         while let Some((sequence, at)) = echo.receive() {
             let received = monotonic_us();
             answered += 1;
             writeln!(log, "{sequence} {at} {received}")?;
-            if let Some(outage) = talker.as_mut().and_then(|t| t.answer(received))
+            if let Some(outage) = tracker.as_mut().and_then(|t| t.answer(received))
                 && writeln!(std::io::stdout(), "{outage}").is_err()
             {
-                break 'asking; // nobody listens any more
+                break 'probing; // stdout was closed
             }
         }
         log.flush()?;
@@ -218,18 +218,18 @@ pub fn run(args: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// The time without an answer.
+/// An interval without replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outage {
     pub from_us: u64,
-    /// None: it still lasted when the probe ended.
+    /// `None` if the outage had not ended when the probe stopped.
     pub to_us: Option<u64>,
-    /// How long the probe itself was kept from asking in that time.
+    /// The total delay of the probe's own pings during the outage.
     pub late_us: u64,
 }
 
 impl Outage {
-    /// Until its end, or None while it lasts.
+    /// The duration in milliseconds, or `None` if the outage has not ended.
     pub fn ms(&self) -> Option<f64> {
         Some((self.to_us? - self.from_us) as f64 / 1000.0)
     }
@@ -255,7 +255,7 @@ impl std::fmt::Display for Outage {
     }
 }
 
-/// Turns answers into outages as they come.
+/// Detects outages in a sequence of arrival times.
 struct Tracker {
     gap_us: u64,
     last: Option<u64>,
@@ -276,7 +276,7 @@ impl Tracker {
     }
 }
 
-/// What a raw log says.
+/// The results computed from a raw log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Report {
     pub began_us: u64,
@@ -287,7 +287,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// `now` ends a log that is still being written.
+    /// Reads a raw log. For one that is still being written, `now` is used as its end.
     pub fn read(log: &Path, gap: Duration, now: Option<u64>) -> Result<Report> {
         let text = fs::read_to_string(log).with_context(|| format!("cannot read {}", log.display()))?;
         Ok(Report::of(&text, gap, now))
@@ -331,13 +331,13 @@ impl Report {
         report
     }
 
-    /// Of one that did not end: until the end of the log.
+    /// The duration of the longest outage. One that has not ended counts up to the end of the log.
     pub fn longest_ms(&self) -> f64 {
         self.outages.iter().map(|o| o.to_us.unwrap_or(self.ended_us) - o.from_us).max().unwrap_or(0) as f64
             / 1000.0
     }
 
-    /// Answers and time, then the longest outage, as the last two lines of every probe.
+    /// The last two lines of a probe's output: the totals, and the longest outage.
     pub fn summary(&self) -> String {
         format!(
             "{} answers in {:.1} s, {} outage{}\nlongest outage {:.0} ms",
@@ -349,7 +349,7 @@ impl Report {
         )
     }
 
-    /// The outage that a fault at this time began: the first that ended after it.
+    /// Returns the outage caused by a fault at `fault_us`: the first one that had not ended by then.
     pub fn after(&self, fault_us: u64) -> Option<&Outage> {
         self.outages.iter().find(|o| o.to_us.is_none_or(|to| to > fault_us))
     }
@@ -364,7 +364,7 @@ impl std::fmt::Display for Report {
     }
 }
 
-/// (sent, received) of an answer's line; half a line at the end of a log that grows is none.
+/// Parses a reply's line into the times of sending and arrival. Returns `None` for a line with too few fields.
 fn answer_line(line: &str) -> Option<(u64, u64)> {
     let mut words = line.split(' ');
     let (_, sent, received) = (words.next()?, words.next()?, words.next()?);
@@ -394,7 +394,7 @@ impl Echo {
         Ok(Echo { socket, to: SocketAddr::new(ip, 0), id: std::process::id() as u16 })
     }
 
-    /// An unreachable address is what we are here to see, not an error.
+    /// Sends one echo request. Errors are ignored, because an unreachable address is what the probe measures.
     fn send(&self, sequence: u64, at: u64) {
         let mut packet = [0_u8; 24];
         packet[0] = if self.to.is_ipv4() { 8 } else { 128 };
@@ -415,7 +415,7 @@ impl Echo {
         let _ = poll(&mut fds, Some(&limit));
     }
 
-    /// Sequence and time of sending of an answer that is there.
+    /// Reads a pending reply without blocking, and returns its sequence number and time of sending.
     fn receive(&self) -> Option<(u64, u64)> {
         let mut buffer = [0_u8; 256];
         loop {

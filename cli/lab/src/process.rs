@@ -4,12 +4,12 @@ use rhapsody_host::Process;
 use std::fs;
 use std::path::Path;
 
-/// By the name of its program, 15 bytes at most.
+/// Whether a process has this program name, which the kernel truncates to 15 bytes.
 pub fn is_called(process: Process, name: &str) -> bool {
     fs::read_to_string(format!("/proc/{}/comm", process.pid)).is_ok_and(|comm| comm.trim_end() == name)
 }
 
-/// Its namespace of a kind, as the kernel names it (`net:[4026532]`).
+/// Returns the kernel's name for one of a process's namespaces, such as `net:[4026532]`.
 pub fn namespace(pid: u32, kind: &str) -> Option<String> {
     let link = fs::read_link(format!("/proc/{pid}/ns/{kind}")).ok()?;
     Some(link.to_string_lossy().into_owned())
@@ -32,22 +32,22 @@ pub fn in_namespace(kind: &str, name: &str) -> Vec<Process> {
         .collect()
 }
 
-/// The lab's own processes that were started for this folder: one of `words` and the folder are
-/// consecutive arguments. Finds also those that a killed supervisor had no time to write down.
+/// Finds a lab's own processes: those with one of `words` followed by `dir` in their arguments. This includes processes
+/// that were never recorded in the state because their parent was killed.
 pub fn working_for(dir: &Path, words: &[&str]) -> Vec<Process> {
     let dir = dir.to_string_lossy();
-    called(|args| args.windows(2).any(|w| words.contains(&w[0]) && w[1] == dir))
+    find_by_args(|args| args.windows(2).any(|w| words.contains(&w[0]) && w[1] == dir))
 }
 
-/// Those who are inside a node from outside. They wait for a process in there: while one of them is
-/// stopped, the node's first process cannot end.
+/// Finds the `nsenter` processes that have entered a node. Each waits for a child in the node, so while one is stopped,
+/// the node's PID 1 cannot exit.
 pub fn visitors(init: Process) -> Vec<Process> {
     let pid = init.pid.to_string();
-    called(|args| args.windows(3).any(|w| w[0] == "nsenter" && w[1] == "-t" && w[2] == pid))
+    find_by_args(|args| args.windows(3).any(|w| w[0] == "nsenter" && w[1] == "-t" && w[2] == pid))
 }
 
-/// Processes by their arguments.
-fn called(is_one: impl Fn(&[&str]) -> bool) -> Vec<Process> {
+/// Finds the processes whose arguments satisfy `is_match`.
+fn find_by_args(is_match: impl Fn(&[&str]) -> bool) -> Vec<Process> {
     pids()
         .into_iter()
         .filter(|pid| {
@@ -55,7 +55,7 @@ fn called(is_one: impl Fn(&[&str]) -> bool) -> Vec<Process> {
                 return false;
             };
             let line = String::from_utf8_lossy(&line).into_owned();
-            is_one(&line.split('\0').collect::<Vec<&str>>())
+            is_match(&line.split('\0').collect::<Vec<&str>>())
         })
         .filter_map(Process::of)
         .collect()

@@ -7,8 +7,8 @@ use anyhow::{Context, Result, bail};
 
 use crate::state::State;
 
-/// The program whose `lab` (or itself) is this crate's [`crate::main`]: PID 1 of the nodes, the
-/// supervisor and the probe are further processes of it.
+/// Finds the program that calls [`crate::main`]. The lab runs it again for each node's PID 1, the supervisor and
+/// probes.
 pub fn own() -> Result<PathBuf> {
     let exe = std::env::current_exe().context("cannot find my own program")?;
     let named = |p: &Path, n: &str| p.file_name() == Some(OsStr::new(n));
@@ -34,15 +34,15 @@ pub fn own() -> Result<PathBuf> {
     )
 }
 
-/// The folder of our programs; a cargo example lies one below it.
-pub fn folder(own: &Path) -> Option<&Path> {
+/// Returns the directory of Rhapsody's programs. A cargo example is one level below it.
+pub fn directory(own: &Path) -> Option<&Path> {
     own.parent().and_then(|dir| if dir.ends_with("examples") { dir.parent() } else { Some(dir) })
 }
 
-/// A program of ours: beside the own one, else where it is installed.
+/// Finds one of Rhapsody's programs, next to `own` or else where packages install it.
 pub fn beside(own: &Path, name: &str) -> Option<PathBuf> {
     let dirs = [
-        folder(own),
+        directory(own),
         Some(Path::new("/usr/sbin")),
         Some(Path::new("/usr/local/sbin")),
         Some(Path::new("/usr/lib/rhapsody")),
@@ -50,7 +50,7 @@ pub fn beside(own: &Path, name: &str) -> Option<PathBuf> {
     dirs.into_iter().flatten().map(|d| d.join(name)).find(|p| p.is_file())
 }
 
-/// The system's tools, looked for before anything is made.
+/// Checks that the required system tools are installed, before anything is created.
 pub fn check_tools() -> Result<()> {
     for (tool, package) in [("ip", "iproute2"), ("nsenter", "util-linux"), ("setsid", "util-linux")] {
         if !on_path(tool) {
@@ -67,12 +67,11 @@ pub fn check_nft() -> Result<()> {
     Ok(())
 }
 
-/// PATH of everything that runs in the lab: our programs, then the low-level names that are ours
-/// too (`crm_mon`, ...), then the system's. A bare lab has the system's names as they are, and a node
-/// with a systemd has our programs among them.
+/// Returns the `PATH` for the lab: Rhapsody's programs, its low-level tools such as `crm_mon`, and then the system's
+/// directories. A bare lab omits the tools. A systemd node has the programs in the system's directories.
 pub fn search_path(state: &State) -> String {
     let mut path = String::new();
-    if let Some(dir) = folder(&state.program).and_then(Path::to_str).filter(|_| !state.systemd) {
+    if let Some(dir) = directory(&state.program).and_then(Path::to_str).filter(|_| !state.systemd) {
         path = format!("{dir}:");
     }
     if !state.bare {

@@ -1,5 +1,5 @@
-//! Printing to whoever may have gone: `rhapsody lab up | head -1` closes the pipe early, and that is
-//! nobody's error. In place of std's in the whole crate: those panic then.
+//! Replacements for the standard printing macros, used in the whole crate, that ignore write errors. The standard ones
+//! panic on a closed pipe, as in `rhapsody lab up | head -1`.
 
 macro_rules! println {
     ($($arg:tt)*) => {{

@@ -1,4 +1,4 @@
-//! What is written down about a running lab, so that any later process can find it again.
+//! The persisted state of a running lab, by which later commands find its processes and settings.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -15,9 +15,9 @@ use rhapsody_host::{Process, files};
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct State {
     pub name: String,
-    /// The binary that this lab was made with; its nodes run the programs beside it.
+    /// The program that created this lab. The nodes run the programs in the same directory.
     pub program: PathBuf,
-    /// Made by an ordinary user, within a user namespace.
+    /// Whether an ordinary user created the lab, in a user namespace.
     pub rootless: bool,
     /// Namespaces only: no daemon is started in the nodes.
     pub bare: bool,
@@ -27,29 +27,29 @@ pub struct State {
     /// Each node has a `/dev/watchdog` that cuts its power.
     #[serde(default)]
     pub watchdog: bool,
-    /// What `cluster setup` in the nodes takes as the token timeout when it is told none.
+    /// The default token timeout of `cluster setup` in the nodes.
     #[serde(default)]
     pub token_ms: Option<u32>,
-    /// Folders that each node has for itself in addition to the usual ones.
+    /// Additional directories that are private to each node.
     pub private: Vec<PathBuf>,
     pub disks: PathBuf,
     pub supervisor: Option<Process>,
-    /// Holders of the namespaces of the segment and of the client.
+    /// The process that keeps the bridge's namespaces alive. `client` does the same for the client.
     pub bridge: Option<Process>,
     pub client: Option<Process>,
     pub nodes: BTreeMap<String, NodeState>,
-    /// Directed: frames from the first to the second are dropped.
+    /// Pairs of names: frames from the first to the second are dropped.
     pub cuts: Vec<(String, String)>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct NodeState {
-    /// 1, 2, ...: the last part of the address follows from it.
+    /// The node's number, from 1, which determines its address.
     pub number: u8,
     pub address: String,
     /// The node's init, while it is on.
     pub init: Option<Process>,
-    /// False after `link NODE down`: the cable is out.
+    /// Whether the link is up. `link NODE down` clears it.
     pub link: bool,
     pub paused: bool,
     /// The watchdog has cut the power, and the node was not booted since.
@@ -81,7 +81,7 @@ impl State {
         serde_json::from_slice(&text).with_context(|| format!("{} is damaged", dir.state().display()))
     }
 
-    /// Whole or not at all.
+    /// Replaces the state file atomically.
     pub fn save(&self, dir: &Dir) -> Result<()> {
         let path = dir.state();
         let text = serde_json::to_vec_pretty(self)?;
@@ -102,7 +102,7 @@ impl State {
         anyhow::anyhow!("lab {} has no node {name}; it has {}", self.name, names.join(", "))
     }
 
-    /// The process whose namespaces are the node's (or the client's).
+    /// Returns the process that holds the namespaces of a node, the client or the bridge. Fails if it is not running.
     pub fn holder(&self, name: &str) -> Result<Process> {
         let process = match name {
             CLIENT => self.client,
@@ -119,7 +119,7 @@ impl State {
     }
 }
 
-/// Held while the lab is changed, so that a fence and a user do not act on a node at once.
+/// The lab's lock, which keeps the fence agent and a user from changing a node at the same time.
 pub struct Locked(#[allow(dead_code)] File);
 
 pub fn lock(dir: &Dir) -> Result<Locked> {

@@ -1,8 +1,8 @@
-//! The supervisor: the management board of the lab's nodes.
+//! The supervisor, which acts as the power switch of the lab's nodes.
 //!
-//! It listens on a socket that every node sees and does what `fence_rhapsody_lab` asks: one
-//! line in, one line out. A lab whose supervisor is dead still works and can be ended; its nodes
-//! cannot be fenced. It also serves the nodes' watchdogs.
+//! It listens on a socket that every node can reach, and serves `fence_rhapsody_lab` with one line for each request and
+//! response. It also serves the nodes' watchdogs. Without its supervisor, a lab still works and can be removed, but its
+//! nodes cannot be fenced.
 
 use std::io::{BufRead, BufReader, IoSlice, IoSliceMut, Read, Write};
 use std::mem::MaybeUninit;
@@ -41,7 +41,7 @@ pub fn run(dir: Dir) -> Result<()> {
         let Ok(stream) = stream else { continue };
         if open.fetch_add(1, Ordering::SeqCst) >= CONNECTIONS_MAX {
             open.fetch_sub(1, Ordering::SeqCst);
-            continue; // the asker sees its connection closed
+            continue; // dropping the stream closes the connection
         }
         let (dir, open) = (dir.clone(), open.clone());
         std::thread::spawn(move || {
@@ -69,13 +69,13 @@ fn serve(dir: &Dir, stream: &UnixStream) -> Result<()> {
         std::thread::spawn(move || watchdog::serve(&dir, &node, init, fuse.into()));
         return Ok(());
     }
-    let answer = match answer(dir, line) {
+    let response = match handle_request(dir, line) {
         Ok(text) => format!("ok {text}\n"),
         Err(e) => format!("error {}\n", format!("{e:#}").replace('\n', " ")),
     };
-    eprint!("{} us {line}: {answer}", crate::monotonic_us());
+    eprint!("{} us {line}: {response}", crate::monotonic_us());
     let mut stream = stream;
-    stream.write_all(answer.as_bytes())?;
+    stream.write_all(response.as_bytes())?;
     Ok(())
 }
 
@@ -90,7 +90,7 @@ pub fn pass_watchdog(dir: &Dir, node: &str, fuse: BorrowedFd) -> Result<()> {
     Ok(())
 }
 
-/// The descriptor that comes with a request, whose text stays unread.
+/// Returns the file descriptor attached to a request, if any, without consuming the request's text.
 fn peek_descriptor(stream: &UnixStream) -> Result<Option<OwnedFd>> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
@@ -102,7 +102,7 @@ fn peek_descriptor(stream: &UnixStream) -> Result<Option<OwnedFd>> {
     }))
 }
 
-fn answer(dir: &Dir, line: &str) -> Result<String> {
+fn handle_request(dir: &Dir, line: &str) -> Result<String> {
     let words: Vec<&str> = line.split(' ').collect();
     match words[..] {
         ["list"] => {
@@ -120,7 +120,7 @@ fn answer(dir: &Dir, line: &str) -> Result<String> {
             if !state.node(node)?.is_on() {
                 power::boot(dir, node)?;
                 if !state.bare {
-                    // The power is on, whatever its programs do; who fences waits for no daemon.
+                    // Start the daemons in the background: the fence agent only needs the power to be on.
                     let (dir, node) = (dir.clone(), node.to_owned());
                     std::thread::spawn(move || {
                         if let Err(e) = power::start_daemons(&dir, &node) {

@@ -1,9 +1,7 @@
-//! The first process of a node with a systemd, until it is that systemd: cable, disk, kernel
-//! interfaces.
+//! Prepares a systemd node's network, root file system and kernel interfaces, and then executes systemd as its PID 1.
 //!
-//! Its disk is the machine's root under a layer of the node's own, with nothing enabled that was
-//! enabled on the machine. What containers get of the kernel it gets, too: its own processes, network,
-//! control groups and boot id; clock, modules and settings of the machine are out of reach.
+//! The root is an overlay on the host's, with the units that the host has enabled disabled. Like a container, the node
+//! has its own processes, network, control groups and boot id, and cannot change the host's clock, modules or settings.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -21,18 +19,18 @@ use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 
 use crate::disk::{self, OWN_ETC, OWN_LIB, bind, replace, tmpfs};
 use crate::install;
-use crate::overlay::{self, begin_empty, make_folder};
+use crate::overlay::{self, copy_skeleton, make_dir};
 use crate::paths::{self, Dir};
 use crate::state::State;
 use crate::{cgroup, devices, net, programs, unshare};
 use rhapsody_host::Process;
 
 const SYSTEMD: &str = "/lib/systemd/systemd";
-/// The lab's folder for all nodes, where a node with a systemd sees it.
+/// The path of the lab's shared directory in a systemd node.
 const SHARED: &str = "/run/host/rhapsody-lab";
-/// Folders that may be mounts of their own on the machine.
-const PARTS: [&str; 7] = ["usr", "usr/local", "var", "home", "opt", "srv", "root"];
-/// Units that want to mount what the machine's kernel has once.
+/// Directories that may be separate mounts on the host, and then need their own overlays.
+const SEPARATE_MOUNTS: [&str; 7] = ["usr", "usr/local", "var", "home", "opt", "srv", "root"];
+/// Units that mount kernel file systems which are shared with the host.
 const MASKED: [&str; 5] = [
     "dev-hugepages.mount",
     "sys-kernel-debug.mount",
@@ -41,7 +39,7 @@ const MASKED: [&str; 5] = [
     "sys-fs-fuse-connections.mount",
 ];
 
-/// Before anything is made: whether such nodes can be had here.
+/// Checks that this host and user can run systemd nodes, before anything is created.
 pub fn check() -> Result<()> {
     if !paths::is_root() {
         bail!("only root can have nodes with a systemd; without --systemd it works for all users");
@@ -52,14 +50,14 @@ pub fn check() -> Result<()> {
     cgroup::of_lab("").map(drop)
 }
 
-/// Where systemd tells that a boot is over; the same file as the machine sees it.
-pub fn notices(dir: &Dir, node: &str) -> PathBuf {
+/// The host's path to the node's `NOTIFY_SOCKET`, on which systemd reports the end of its boot.
+pub fn notify_socket(dir: &Dir, node: &str) -> PathBuf {
     dir.shared().join(format!("{node}.notices"))
 }
 
-/// Becomes the node's systemd.
+/// Sets the node up and executes systemd. Returns only on failure.
 pub fn become_init(dir: &Dir, state: &mut State, node: &str) -> Result<()> {
-    // /proc is still the machine's, and so is the number by which tools find these namespaces.
+    // /proc is still the host's, so this yields the host's pid, by which tools enter these namespaces.
     let link = fs::read_link("/proc/self").context("cannot read /proc/self")?;
     state.node_mut(node)?.init = Process::of(link.to_string_lossy().parse()?);
     net::wire(state, node)?;
@@ -69,7 +67,7 @@ pub fn become_init(dir: &Dir, state: &mut State, node: &str) -> Result<()> {
 
     let log = File::options().append(true).create(true).open(dir.log(node))?;
     let first = make_root(dir, state, node)?;
-    kernel_interfaces()?;
+    mount_kernel_interfaces()?;
     if first && !state.bare {
         install::account().context("cannot make the account hacluster")?;
     }
@@ -91,7 +89,7 @@ pub fn become_init(dir: &Dir, state: &mut State, node: &str) -> Result<()> {
     Err(error).with_context(|| format!("cannot run {SYSTEMD}"))
 }
 
-/// Makes the node's disk the root of this process; whether it is new.
+/// Makes the node's disk the root of this process. Returns true at the node's first boot.
 fn make_root(dir: &Dir, state: &State, node: &str) -> Result<bool> {
     mount_change("/", MountPropagationFlags::REC | MountPropagationFlags::PRIVATE)
         .context("cannot detach from the machine's mounts")?;
@@ -100,55 +98,55 @@ fn make_root(dir: &Dir, state: &State, node: &str) -> Result<bool> {
     let first = !root.exists();
     overlay::mount_over(Path::new("/"), &disk.join("layer"), &root)?;
     let mounts = overlay::mount_points()?;
-    for part in PARTS {
+    for part in SEPARATE_MOUNTS {
         let machine = Path::new("/").join(part);
         if mounts.contains(&machine) {
             let layer = disk.join(format!("layer-{}", part.replace('/', "-")));
             overlay::mount_over(&machine, &layer, &root.join(part))?;
         }
     }
-    // The disks of all nodes lie in the machine's.
+    // The host's /var/tmp holds the disks of all nodes, so hide it.
     let temporary = disk.join("var-tmp");
-    open_folder(&temporary)?;
+    make_world_writable_dir(&temporary)?;
     bind(&temporary, &root.join("var/tmp"))?;
     for (name, options) in [("run", c"mode=755"), ("tmp", c"mode=1777"), ("dev", c"mode=755")] {
-        make_folder(&root.join(name))?;
+        make_dir(&root.join(name))?;
         tmpfs(&root.join(name), options)?;
     }
     devices::populate(dir, state, node, &root.join("dev"))?;
-    for (machine, lent) in [
+    for (machine, target) in [
         (dir.shared().as_path(), SHARED),
-        (programs::folder(&state.program).unwrap_or(Path::new("/usr/bin")), install::PROGRAMS),
+        (programs::directory(&state.program).unwrap_or(Path::new("/usr/bin")), install::PROGRAMS),
     ] {
-        let lent = root.join(lent.trim_start_matches('/'));
-        make_folder(&lent)?;
-        bind(machine, &lent)?;
-        if lent.ends_with(install::PROGRAMS.trim_start_matches('/')) {
-            mount_remount(&lent, MountFlags::BIND | MountFlags::RDONLY, "")?;
+        let target = root.join(target.trim_start_matches('/'));
+        make_dir(&target)?;
+        bind(machine, &target)?;
+        if target.ends_with(install::PROGRAMS.trim_start_matches('/')) {
+            mount_remount(&target, MountFlags::BIND | MountFlags::RDONLY, "")?;
         }
     }
     symlink(SHARED, root.join("run/rhapsody-lab"))?;
     if first {
-        settle(&root, state).context("cannot prepare the node's disk")?;
+        prepare_first_boot(&root, state).context("cannot prepare the node's disk")?;
     }
-    disk::names(&root.join("etc"), state, node)?;
+    disk::write_host_names(&root.join("etc"), state, node)?;
     let outside = root.join("run/host/outside");
-    make_folder(&outside)?;
+    make_dir(&outside)?;
     std::env::set_current_dir(&root)?;
     pivot_root(".", "run/host/outside").context("cannot change the root")?;
     std::env::set_current_dir("/")?;
     Ok(first)
 }
 
-/// What a disk that was copied from another machine's needs before its first boot.
-fn settle(root: &Path, state: &State) -> Result<()> {
-    for (folder, own) in [("/etc", OWN_ETC), ("/var/lib", OWN_LIB)] {
-        for machine in own.iter().map(|name| Path::new(folder).join(name)) {
-            begin_empty(&machine, &root.join(machine.strip_prefix("/")?))?;
+/// Prepares a root file system for its first boot, by removing the host's state and identity.
+fn prepare_first_boot(root: &Path, state: &State) -> Result<()> {
+    for (directory, own) in [("/etc", OWN_ETC), ("/var/lib", OWN_LIB)] {
+        for machine in own.iter().map(|name| Path::new(directory).join(name)) {
+            copy_skeleton(&machine, &root.join(machine.strip_prefix("/")?))?;
         }
     }
-    begin_empty(Path::new("/var/log"), &root.join("var/log"))?;
-    make_folder(&root.join("var/log/rhapsody"))?;
+    copy_skeleton(Path::new("/var/log"), &root.join("var/log"))?;
+    make_dir(&root.join("var/log/rhapsody"))?;
     let etc = root.join("etc");
     let units = etc.join("systemd/system");
     for entry in fs::read_dir(&units).into_iter().flatten().flatten() {
@@ -156,12 +154,12 @@ fn settle(root: &Path, state: &State) -> Result<()> {
             fs::remove_dir_all(entry.path())?;
         }
     }
-    make_folder(&units)?;
+    make_dir(&units)?;
     for unit in MASKED {
         let _ = fs::remove_file(units.join(unit));
         symlink("/dev/null", units.join(unit))?;
     }
-    // Debian's packages ask it whether they may start services: in containers, no.
+    // In containers, this script keeps Debian's packages from starting services.
     let _ = fs::remove_file(root.join("usr/sbin/policy-rc.d"));
     replace(&etc.join("fstab"), "")?;
     replace(&etc.join("machine-id"), &format!("{}\n", random_id()?.replace('-', "")))?;
@@ -177,8 +175,8 @@ fn random_id() -> Result<String> {
     Ok(id.trim().to_owned())
 }
 
-/// In the new root.
-fn kernel_interfaces() -> Result<()> {
+/// Mounts /proc, /sys and the control groups in the new root, and detaches the old root.
+fn mount_kernel_interfaces() -> Result<()> {
     mount("proc", "/proc", "proc", MountFlags::empty(), None).context("cannot mount the node's /proc")?;
     let boot_id = Path::new("/run/host/boot_id");
     fs::write(boot_id, format!("{}\n", random_id()?))?;
@@ -197,8 +195,8 @@ fn kernel_interfaces() -> Result<()> {
     Ok(())
 }
 
-fn open_folder(path: &Path) -> Result<()> {
-    make_folder(path)?;
+fn make_world_writable_dir(path: &Path) -> Result<()> {
+    make_dir(path)?;
     fs::set_permissions(path, fs::Permissions::from_mode(0o1777))?;
     Ok(())
 }

@@ -1,10 +1,10 @@
 //! `__spawn`: makes new namespaces and starts one process in them.
 //!
-//! A process of its own does this, because a pid namespace begins with the next child and a user
-//! namespace wants a single thread. It tells its parent the child's pid and, once the child says
-//! so, that it is ready; then it ends and the child goes on without a parent of ours.
+//! This needs an intermediate process, because a pid namespace applies only to children, and creating a user namespace
+//! requires a single thread. The intermediate process prints the child's pid, relays its `ready` line and exits, which
+//! leaves the child detached from the caller.
 //!
-//! The only unsafe code of the lab is the calls here.
+//! The calls of `unshare` here are the lab's only unsafe code.
 #![allow(unsafe_code)]
 
 use std::fs;
@@ -17,10 +17,10 @@ use rustix::thread::UnshareFlags;
 
 use crate::paths::is_root;
 
-/// What a new process gets for itself.
+/// The role of a new process, which determines the namespaces that it gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// Network and host name, and without root the user namespace that all others live in.
+    /// Network and host name. Without root, also the user namespace that contains all other namespaces of the lab.
     Bridge,
     Client,
     Node,
@@ -45,7 +45,7 @@ impl Kind {
     }
 }
 
-/// In the intermediate process: unshare, start `child`, relay what it says.
+/// Runs in the intermediate process: unshares, starts `child`, and relays its first line of output.
 pub fn spawn(kind: Kind, mut child: Command, log: &Path) -> Result<()> {
     let mut flags = UnshareFlags::NEWNET | UnshareFlags::NEWUTS;
     if kind == Kind::Node {
@@ -92,14 +92,14 @@ pub fn spawn(kind: Kind, mut child: Command, log: &Path) -> Result<()> {
     Ok(())
 }
 
-/// From here on the control group that this process is in is the root of all that it sees.
+/// Creates a cgroup namespace whose root is this process's current control group.
 pub fn own_cgroups() -> Result<()> {
     // SAFETY: no file descriptors are unshared.
     unsafe { rustix::thread::unshare_unsafe(UnshareFlags::NEWCGROUP) }
         .context("cannot make a namespace for control groups")
 }
 
-/// In the lab: runs the intermediate process and learns the pid.
+/// Runs the intermediate process, and returns the pid of its child.
 pub fn run(command: &mut Command) -> Result<u32> {
     let out = crate::bounded::output(command, b"", std::time::Duration::from_secs(30))?;
     let text = String::from_utf8_lossy(&out.stdout);

@@ -1,4 +1,4 @@
-//! A lab from outside: what each verb does to real processes, and that nothing stays behind.
+//! Tests of what each operation does to real processes, and that `down` removes everything.
 
 use std::io::Write;
 use std::os::unix::net::UnixStream;
@@ -14,22 +14,22 @@ fn reaches(lab: &Lab, from: &str, to: &str) -> bool {
         "client" => "10.77.0.250".to_owned(),
         node => lab.address(node).unwrap(),
     };
-    // Frames are dropped silently, so "no" takes the whole second.
+    // Frames are dropped silently, so a negative result takes the whole second.
     let out = lab.exec(from, &["ping", "-c1", "-W1", &to]).unwrap();
     out.status.success()
 }
 
 #[test]
-fn nodes_are_machines_of_their_own() {
-    let Some(lab) = lab("nodes_are_machines_of_their_own", 2) else {
+fn each_node_has_its_own_name_address_processes_and_files() {
+    let Some(lab) = lab("each_node_has_its_own_name_address_processes_and_files", 2) else {
         return;
     };
     assert_eq!(run(&lab, "n1", "hostname; cat /etc/hostname"), "n1\nn1");
     assert!(run(&lab, "n2", "ip -o -4 addr show eth0").contains("10.77.0.12/24"));
-    // Only its own processes, with an init that is ours.
+    // PID 1 is the lab's own init.
     let processes = run(&lab, "n1", "cat /proc/1/cmdline | tr '\\0' ' '; ls /proc | grep -c '^[0-9]'");
     assert!(processes.contains("__init"), "{processes}");
-    // Its own files: not the other's, not the host's, and the host has no new folder.
+    // A node's writes are visible neither to the other node nor to the host.
     let had = Path::new("/etc/corosync/corosync.conf").exists();
     run(&lab, "n1", "echo 1 > /etc/corosync/corosync.conf; echo 1 > /var/lib/rhapsody/x; echo 1 > /run/x");
     run(
@@ -39,7 +39,7 @@ fn nodes_are_machines_of_their_own() {
     );
     assert_eq!(Path::new("/etc/corosync/corosync.conf").exists(), had);
     assert!(!Path::new("/run/x").exists() && !Path::new("/var/lib/rhapsody/x").exists());
-    // Names of all nodes resolve; the others and the client are there.
+    // Node names resolve, and the other node and the client are reachable.
     run(&lab, "n1", "getent hosts n2 && ping -c1 -W2 n2 && ping -c1 -W2 10.77.0.250");
     // Daemons belong to init, so they die with the node.
     lab.spawn("n1", &["sleep", "1000"], "sleep.out").unwrap();
@@ -51,8 +51,8 @@ fn nodes_are_machines_of_their_own() {
 }
 
 #[test]
-fn what_a_node_writes_to_etc_stays_in_it() {
-    let Some(lab) = lab("what_a_node_writes_to_etc_stays_in_it", 2) else {
+fn writes_to_etc_are_private_and_persistent() {
+    let Some(lab) = lab("writes_to_etc_are_private_and_persistent", 2) else {
         return;
     };
     let service = format!("/etc/pam.d/{}", new_name());
@@ -65,14 +65,14 @@ fn what_a_node_writes_to_etc_stays_in_it() {
     run(&lab, "n1", &format!("test -e {service} && grep -q more /etc/passwd"));
 }
 
-/// The machine has a PAM service for pcsd then, which would rule out the nodes' own accounts.
+/// With the package installed, the host has a PAM service for pcsd, which would override the nodes' own accounts.
 #[test]
-fn a_machine_with_our_package_has_labs_too() {
-    let Some(other) = lab("a_machine_with_our_package_has_labs_too", 1) else {
+fn the_hosts_pam_service_is_hidden_from_nodes() {
+    let Some(other) = lab("the_hosts_pam_service_is_hidden_from_nodes", 1) else {
         return;
     };
     let (name, program) = (new_name(), program());
-    // Such a machine is another view of this one: only this script sees the file.
+    // Simulate the installed package in a mount namespace, so that only this script sees the file.
     let script = format!(
         "set -e; mount --make-rprivate /; L={program}; D=$(mktemp -d /var/tmp/{name}.XXXX); \
          trap 'rm -r $D; $L down --name {name} 2> /dev/null || true' EXIT; \
@@ -88,8 +88,8 @@ fn a_machine_with_our_package_has_labs_too() {
 }
 
 #[test]
-fn who_reads_the_first_line_only_has_a_lab() {
-    if lab("who_reads_the_first_line_only_has_a_lab", 1).is_none() {
+fn up_succeeds_with_a_closed_stdout() {
+    if lab("up_succeeds_with_a_closed_stdout", 1).is_none() {
         return;
     }
     let name = new_name();
@@ -99,12 +99,12 @@ fn who_reads_the_first_line_only_has_a_lab() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    drop(up.stdout.take()); // gone before the first line
+    drop(up.stdout.take()); // close the pipe before the first line is written
     let out = up.wait_with_output().unwrap();
-    let said = String::from_utf8_lossy(&out.stderr).into_owned();
-    assert!(Lab::list().contains(&name), "{said}");
+    let output = String::from_utf8_lossy(&out.stderr).into_owned();
+    assert!(Lab::list().contains(&name), "{output}");
     Lab::down(&name).unwrap();
-    assert!(out.status.success() && said.is_empty(), "{said}");
+    assert!(out.status.success() && output.is_empty(), "{output}");
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn a_power_cut_keeps_the_disk_and_nothing_else() {
     assert!(!lab.state().unwrap().node("n2").unwrap().is_on());
     let error = lab.exec("n2", &["true"]).unwrap_err();
     assert!(format!("{error:#}").contains("rhapsody lab boot n2"), "{error:#}");
-    lab.crash("n2").unwrap(); // off is off
+    lab.crash("n2").unwrap(); // crashing a node that is off succeeds
 
     // Another node takes the address over and the client notices.
     run(&lab, "n1", "ip addr add 10.77.0.200/24 dev eth0");
@@ -135,7 +135,7 @@ fn a_power_cut_keeps_the_disk_and_nothing_else() {
     let report = probe.stop().unwrap();
     let outage = *report.after(cut).expect("an outage");
     assert_eq!(outage.to_us, Some(back));
-    assert!(outage.from_us < cut + 100_000, "the old node answered on: {report}");
+    assert!(outage.from_us < cut + 100_000, "the crashed node kept replying: {report}");
 
     lab.boot("n2").unwrap();
     assert_eq!(
@@ -189,12 +189,12 @@ fn a_command_in_a_paused_node_ends_with_the_pause_or_the_lab() {
     let [mut resumed, mut paused] = ["n1", "n2"].map(|node| {
         let mut command = lab.command(node).unwrap();
         command.args(["sh", "-c", "touch /run/here; cat"]).stdin(std::process::Stdio::piped());
-        let visitor = command.spawn().unwrap();
+        let nsenter = command.spawn().unwrap();
         until("the command", || lab.path(node, "/run/here").unwrap().exists());
         lab.pause(node).unwrap();
-        let stat = format!("/proc/{}/stat", visitor.id());
+        let stat = format!("/proc/{}/stat", nsenter.id());
         until("its stop", || std::fs::read_to_string(&stat).unwrap().contains(") T "));
-        visitor
+        nsenter
     });
     resumed.stdin = None;
     lab.resume("n1").unwrap();
@@ -209,7 +209,7 @@ fn the_fence_device_switches_nodes() {
         return;
     };
     let ask = |line: &str| -> String {
-        // As a node sees it: the socket is in its own /run, whatever its network does.
+        // Connect through the node's /run. The socket works even if the node's link is down.
         let path = lab.path("n1", "/run/rhapsody-lab/supervisor.sock").unwrap();
         let mut stream = UnixStream::connect(path).unwrap();
         writeln!(stream, "{line}").unwrap();
@@ -233,10 +233,10 @@ fn nothing_is_left_behind_even_after_a_kill() {
             return;
         };
         lab.keep();
-        let (name, folder) = (lab.name().to_owned(), lab.folder().to_owned());
+        let (name, directory) = (lab.name().to_owned(), lab.folder().to_owned());
         let state = lab.state().unwrap();
         lab.spawn("n1", &["sleep", "1000"], "sleep.out").unwrap();
-        // A probe of another process, and a shell that somebody forgot in the client.
+        // Leave a probe of another process and a shell running in the client.
         let program = program();
         let mut probe = Command::new(&program)
             .args(["probe", "--name", &name, "10.77.0.11"])
@@ -246,24 +246,24 @@ fn nothing_is_left_behind_even_after_a_kill() {
         let mut shell = lab.command("client").unwrap().args(["sleep", "1001"]).spawn().unwrap();
         until("the probe", || processes_of("__probe").iter().any(|p| p.contains(&name)));
         if kill {
-            // What the supervisor knew is lost as well: only the processes themselves tell.
+            // Damage the state as well, so that `down` has to find the processes by their arguments.
             let supervisor = state.supervisor.unwrap();
             supervisor.signal(rustix::process::Signal::KILL);
             assert!(supervisor.wait_dead(Duration::from_secs(5)));
-            std::fs::write(folder.join("state.json"), "{").unwrap();
+            std::fs::write(directory.join("state.json"), "{").unwrap();
         }
         drop(lab);
         let out = Command::new(&program).args(["down", "--name", &name]).output().unwrap();
         assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
         probe.wait().unwrap();
         shell.wait().unwrap();
-        nothing_left(&name, &folder, &state.disks);
+        nothing_left(&name, &directory, &state.disks);
     }
 }
 
 #[test]
-fn two_labs_do_not_meet() {
-    let (Some(a), Some(b)) = (lab("two_labs_do_not_meet", 1), lab("two_labs_do_not_meet", 2)) else {
+fn two_labs_are_isolated() {
+    let (Some(a), Some(b)) = (lab("two_labs_are_isolated", 1), lab("two_labs_are_isolated", 2)) else {
         return;
     };
     assert!(reaches(&b, "client", "n2"));
@@ -274,19 +274,20 @@ fn two_labs_do_not_meet() {
 }
 
 #[test]
-fn the_words_that_people_type() {
-    let Some(mut lab) = lab("the_words_that_people_type", 2) else {
+fn the_command_line_probes_lists_and_reports_errors() {
+    let Some(mut lab) = lab("the_command_line_probes_lists_and_reports_errors", 2) else {
         return;
     };
     lab.keep();
     let name = lab.name().to_owned();
-    let type_in = |words: &[&str]| {
+    let run_lab = |words: &[&str]| {
         let out = Command::new(program()).args(words).args(["--name", &name]).output().unwrap();
-        let said = String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr);
-        (out.status.code(), said)
+        let output =
+            String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr);
+        (out.status.code(), output)
     };
     run(&lab, "n2", "ip addr add 10.77.0.200/24 dev eth0");
-    // Another takes over a while after the power of n2 is gone.
+    // n1 takes the address over shortly after n2 loses power.
     let takes_over = std::thread::spawn({
         let mut command = lab.command("n1").unwrap();
         command.args(["sh", "-c"]).arg(
@@ -296,25 +297,25 @@ fn the_words_that_people_type() {
         move || command.output().unwrap()
     });
     let flush = lab.command("client").unwrap().args(["sh", "-c", "sleep 4; ip neigh flush all"]).spawn();
-    let (code, said) = type_in(&["probe", "10.77.0.200", "--duration", "6", "--crash", "n2"]);
+    let (code, output) = run_lab(&["probe", "10.77.0.200", "--duration", "6", "--crash", "n2"]);
     takes_over.join().unwrap();
     flush.unwrap().wait().unwrap();
-    assert_eq!(code, Some(0), "{said}");
-    let last = said.lines().last().unwrap();
+    assert_eq!(code, Some(0), "{output}");
+    let last = output.lines().last().unwrap();
     let longest: f64 = last.split(' ').nth(2).unwrap().parse().unwrap();
-    assert!(last.starts_with("longest outage ") && longest > 50.0, "{said}");
-    assert!(said.contains("power of n2 cut\noutage ") && said.contains("(no answer from "), "{said}");
-    // The raw log gives the same figure again.
-    let log = said.lines().next().unwrap().strip_prefix("raw log: ").unwrap();
-    let (_, again) = type_in(&["probe", "--from", log]);
+    assert!(last.starts_with("longest outage ") && longest > 50.0, "{output}");
+    assert!(output.contains("power of n2 cut\noutage ") && output.contains("(no answer from "), "{output}");
+    // Recomputing from the raw log gives the same figure.
+    let log = output.lines().next().unwrap().strip_prefix("raw log: ").unwrap();
+    let (_, again) = run_lab(&["probe", "--from", log]);
     assert!(again.ends_with(&format!("{last}\n")), "{again}");
 
-    let (_, list) = type_in(&["list"]);
+    let (_, list) = run_lab(&["list"]);
     assert!(list.contains("n2  10.77.0.12  off"), "{list}");
-    let (code, said) = type_in(&["probe", "10.77.0.11", "--count", "20"]);
+    let (code, output) = run_lab(&["probe", "10.77.0.11", "--count", "20"]);
     assert!(
-        code == Some(0) && said.ends_with("20 answers in 0.1 s, 0 outages\nlongest outage 0 ms\n"),
-        "{said}"
+        code == Some(0) && output.ends_with("20 answers in 0.1 s, 0 outages\nlongest outage 0 ms\n"),
+        "{output}"
     );
     for (words, wrong) in [
         (&["crash", "n7"][..], "Error: lab"),
@@ -323,24 +324,24 @@ fn the_words_that_people_type() {
         (&["partition", "n1"], "one group"),
         (&["probe", "n1"], "not an IPv4 or IPv6 address"),
     ] {
-        // For exec the name goes before the command's own words.
+        // For `exec`, `--name` must come before the command to run.
         let out = match words[0] {
             "exec" => {
                 let out = Command::new(program()).args(["--name", &name]).args(words).output().unwrap();
                 (out.status.code(), String::from_utf8_lossy(&out.stderr).into_owned())
             }
-            _ => type_in(words),
+            _ => run_lab(words),
         };
         assert!(out.0 == Some(1) && out.1.contains(wrong), "{words:?}: {out:?}");
         assert!(!out.1.contains("__"), "{out:?}");
     }
-    let (code, said) = type_in(&["down"]);
-    assert_eq!((code, said), (Some(0), format!("lab {name} is gone\n")));
+    let (code, output) = run_lab(&["down"]);
+    assert_eq!((code, output), (Some(0), format!("lab {name} is gone\n")));
 }
 
 #[test]
-fn folders_that_nodes_have_for_themselves() {
-    if lab("folders_that_nodes_have_for_themselves", 1).is_none() {
+fn private_directories_are_isolated_and_persistent() {
+    if lab("private_directories_are_isolated_and_persistent", 1).is_none() {
         return;
     }
     let options = Options {
@@ -349,7 +350,8 @@ fn folders_that_nodes_have_for_themselves() {
         ..Options::bare(&format!("p-{}", std::process::id()), 1)
     };
     let lab = Lab::up(&options).unwrap();
-    // Below /etc with files, elsewhere folders only; and what is written stays in the node.
+    // A private directory keeps the host's files under /etc, and only its subdirectories elsewhere. Writes stay in the
+    // node.
     run(
         &lab,
         "n1",
@@ -366,7 +368,7 @@ fn folders_that_nodes_have_for_themselves() {
     assert!(Lab::up(&nowhere).unwrap_err().to_string().contains("/nowhere/at/all"));
 }
 
-/// An ordinary user's lab, where the kernel lets ordinary users have namespaces.
+/// Runs a lab as an ordinary user, if the kernel allows unprivileged user namespaces.
 #[test]
 fn without_root() {
     let program = rhapsody_needs::PublicCopy::of(&program());
@@ -379,8 +381,8 @@ fn without_root() {
         user = Command::new("setpriv");
         user.args(["--reuid", "65534", "--regid", "65534", "--clear-groups", "unshare"]);
     }
-    let may = user.args(["-rn", "true"]).output().is_ok_and(|o| o.status.success());
-    if !may {
+    let has_user_namespaces = user.args(["-rn", "true"]).output().is_ok_and(|o| o.status.success());
+    if !has_user_namespaces {
         rhapsody_needs::skipped("an ordinary user may have no namespaces here");
         return;
     }
@@ -402,9 +404,9 @@ fn without_root() {
         command.args(["--reuid", "65534", "--regid", "65534", "--clear-groups", "sh"]);
     }
     let out = command.args(["-c", &script]).current_dir("/").output().unwrap();
-    let said = String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr);
+    let output = String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr);
     std::fs::remove_dir_all(&runtime).unwrap();
-    assert!(out.status.success(), "{said}");
-    assert!(said.contains("without root only our own agents"), "{said}");
-    assert!(said.contains("10 answers"), "{said}");
+    assert!(out.status.success(), "{output}");
+    assert!(output.contains("without root only our own agents"), "{output}");
+    assert!(output.contains("10 answers"), "{output}");
 }

@@ -1,4 +1,4 @@
-//! Nodes with a systemd: the same verbs, and what only such nodes can do.
+//! Tests of systemd nodes: services, reboots, power-offs and the installed units.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use crate::common::{lab_with, new_name, nothing_left, program, run, until};
 use rhapsody_lab::{Lab, Options};
 
-fn machines(test: &str, nodes: u8, bare: bool) -> Option<Lab> {
+fn systemd_lab(test: &str, nodes: u8, bare: bool) -> Option<Lab> {
     let options = Options::new(&new_name(), nodes);
     lab_with(test, Options { program: Some(program()), systemd: true, bare, ..options })
 }
 
-/// Reboots a node by its own command, and waits until it is up again. Nothing enters the node while
-/// it goes down: systemd waits ten seconds for a visitor, whose end it is not told of.
+/// Reboots a node with `systemctl`, and waits until it is up again. No command may enter the node while it shuts down:
+/// systemd is not notified when such a process exits, and would wait ten seconds for it.
 fn reboot(lab: &Lab, node: &str) {
     let init = || lab.state().unwrap().node(node).unwrap().init;
     let before = init();
@@ -25,7 +25,7 @@ fn reboot(lab: &Lab, node: &str) {
 
 #[test]
 fn a_node_is_a_whole_machine() {
-    let Some(lab) = machines("a_node_is_a_whole_machine", 2, true) else {
+    let Some(lab) = systemd_lab("a_node_is_a_whole_machine", 2, true) else {
         return;
     };
     assert_eq!(
@@ -33,7 +33,7 @@ fn a_node_is_a_whole_machine() {
         "systemd\nn1\nrunning"
     );
     run(&lab, "n1", "ping -c1 -W2 n2 && ping -c1 -W2 10.77.0.250");
-    // D-Bus, the journal, and a service of an administrator.
+    // D-Bus, the journal and an administrator's own service work.
     run(&lab, "n1", "busctl --system call org.freedesktop.DBus / org.freedesktop.DBus GetId");
     let unit = "[Service]\\nExecStart=/bin/sh -c \"echo I work; exec sleep 1000\"\\n[Install]\\nWantedBy=multi-user.target\\n";
     run(
@@ -44,7 +44,7 @@ fn a_node_is_a_whole_machine() {
     until("the journal", || run(&lab, "n1", "journalctl -u work").contains("I work"));
     assert!(!Path::new("/etc/systemd/system/work.service").exists());
 
-    // A reboot: the disk stays, and what is enabled comes back.
+    // After a reboot, the disk is intact and enabled services run again.
     let boot_id = "cat /proc/sys/kernel/random/boot_id";
     let before = run(&lab, "n1", &format!("{boot_id}; touch /root/kept /run/lost /tmp/lost"));
     reboot(&lab, "n1");
@@ -53,20 +53,21 @@ fn a_node_is_a_whole_machine() {
     run(&lab, "n1", "! test -e /run/lost && ! test -e /tmp/lost");
     run(&lab, "n2", "! test -e /root/kept && ping -c1 -W2 n1");
 
-    // Power off by a command, on by the switch.
+    // The node powers itself off, and `boot` starts it again.
     let _ = lab.exec("n1", &["systemctl", "poweroff"]);
     until("the power-off", || lab.state().unwrap().node("n1").unwrap().init.is_none());
     lab.boot("n1").unwrap();
     run(&lab, "n1", "systemctl is-active work");
 
-    // A power cut does not wait for anybody, and nothing switches the node on again.
+    // A power cut is immediate, and the node stays off.
     let began = Instant::now();
     lab.crash("n1").unwrap();
     assert!(began.elapsed() < Duration::from_secs(5), "{:?}", began.elapsed());
     assert!(!lab.state().unwrap().node("n1").unwrap().is_on());
-    let (name, folder, disks) = (lab.name().to_owned(), lab.folder().to_owned(), lab.state().unwrap().disks);
+    let (name, directory, disks) =
+        (lab.name().to_owned(), lab.folder().to_owned(), lab.state().unwrap().disks);
     drop(lab);
-    nothing_left(&name, &folder, &disks);
+    nothing_left(&name, &directory, &disks);
     let groups = std::fs::read_to_string("/proc/mounts").unwrap();
     let root = groups.lines().find(|l| l.split(' ').nth(2) == Some("cgroup2")).unwrap().split(' ').nth(1);
     assert!(!Path::new(root.unwrap()).join("rhapsody-lab").join(name).exists());
@@ -74,7 +75,7 @@ fn a_node_is_a_whole_machine() {
 
 #[test]
 fn our_units_are_installed() {
-    let Some(lab) = machines("our_units_are_installed", 1, false) else {
+    let Some(lab) = systemd_lab("our_units_are_installed", 1, false) else {
         return;
     };
     assert_eq!(

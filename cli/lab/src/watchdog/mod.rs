@@ -72,12 +72,12 @@ pub fn serve(dir: &Dir, node: &str, init: Process, fuse: File) {
             });
         }
         // Unmounting the file does not stop the timer.
-        fuse.take_if(|fuse| !answer(fuse, &mut device));
+        fuse.take_if(|fuse| !serve_request(fuse, &mut device));
     }
 }
 
-/// Answers a request if one is waiting. False if the connection has ended.
-fn answer(fuse: &mut File, device: &mut Device) -> bool {
+/// Serves one pending request, if there is one. Returns false if the connection has ended.
+fn serve_request(fuse: &mut File, device: &mut Device) -> bool {
     let mut request = [0; fuse::REQUEST_BYTES_MAX];
     match fuse.read(&mut request) {
         Ok(length) => {

@@ -1,4 +1,4 @@
-//! What the tests of labs have in common.
+//! Helpers for the lab's integration tests.
 #![allow(dead_code)] // each test program uses a part
 
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rhapsody_lab::{Lab, Options};
 
-/// A bare lab of a name that nobody else uses; None, and said aloud, where none can be made.
+/// Creates a bare lab with a unique name. Without root, reports the missing requirement and returns `None`.
 pub fn lab(test: &str, nodes: u8) -> Option<Lab> {
     lab_with(test, Options { program: Some(program()), ..Options::bare(&new_name(), nodes) })
 }
@@ -25,7 +25,7 @@ pub fn lab_with(test: &str, options: Options) -> Option<Lab> {
     Some(Lab::up(&options).unwrap())
 }
 
-/// The example beside the folder of this test.
+/// Returns the path of the `lab` example, which cargo builds next to this test's directory.
 pub fn program() -> PathBuf {
     let exe = std::env::current_exe().unwrap();
     let path = exe.parent().unwrap().with_file_name("examples").join("lab");
@@ -51,7 +51,7 @@ pub fn until(what: &str, mut f: impl FnMut() -> bool) {
     }
 }
 
-/// Processes with a word in their command line.
+/// Returns the command lines that contain `word`.
 pub fn processes_of(word: &str) -> Vec<String> {
     std::fs::read_dir("/proc")
         .unwrap()
@@ -62,9 +62,9 @@ pub fn processes_of(word: &str) -> Vec<String> {
         .collect()
 }
 
-pub fn nothing_left(name: &str, folder: &Path, disks: &Path) {
-    assert_eq!(processes_of(folder.to_str().unwrap()), [""; 0]);
-    assert!(!folder.exists(), "{}", folder.display());
+pub fn nothing_left(name: &str, directory: &Path, disks: &Path) {
+    assert_eq!(processes_of(directory.to_str().unwrap()), [""; 0]);
+    assert!(!directory.exists(), "{}", directory.display());
     assert!(!disks.exists(), "{}", disks.display());
     assert!(!Lab::list().contains(&name.to_owned()));
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap();
