@@ -24,14 +24,14 @@ impl CommandLine {
                 .filter(|words| !words.is_empty())
                 .ok_or_else(|| Failure::configured(format!("{name} is empty, or has an unclosed quote")))?,
         };
-        // As an argument it would be ignored by many programs, and the result would be wrong in silence.
+        // Many programs would ignore a shell operator as an argument, and silently give a wrong result.
         if let Some(word) = words.iter().find(|word| ["|", "||", "&&", ">", "<"].contains(&word.as_str())) {
             return Err(Failure::configured(format!("{name} has '{word}', which needs shell=true")));
         }
         Ok(Some(CommandLine { words, user: env.get("user").map(str::to_owned) }))
     }
 
-    /// Its stderr is the agent's.
+    /// Runs the command for at most `limit`. It inherits the agent's stderr.
     pub fn run(&self, limit: Duration) -> Result<(), String> {
         let mut command = Command::new(&self.words[0]);
         command.args(&self.words[1..]).stdout(Stdio::null());
@@ -75,7 +75,7 @@ pub fn run(command: &mut Command, input: &str, limit: Duration) -> Result<String
     }
 }
 
-/// `None` if the work takes longer. It then goes on until the process ends.
+/// Runs `work` on a thread. Returns `None` if it exceeds `limit`; the thread then runs on until the process exits.
 pub fn within<T: Send + 'static>(limit: Duration, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     let (sender, result) = mpsc::channel();
     std::thread::Builder::new().spawn(move || sender.send(work()).is_ok()).ok()?;

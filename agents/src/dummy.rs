@@ -1,6 +1,6 @@
-//! `ocf:rhapsody:Dummy`: a resource that is nothing but a state file, for tests and first steps.
+//! `ocf:rhapsody:Dummy`: a resource that consists only of a state file, for tests and first steps.
 //!
-//! Parameters and behaviour as `ocf:heartbeat:Dummy`: it runs where its state file exists.
+//! It has the parameters and behaviour of `ocf:heartbeat:Dummy`: it is running wherever its state file exists.
 
 use std::fs::{self, OpenOptions};
 use std::io::ErrorKind;
@@ -36,7 +36,7 @@ pub fn run(action: &str, env: &Env) -> Outcome {
 fn state_file(env: &Env) -> PathBuf {
     match env.get("state") {
         Some(path) => PathBuf::from(path),
-        // An instance name is a file name here; a slash in it must not lead elsewhere.
+        // Replace slashes, so that an instance name cannot escape the directory.
         None => env.tmp_dir().join(format!("Dummy-{}.state", env.instance().replace('/', "_"))),
     }
 }
@@ -44,7 +44,7 @@ fn state_file(env: &Env) -> PathBuf {
 fn start(env: &Env) -> Outcome {
     let path = state_file(env);
     if env.get("state").is_none() {
-        // A tmpfs loses the folder at boot; nobody else may be there to make it.
+        // The directory is on a tmpfs, and may not have been recreated since the boot.
         let _ = fs::create_dir_all(env.tmp_dir());
     }
     OpenOptions::new()

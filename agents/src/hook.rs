@@ -1,7 +1,7 @@
 //! `ocf:rhapsody:Hook`: runs a command when its group arrives on a node, and another when it leaves.
 //!
-//! As with keepalived's notify scripts, a command that fails or hangs changes nothing. A failed stop would get the
-//! node fenced.
+//! As with keepalived's notify scripts, a command that fails or hangs does not fail the operation, because a failed
+//! stop would get the node fenced.
 
 use crate::child::CommandLine;
 use crate::metadata::{self, Parameter, SHELL, USER};

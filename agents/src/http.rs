@@ -46,7 +46,7 @@ pub fn parse_url(text: &str) -> Result<Uri, String> {
     url.ok_or_else(|| "the URL must have the form http://HOST/PATH or https://HOST/PATH".to_owned())
 }
 
-/// It follows no redirects, and treats no status as an error.
+/// Builds a client that follows no redirects and treats no status as an error.
 pub fn client(url: &Uri, trust: &Trust, proxy: Option<Proxy>, limit: Duration) -> Result<Agent, String> {
     let mut config = Agent::config_builder()
         .http_status_as_error(false)

@@ -1,9 +1,11 @@
 //! `rhapsody-agent`: our own resource, fence and alert agents, one program under several names.
 //!
-//! The first word that names an agent decides: the program's own name (a link called `IPaddr2`
-//! in a provider's folder) or the first argument (`rhapsody-agent ocf:rhapsody:IPaddr2 start`).
-//! Agents are called by exec only, by our executor or by a real Pacemaker; little of the cluster
-//! is linked in here, so that an agent starts in a fraction of a millisecond.
+//! The agent is selected by the program's own name (a link called `IPaddr2` in a provider's directory), or else by the
+//! first argument (`rhapsody-agent ocf:rhapsody:IPaddr2 start`). Rhapsody's executor and Pacemaker both run agents as
+//! separate processes. This program links few of the cluster's crates, so that it starts in a fraction of a
+//! millisecond.
+//!
+//! Start reading at `AGENTS`. `ocf` has the conventions that resource agents share, and `dummy` is the simplest one.
 
 mod alert;
 mod check;
@@ -23,12 +25,12 @@ use std::process::ExitCode;
 
 use ocf::{Env, Exit, Failure, Outcome};
 
-/// Every agent in here: the cluster's name for it, and how it is called.
+/// Each agent's name in the cluster, and its entry point.
 const AGENTS: &[(&str, Agent)] = &[
     ("ocf:rhapsody:IPaddr2", Agent::Ocf(ip::run)),
     ("ocf:rhapsody:Dummy", Agent::Ocf(dummy::run)),
-    ("ocf:rhapsody:ServiceCheck", Agent::Ocf(check::of_service)),
-    ("ocf:rhapsody:NodeCheck", Agent::Ocf(check::of_node)),
+    ("ocf:rhapsody:ServiceCheck", Agent::Ocf(check::service_check)),
+    ("ocf:rhapsody:NodeCheck", Agent::Ocf(check::node_check)),
     ("ocf:rhapsody:Hook", Agent::Ocf(hook::run)),
     ("alert:webhook", Agent::Alert(alert::webhook::send)),
     ("alert:mail", Agent::Alert(alert::mail::send)),
@@ -73,7 +75,7 @@ fn main() -> ExitCode {
                     println!("rhapsody-agent {}", env!("CARGO_PKG_VERSION"));
                     return ExitCode::SUCCESS;
                 }
-                ip::announce::WORD => return ExitCode::from(ip::announce::main(&args)),
+                ip::announce::SUBCOMMAND => return ExitCode::from(ip::announce::main(&args)),
                 name => match find(name) {
                     Some(agent) => agent,
                     None => {
@@ -120,7 +122,7 @@ fn usage(wrong: &str) -> ExitCode {
     ExitCode::from(Exit::Unimplemented as u8)
 }
 
-/// `ocf:rhapsody:IPaddr2` and its last part mean the same.
+/// Finds an agent by its full name, such as `ocf:rhapsody:IPaddr2`, or by the last part of it.
 fn find(name: &str) -> Option<Agent> {
     AGENTS
         .iter()
@@ -132,7 +134,7 @@ fn lossy(arg: OsString) -> String {
     arg.to_string_lossy().into_owned()
 }
 
-/// What an agent answers to an action it does not have.
+/// The error for an unsupported action. `has` lists the supported ones.
 fn unimplemented(agent: &str, action: &str, has: &str) -> Failure {
     Failure::new(Exit::Unimplemented, format!("{agent} has no action {action}; it has {has}"))
 }

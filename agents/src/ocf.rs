@@ -1,8 +1,8 @@
-//! What every OCF agent shares: exit codes, parameters from the environment, exit reasons.
+//! The conventions that all OCF agents share: exit codes, parameters from the environment, and exit reasons.
 //!
-//! The contract is the OCF resource agent API 1.0 as Pacemaker and the resource-agents package
-//! speak it: parameters are `OCF_RESKEY_*` variables, the result is the exit code, and a line
-//! `ocf-exit-reason:TEXT` on stderr tells the cluster why.
+//! The contract is the OCF resource agent API 1.0, as Pacemaker and the resource-agents package implement it.
+//! Parameters are `OCF_RESKEY_*` variables, the result is the exit code, and a line `ocf-exit-reason:TEXT` on stderr
+//! gives the reason for a failure.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -21,7 +21,7 @@ pub enum Exit {
     NotRunning = 7,
 }
 
-/// A failed action: the code the cluster decides by and the sentence people read.
+/// A failed action: its exit code, and the exit reason for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     pub exit: Exit,
@@ -97,7 +97,7 @@ impl Env {
         }
     }
 
-    /// A time above zero, as `5`, `5s` or `0.5s`.
+    /// Parses a positive duration, written as `5`, `5s` or `0.5s`.
     pub fn seconds(&self, name: &str, default: u64) -> Result<Duration, Failure> {
         let Some(text) = self.get(name) else { return Ok(Duration::from_secs(default)) };
         let seconds = text.strip_suffix('s').unwrap_or(text).parse().ok();
@@ -112,7 +112,7 @@ impl Env {
         self.get("CRM_meta_timeout")?.parse().ok().filter(|ms| *ms > 0).map(Duration::from_millis)
     }
 
-    /// A file for one resource that does not survive a reboot.
+    /// The path of a resource's state file, which does not survive a reboot.
     pub fn state_file(&self, agent: &str, id: &str) -> PathBuf {
         self.tmp_dir().join(format!("rhapsody-{agent}-{}.state", id.replace('/', "_")))
     }
@@ -131,13 +131,12 @@ impl Env {
             .filter(|n| !n.starts_with("CRM_meta_") && !["crm_feature_set", "OCF_CHECK_LEVEL"].contains(n))
     }
 
-    /// A probe is a monitor that asks once, before the cluster knows anything: not running is
-    /// then the normal answer, not a failure.
+    /// Whether this monitor is a probe, which has no interval. For a probe, "not running" is a normal result.
     pub fn is_probe(&self) -> bool {
         self.get("CRM_meta_interval").unwrap_or("0") == "0"
     }
 
-    /// Where agents keep state that must not survive a reboot.
+    /// The directory for agents' state that must not survive a reboot.
     pub fn tmp_dir(&self) -> PathBuf {
         self.tmp.clone().unwrap_or_else(|| PathBuf::from("/run/resource-agents"))
     }
@@ -147,12 +146,12 @@ impl Env {
     }
 }
 
-/// Truth as resource-agents understands it.
+/// Parses a boolean as resource-agents does.
 pub fn is_true(value: &str) -> bool {
     matches!(value.to_ascii_lowercase().as_str(), "yes" | "true" | "1" | "on" | "ja")
 }
 
-/// Refuses parameters that the agent does not know, all of them in one sentence.
+/// Fails with one error that lists all unknown parameters.
 pub fn refuse_unknown(env: &Env, agent: &str, known: &[&str]) -> Result<(), Failure> {
     let unknown: Vec<&str> = env.parameter_names().filter(|n| !known.contains(n)).collect();
     if unknown.is_empty() {

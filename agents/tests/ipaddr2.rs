@@ -1,4 +1,4 @@
-//! The address agent in network namespaces of its own: two machines on a wire.
+//! Tests IPaddr2 in two network namespaces that are connected by a veth pair.
 
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 const VIP: &str = "10.9.0.200";
 
-/// Two namespaces, `a` and `b`, joined by a veth pair; gone with the value.
+/// Two namespaces, `a` and `b`, joined by a veth pair. They are removed on drop.
 struct Wire {
     a: Child,
     b: Child,
@@ -14,7 +14,7 @@ struct Wire {
 }
 
 impl Wire {
-    /// None, and said aloud, where namespaces cannot be made.
+    /// If namespaces cannot be created, reports the missing requirement and returns `None`.
     fn new(name: &str) -> Option<Wire> {
         let holder = || {
             let mut c = Command::new("unshare");
@@ -78,7 +78,7 @@ impl Wire {
         self.agent(action, params).status.code().unwrap()
     }
 
-    /// Pids of background senders in this wire.
+    /// The pids of the background senders that this test has started.
     fn senders(&self) -> Vec<u32> {
         std::fs::read_dir(&self.dir)
             .unwrap()
@@ -176,12 +176,12 @@ fn neighbours_learn_at_start_and_when_the_link_returns() {
         let mac = wire.mac_a();
         until("the first announcement", || wire.neighbour(ip).contains(&mac));
         until("the sender", || !wire.senders().is_empty());
-        // Down and up again on the other side is a lost and found carrier on ours.
+        // Taking the peer's end down and up makes the agent's interface lose and regain its carrier.
         wire.ip(&wire.b, "link set eth0 down");
         wire.ip(&wire.b, "link set eth0 up");
         forget(ip);
         until("the announcement after link-up", || wire.neighbour(ip).contains(&mac));
-        // Somebody else takes the address away: the sender ends by itself.
+        // The sender exits by itself if the address is removed externally.
         let wide = if ip == VIP { 24 } else { 64 };
         wire.ip_a(&format!("addr del {ip}/{wide} dev eth0"));
         until("the sender's end", || wire.senders().is_empty());
@@ -201,9 +201,9 @@ fn refusals_have_the_right_code_and_say_why() {
         ("dance", &[("ip", VIP)][..], 3, "dance"),
     ] {
         let out = wire.agent(action, params);
-        let said = text(&out.stderr);
-        assert_eq!(out.status.code(), Some(code), "{action} {params:?}: {said}");
-        assert!(said.starts_with("ocf-exit-reason:") && said.contains(word), "{said}");
+        let stderr = text(&out.stderr);
+        assert_eq!(out.status.code(), Some(code), "{action} {params:?}: {stderr}");
+        assert!(stderr.starts_with("ocf-exit-reason:") && stderr.contains(word), "{stderr}");
     }
     assert_eq!(wire.code("validate-all", &[("ip", VIP), ("nic", "eth0")]), 0);
     assert_eq!(wire.code("stop", &[("ip", VIP), ("nic", "eth9")]), 0);
@@ -223,7 +223,7 @@ fn a_taken_address_is_noticed() {
 #[test]
 fn the_sender_holds_no_pipe_and_no_group() {
     let Some(wire) = Wire::new("pipes") else { return };
-    // `output` returns only when every holder of the pipes is gone.
+    // `output` returns only when every process has closed the pipes.
     let began = Instant::now();
     assert_eq!(wire.code("start", &[("ip", VIP)]), 0);
     assert!(began.elapsed() < Duration::from_secs(2));

@@ -1,12 +1,12 @@
-//! Hands an alert to the machine's `sendmail`, which knows the relay and its credentials.
+//! Sends an alert through the machine's `sendmail`, which has the relay and its credentials configured.
 
-use super::{Alert, SEND_TIME};
+use super::{Alert, SEND_TIMEOUT};
 use crate::child;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use std::process::{Command, Stdio};
 
-/// In UTF-8 and base64, a line of a header must stay far below 998 bytes.
+/// Keeps the subject well below the limit of 998 bytes for a header line, even as base64-encoded UTF-8.
 const SUBJECT_CHARS_MAX: usize = 120;
 
 pub fn send(alert: &Alert) -> Result<(), String> {
@@ -15,7 +15,7 @@ pub fn send(alert: &Alert) -> Result<(), String> {
     if let Some(from) = alert.option("from") {
         command.args(["-f", from]);
     }
-    child::run(&mut command, &message(alert)?, SEND_TIME).map(drop)
+    child::run(&mut command, &message(alert)?, SEND_TIMEOUT).map(drop)
 }
 
 fn message(alert: &Alert) -> Result<String, String> {

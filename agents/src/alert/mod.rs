@@ -10,10 +10,11 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// Less than an alert's default timeout, so that the reason of a failure is reported.
-const SEND_TIME: Duration = Duration::from_secs(20);
+/// The timeout for sending. It is shorter than an alert's default timeout, so that the reason for a failure is
+/// reported.
+const SEND_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The variables of one call.
+/// The environment variables of one call.
 pub struct Alert(BTreeMap<String, String>);
 
 impl Alert {
@@ -21,29 +22,34 @@ impl Alert {
         self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    fn fact(&self, name: &str) -> &str {
+    fn event_field(&self, name: &str) -> &str {
         self.option(&format!("CRM_alert_{name}")).unwrap_or_default()
     }
 
     fn recipient(&self) -> Result<&str, String> {
-        let recipient = Some(self.fact("recipient")).filter(|value| !value.is_empty());
+        let recipient = Some(self.event_field("recipient")).filter(|value| !value.is_empty());
         recipient.ok_or_else(|| "the alert has no recipient".to_owned())
     }
 
     fn is_wanted(&self) -> bool {
-        matches!(self.fact("kind"), "failover" | "readiness" | "test") || self.option("events") == Some("all")
+        matches!(self.event_field("kind"), "failover" | "readiness" | "test")
+            || self.option("events") == Some("all")
     }
 
     fn text(&self) -> String {
-        let [node, description] = ["node", "desc"].map(|name| self.fact(name));
-        match self.fact("kind") {
+        let [node, description] = ["node", "desc"].map(|name| self.event_field(name));
+        match self.event_field("kind") {
             "node" => format!("Node {node}: {description}"),
-            "resource" => format!("{} of {} on {node}: {description}", self.fact("task"), self.fact("rsc")),
+            "resource" => format!(
+                "{} of {} on {node}: {description}",
+                self.event_field("task"),
+                self.event_field("rsc")
+            ),
             "attribute" => {
                 format!(
                     "Attribute {} of {node} is {}",
-                    self.fact("attribute_name"),
-                    self.fact("attribute_value")
+                    self.event_field("attribute_name"),
+                    self.event_field("attribute_value")
                 )
             }
             _ => description.to_owned(),
@@ -59,7 +65,7 @@ impl Alert {
 pub fn main(send: fn(&Alert) -> Result<(), String>) -> ExitCode {
     let variables = std::env::vars_os().map(|(name, value)| (crate::lossy(name), crate::lossy(value)));
     let alert = Alert(variables.collect());
-    let sent = match alert.fact("kind") {
+    let sent = match alert.event_field("kind") {
         "" => Err("this is an alert program, which the cluster runs; see 'rhapsody alert --help'".to_owned()),
         _ if alert.is_wanted() => send(&alert),
         _ => Ok(()),

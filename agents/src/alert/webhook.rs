@@ -1,21 +1,23 @@
 //! Posts an alert as JSON to the recipient's URL.
 
-use super::{Alert, SEND_TIME};
+use super::{Alert, SEND_TIMEOUT};
 use crate::http::{self, Trust};
 use crate::ocf::is_true;
 use serde_json::{Value, json};
 
 pub fn send(alert: &Alert) -> Result<(), String> {
-    // Readers of the configuration see a recipient, but no option whose name says that it is a secret.
+    // Recipients are visible to all readers of the configuration, but options with secret names are masked. So the
+    // secret part of a URL is a separate option.
     let url =
         http::parse_url(&[alert.recipient()?, alert.option("secret_path").unwrap_or_default()].concat())?;
     let trust = Trust::new(alert.option("ca_file"), alert.option("insecure").is_some_and(is_true));
-    let client = http::client(&url, &trust, ureq::Proxy::try_from_env(), SEND_TIME)?;
+    let client = http::client(&url, &trust, ureq::Proxy::try_from_env(), SEND_TIMEOUT)?;
     let mut request = client.post(&url).content_type("application/json");
     if let Some(token) = alert.option("token") {
         request = request.header("Authorization", format!("Bearer {token}"));
     }
-    let response = request.send(body(alert).to_string()).map_err(|error| http::describe(error, SEND_TIME))?;
+    let response =
+        request.send(body(alert).to_string()).map_err(|error| http::describe(error, SEND_TIMEOUT))?;
     let status = response.status();
     if status.is_success() { Ok(()) } else { Err(format!("HTTP status {}", status.as_u16())) }
 }
@@ -26,10 +28,10 @@ fn body(alert: &Alert) -> Value {
     }
     json!({
         "text": alert.text(),
-        "kind": alert.fact("kind"),
-        "node": alert.fact("node"),
-        "time": alert.fact("timestamp_epoch").parse::<u64>().ok(),
-        "details": serde_json::from_str::<Value>(alert.fact("details")).ok(),
+        "kind": alert.event_field("kind"),
+        "node": alert.event_field("node"),
+        "time": alert.event_field("timestamp_epoch").parse::<u64>().ok(),
+        "details": serde_json::from_str::<Value>(alert.event_field("details")).ok(),
     })
 }
 

@@ -1,4 +1,4 @@
-//! What a check tells the cluster and asks of it, through the tools that both engines have.
+//! Reads and updates cluster state for a check, through the command-line tools that both engines provide.
 
 use crate::child;
 use crate::ocf::is_true;
@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 /// A monitor makes at most four calls, and they must fit into its timeout.
-const TOOL_TIME: Duration = Duration::from_secs(3);
+const TOOL_TIMEOUT: Duration = Duration::from_secs(3);
 
 fn tool(name: &str, words: &[&str]) -> Result<String, String> {
-    child::run(Command::new(name).args(words).stdout(Stdio::piped()).stderr(Stdio::null()), "", TOOL_TIME)
+    child::run(Command::new(name).args(words).stdout(Stdio::piped()).stderr(Stdio::null()), "", TOOL_TIMEOUT)
 }
 
 /// Sets a transient attribute of this node; an empty value deletes it. Returns whether that worked.
@@ -18,7 +18,7 @@ pub fn publish(name: &str, value: &str) -> bool {
     tool("attrd_updater", &[&["--name", name], change].concat()).inspect_err(|why| eprintln!("{why}")).is_ok()
 }
 
-/// Whether an administrator has taken the resource over. False if the cluster does not say so.
+/// Whether the resource is unmanaged or in maintenance. False if the query fails.
 pub fn is_unmanaged(resource: &str) -> bool {
     let meta = |name| {
         let value =

@@ -1,10 +1,10 @@
 //! Health checks as resources.
 //!
-//! `ocf:rhapsody:ServiceCheck` names its service in the meta attribute `container`. Both engines then run it beside
-//! the service and after it, and answer its failure by recovering the service. `ocf:rhapsody:NodeCheck` runs on every
-//! node and never fails; it keeps a node attribute for location rules.
+//! `ocf:rhapsody:ServiceCheck` names its service in the meta attribute `container`. Both engines then start it after
+//! the service on the same node, and recover the service if the check fails. `ocf:rhapsody:NodeCheck` runs on every
+//! node and never fails; it maintains a node attribute for location rules.
 //!
-//! A probe examines nothing, and a stop always succeeds, so that a check cannot get a node fenced.
+//! A probe does not run the check, and a stop always succeeds, so that a check cannot get a node fenced.
 
 mod cluster;
 mod metadata;
@@ -19,7 +19,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use target::Target;
 
-/// Between the attempts of a start.
+/// The delay between attempts during a start.
 const RETRY: Duration = Duration::from_millis(250);
 /// A node's attributes are lost when the cluster restarts on it in maintenance, so they are set again this often.
 const REPUBLISH: Duration = Duration::from_secs(30);
@@ -30,17 +30,17 @@ enum Kind {
     Node,
 }
 
-pub fn of_service(action: &str, env: &Env) -> Outcome {
+pub fn service_check(action: &str, env: &Env) -> Outcome {
     Check { kind: Kind::Service, env }.run(action)
 }
 
-pub fn of_node(action: &str, env: &Env) -> Outcome {
+pub fn node_check(action: &str, env: &Env) -> Outcome {
     Check { kind: Kind::Node, env }.run(action)
 }
 
 struct Settings {
     target: Target,
-    /// Of one attempt.
+    /// The timeout of one attempt.
     timeout: Duration,
     limits: Limits,
 }
@@ -54,7 +54,7 @@ impl Settings {
         let timeout = env.seconds("timeout", 5)?;
         Ok(Settings {
             target: Target::read(env)?,
-            // If the operation timed out, the failure would not be tolerated.
+            // An attempt must end before the operation times out, because a timeout would bypass the `fall` count.
             timeout: env.time_limit().map_or(timeout, |limit| timeout.min(limit / 2)),
             limits: Limits { fall: count("fall", 3)?, rise: count("rise", 2)? },
         })
@@ -90,7 +90,7 @@ impl Check<'_> {
         Ok(Exit::Success)
     }
 
-    /// Without the number of a clone's instance.
+    /// The resource's id, without the number of a clone instance.
     fn id(&self) -> &str {
         self.env.instance().split(':').next().unwrap_or_default()
     }
@@ -103,7 +103,8 @@ impl Check<'_> {
         State::parse(&fs::read_to_string(self.file()).unwrap_or_default())
     }
 
-    /// A file that cannot be written loses the count, and is no reason to recover a service.
+    /// Publishes the state if necessary, and saves it. A write error only loses the count, so it does not fail the
+    /// check.
     fn store(&self, mut state: State) {
         if !state.is_published {
             let passes = if state.is_down { "0" } else { "1" };
@@ -120,12 +121,13 @@ impl Check<'_> {
         cluster::publish(&format!("passes-{}", self.id()), value)
     }
 
-    /// The status and the log turn it into a sentence.
+    /// Sets the attribute from which the status and the log report a failing check.
     fn publish_notice(&self, notice: &str) -> bool {
         cluster::publish(&format!("#check-failing-{}", self.id()), notice)
     }
 
-    /// An administrator may stop a service that is unmanaged. A failure would count against it afterwards.
+    /// Fails unless the service is unmanaged. An administrator may then have stopped it on purpose, and a failure would
+    /// count against it afterwards.
     fn fail(&self, reason: String) -> Result<(), Failure> {
         match self.env.get("CRM_meta_container").is_some_and(cluster::is_unmanaged) {
             true => Ok(()),
@@ -140,7 +142,7 @@ impl Check<'_> {
             return Ok(());
         }
         let limit = self.env.time_limit().unwrap_or(Duration::from_secs(60));
-        // The rest is for reporting the reason, which a timeout would lose.
+        // Stop retrying shortly before the operation's timeout, which would lose the reason for the failure.
         let (began, time) = (Instant::now(), limit - (limit / 4).min(Duration::from_secs(7)));
         while let Err(reason) = settings.attempt() {
             if began.elapsed() + RETRY + settings.timeout >= time {
@@ -152,7 +154,7 @@ impl Check<'_> {
             }
             std::thread::sleep(RETRY);
         }
-        self.store(State::sound());
+        self.store(State::healthy());
         Ok(())
     }
 
@@ -177,7 +179,8 @@ impl Check<'_> {
         }
     }
 
-    /// A stopped check bans nothing. A passing result stays, so that a restart of the check moves nothing.
+    /// Clears a failing result, so that a stopped check bans no node. A passing result stays, so that restarting the
+    /// check moves no resource.
     fn stop(&self) {
         let state = self.load();
         if self.kind == Kind::Node && state.is_down {
@@ -197,9 +200,9 @@ mod tests {
     #[test]
     fn a_probe_examines_nothing_and_needs_no_valid_parameters() {
         let env = Env::from_vars([("HA_RSCTMP".into(), "/no/such/directory".into())]).unwrap();
-        assert_eq!(of_service("monitor", &env), Ok(Exit::NotRunning));
-        assert_eq!(of_node("monitor", &env), Ok(Exit::NotRunning));
-        assert_eq!(of_node("validate-all", &env).unwrap_err().exit, Exit::Configured);
+        assert_eq!(service_check("monitor", &env), Ok(Exit::NotRunning));
+        assert_eq!(node_check("monitor", &env), Ok(Exit::NotRunning));
+        assert_eq!(node_check("validate-all", &env).unwrap_err().exit, Exit::Configured);
     }
 
     #[test]
@@ -211,7 +214,7 @@ mod tests {
     #[test]
     fn a_start_fails_with_the_reason_before_its_timeout() {
         let env = Env::of(&[("command", "false"), ("CRM_meta_timeout", "2000")]);
-        let reason = of_service("start", &env).unwrap_err().reason;
+        let reason = service_check("start", &env).unwrap_err().reason;
         assert!(reason.starts_with("the check did not pass within "), "{reason}");
     }
 }

@@ -1,14 +1,14 @@
-//! The results of a check in a row. They are kept in a file between its monitors.
+//! Counts a check's consecutive results. The state is saved in a file between monitors.
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct State {
-    /// It has failed `fall` times in a row, and not passed `rise` times in a row since.
+    /// Whether the check has failed `fall` times in a row, and has not passed `rise` times in a row since.
     pub is_down: bool,
-    /// Failures in a row, or while it is down, passes in a row.
+    /// The number of consecutive failures, or of consecutive passes while the check is down.
     streak: u32,
     /// The value of the attribute that shows the failures; empty without any.
     pub notice: String,
-    /// The cluster's attributes have this state.
+    /// Whether the node attributes reflect this state.
     pub is_published: bool,
 }
 
@@ -19,12 +19,12 @@ pub struct Limits {
 }
 
 impl State {
-    /// Without failures, and with nothing to publish.
-    pub fn sound() -> State {
+    /// The state with no failures and nothing to publish.
+    pub fn healthy() -> State {
         State { is_published: true, ..State::default() }
     }
 
-    /// A damaged file counts as no failures.
+    /// Parses the state file. A damaged one yields the default state.
     pub fn parse(text: &str) -> State {
         let read = || {
             let mut fields = text.splitn(4, ' ');
@@ -45,7 +45,7 @@ impl State {
     pub fn after(&self, result: &Result<(), String>, Limits { fall, rise }: Limits) -> State {
         let streak = self.streak.saturating_add(1);
         let (is_down, streak, notice) = match result {
-            // The first reason stays, so that a check that is down does not keep the scheduler busy.
+            // Keep the first reason, because each change of the attribute would start the scheduler.
             Err(_) if self.is_down => (true, 0, self.notice.clone()),
             Err(reason) if streak >= fall => (true, 0, format!("{fall}/{fall} {reason}")),
             Err(reason) => (false, streak, format!("{streak}/{fall} {reason}")),
@@ -81,9 +81,9 @@ mod tests {
     #[test]
     fn only_a_change_needs_publishing() {
         let limits = Limits { fall: 2, rise: 1 };
-        let sound = State::sound();
-        assert_eq!(sound.after(&Ok(()), limits), sound);
-        let failed = sound.after(&Err("HTTP status 503".to_owned()), limits);
+        let healthy = State::healthy();
+        assert_eq!(healthy.after(&Ok(()), limits), healthy);
+        let failed = healthy.after(&Err("HTTP status 503".to_owned()), limits);
         assert_eq!((failed.notice.as_str(), failed.is_published), ("1/2 HTTP status 503", false));
         assert_eq!(State::parse("true many"), State::default());
     }

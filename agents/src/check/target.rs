@@ -1,4 +1,4 @@
-//! What a check examines, and one attempt on it.
+//! The targets that a check can examine, and how each is tested.
 
 use crate::child::{self, CommandLine};
 use crate::http::{self, Trust};
@@ -8,7 +8,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 use ureq::http::Uri;
 
-/// The expected text is searched in this much of an answer.
+/// How much of a response body is searched for the expected text.
 const BODY_BYTES_MAX: u64 = 1 << 20;
 
 /// The parameter that selects each kind, and those that only this kind takes.
@@ -30,7 +30,7 @@ pub enum Target {
 #[derive(Debug, Clone)]
 pub struct Request {
     url: Uri,
-    /// Empty: any from 200 to 399.
+    /// The accepted statuses. If empty, 200 to 399 are accepted.
     statuses: Vec<u16>,
     text: Option<String>,
     host_header: Option<String>,
@@ -63,7 +63,7 @@ impl Target {
         .map_err(Failure::configured)
     }
 
-    /// The error is shown to every user, so it has nothing of the answer or of the command's output.
+    /// Tests the target once. The error is visible to every user, so it contains no response body or command output.
     pub fn attempt(&self, limit: Duration) -> Result<(), String> {
         match self.clone() {
             Target::Url(request) => request.send(limit),
@@ -100,7 +100,7 @@ impl Request {
     }
 
     fn send(&self, limit: Duration) -> Result<(), String> {
-        // A proxy from the agents' environment would check the proxy, and from another host.
+        // Ignore any proxy in the environment, which would test the service from another host, and the proxy with it.
         let mut request = http::client(&self.url, &self.trust, None, limit)?.get(&self.url);
         if let Some(host) = &self.host_header {
             request = request.header("Host", host);
@@ -127,13 +127,13 @@ mod tests {
     use std::io::Write;
     use std::net::TcpListener;
 
-    fn attempt(answer: &'static str, more: &[(&str, &str)]) -> Result<(), String> {
+    fn attempt(response: &'static str, more: &[(&str, &str)]) -> Result<(), String> {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/health", server.local_addr().unwrap());
         std::thread::spawn(move || {
             let (mut client, _) = server.accept().unwrap();
             assert!(client.read(&mut [0; 4096]).unwrap() > 0);
-            client.write_all(answer.as_bytes()).unwrap();
+            client.write_all(response.as_bytes()).unwrap();
         });
         Target::read(&Env::of(&[&[("url", url.as_str())], more].concat()))
             .unwrap()

@@ -1,4 +1,4 @@
-//! What the action `metadata` prints.
+//! The metadata of `fence_rhapsody_lab`.
 
 pub const TEXT: &str = r#"<?xml version="1.0" ?>
 <resource-agent name="fence_rhapsody_lab" shortdesc="Fence agent for nodes of a rhapsody lab">

@@ -1,9 +1,8 @@
 //! `fence_rhapsody_lab`: powers a node of a lab (`rhapsody lab up`) off and on.
 //!
-//! The counterpart of a management board: the lab's supervisor listens on a socket that every node
-//! of the lab sees, whatever happens to its network. One line asks, one line answers:
-//! `off n2` -> `ok off`, `status n2` -> `ok on`, `list` -> `ok n1 n2`, else `error TEXT`.
-//! Success is reported only after the supervisor has confirmed it, never on a guess.
+//! The lab's supervisor plays the role of a BMC. It listens on a socket that every node can reach, even with its
+//! network down. Each request and response is one line: `off n2` -> `ok off`, `status n2` -> `ok on`, `list` ->
+//! `ok n1 n2`, or else `error TEXT`. The agent reports success only after the supervisor has confirmed it.
 
 mod metadata;
 pub mod options;
@@ -18,7 +17,7 @@ const SOCKET: &str = "/run/rhapsody-lab/supervisor.sock";
 
 const OK: u8 = 0;
 const FAILED: u8 = 1;
-/// What `status` exits with for a node that is off.
+/// The exit code of `status` for a node that is off.
 const OFF: u8 = 2;
 
 pub fn main(args: Vec<String>) -> u8 {
@@ -56,19 +55,19 @@ fn run(options: &Options) -> Result<u8, String> {
     }
     let lab = Supervisor(options.get("socket").unwrap_or(SOCKET));
     match action {
-        "monitor" => lab.ask("list").map(|_| OK),
+        "monitor" => lab.request("list").map(|_| OK),
         "list" | "list-status" => {
-            for node in lab.ask("list")?.split_ascii_whitespace() {
+            for node in lab.request("list")?.split_ascii_whitespace() {
                 match action {
                     "list" => println!("{node},"),
-                    _ => println!("{node},,{}", lab.ask(&format!("status {node}"))?),
+                    _ => println!("{node},,{}", lab.request(&format!("status {node}"))?),
                 }
             }
             Ok(OK)
         }
-        // The cluster names the node when it fences it, not before.
-        "validate-all" => lab.ask("list").map(|_| OK),
-        "status" => match lab.ask(&format!("status {}", options.plug()?))?.as_str() {
+        // The cluster passes a target only when it fences, so validation must not require one.
+        "validate-all" => lab.request("list").map(|_| OK),
+        "status" => match lab.request(&format!("status {}", options.plug()?))?.as_str() {
             "on" => {
                 println!("Status: ON");
                 Ok(OK)
@@ -92,7 +91,7 @@ fn run(options: &Options) -> Result<u8, String> {
             if action != "off"
                 && let Err(text) = lab.power(plug, "on")
             {
-                // Off is what the cluster needed; a node that stays off is for people to look at.
+                // A reboot has fenced the node once it is off. Failing to power it on again is only a warning.
                 if action == "on" {
                     return Err(text);
                 }
@@ -111,31 +110,31 @@ fn run(options: &Options) -> Result<u8, String> {
 struct Supervisor<'a>(&'a str);
 
 impl Supervisor<'_> {
-    /// Orders and then asks again: only the second answer counts.
+    /// Switches the power, and then confirms the new state with a separate status request.
     fn power(&self, plug: &str, to: &str) -> Result<(), String> {
-        self.ask(&format!("{to} {plug}"))?;
-        match self.ask(&format!("status {plug}"))? {
+        self.request(&format!("{to} {plug}"))?;
+        match self.request(&format!("status {plug}"))? {
             now if now == to => Ok(()),
             now => Err(format!("{plug} is {now} after it was told to go {to}")),
         }
     }
 
-    fn ask(&self, request: &str) -> Result<String, String> {
+    fn request(&self, line: &str) -> Result<String, String> {
         let path = self.0;
-        let no = |e: std::io::Error| format!("no answer from the lab's supervisor at {path}: {e}");
+        let io_error = |e: std::io::Error| format!("no answer from the lab's supervisor at {path}: {e}");
         let mut stream = UnixStream::connect(path).map_err(|e| {
             format!("cannot reach the lab's supervisor at {path}: {e}; is this a node of a lab?")
         })?;
         let limit = Some(Duration::from_secs(20));
-        stream.set_read_timeout(limit).map_err(no)?;
-        stream.set_write_timeout(limit).map_err(no)?;
-        stream.write_all(format!("{request}\n").as_bytes()).map_err(no)?;
-        let mut answer = String::new();
-        BufReader::new(stream.take(4096)).read_line(&mut answer).map_err(no)?;
-        match answer.trim_end().split_once(' ') {
+        stream.set_read_timeout(limit).map_err(io_error)?;
+        stream.set_write_timeout(limit).map_err(io_error)?;
+        stream.write_all(format!("{line}\n").as_bytes()).map_err(io_error)?;
+        let mut response = String::new();
+        BufReader::new(stream.take(4096)).read_line(&mut response).map_err(io_error)?;
+        match response.trim_end().split_once(' ') {
             Some(("ok", rest)) => Ok(rest.to_owned()),
             Some(("error", text)) => Err(text.to_owned()),
-            _ => Err(format!("the lab's supervisor answered {answer:?}")),
+            _ => Err(format!("the lab's supervisor answered {response:?}")),
         }
     }
 }
@@ -149,37 +148,37 @@ mod tests {
         Options::read(&[], words.replace(' ', "\n").as_bytes()).unwrap()
     }
 
-    /// A supervisor with one node; `deaf` ones say ok and do nothing.
-    fn supervisor(name: &str, deaf: bool) -> (String, std::thread::JoinHandle<Vec<String>>) {
+    /// Starts a mock supervisor for node n2. With `ignores_switch`, it acknowledges `on` and `off` without acting.
+    fn supervisor(name: &str, ignores_switch: bool) -> (String, std::thread::JoinHandle<Vec<String>>) {
         let path = std::env::temp_dir().join(format!("rhapsody-fence-{name}-{}", std::process::id()));
         let _ = std::fs::remove_file(&path);
         let listener = UnixListener::bind(&path).unwrap();
         let text = path.to_string_lossy().into_owned();
         let thread = std::thread::spawn(move || {
             let mut state = "on".to_owned();
-            let mut asked = Vec::new();
+            let mut requests = Vec::new();
             for stream in listener.incoming() {
                 let mut stream = stream.unwrap();
                 let mut line = String::new();
                 BufReader::new(&stream).read_line(&mut line).unwrap();
                 let line = line.trim().to_owned();
-                let answer = match line.split(' ').collect::<Vec<_>>()[..] {
+                let response = match line.split(' ').collect::<Vec<_>>()[..] {
                     ["end"] => break,
                     ["list"] => "ok n1 n2".into(),
                     ["status", "n2"] => format!("ok {state}"),
                     [order @ ("on" | "off"), "n2"] => {
-                        if !deaf {
+                        if !ignores_switch {
                             state = order.to_owned();
                         }
                         format!("ok {state}")
                     }
                     _ => "error there is no such node".into(),
                 };
-                asked.push(line);
-                writeln!(stream, "{answer}").unwrap();
+                requests.push(line);
+                writeln!(stream, "{response}").unwrap();
             }
             let _ = std::fs::remove_file(&path);
-            asked
+            requests
         });
         (text, thread)
     }
@@ -190,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reboot_is_off_confirmed_then_on() {
+    fn a_reboot_confirms_off_before_switching_on() {
         let (path, thread) = supervisor("reboot", false);
         let o = |w: &str| options(&format!("socket={path} {w}"));
         assert_eq!(run(&o("action=reboot port=n2")), Ok(OK));
@@ -199,12 +198,12 @@ mod tests {
         assert_eq!(run(&o("action=monitor")), Ok(OK));
         assert!(run(&o("action=off plug=n9")).unwrap_err().contains("no such node"));
         assert!(run(&o("action=off")).unwrap_err().contains("plug"));
-        let asked = end(&path, thread);
-        assert_eq!(asked[..4], ["off n2", "status n2", "on n2", "status n2"]);
+        let requests = end(&path, thread);
+        assert_eq!(requests[..4], ["off n2", "status n2", "on n2", "status n2"]);
     }
 
     #[test]
-    fn a_lying_device_is_not_believed() {
+    fn a_switch_without_effect_fails() {
         let (path, thread) = supervisor("liar", true);
         let text = run(&options(&format!("socket={path} action=off plug=n2"))).unwrap_err();
         assert!(text.contains("n2 is on after"), "{text}");

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read};
 
-/// More on stdin than this is no set of options.
+/// The limit on options read from stdin.
 const STDIN_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Debug, Default)]
@@ -15,7 +15,7 @@ Without options they are read from stdin, one key=value a line: action, plug, so
 Actions: reboot (default), off, on, status, list, list-status, monitor, validate-all, metadata
 ";
 
-/// Short spelling, long spelling, name on stdin; the last ones take no value.
+/// Each option's short flag, long flag and name on stdin.
 const FLAGS: &[(&str, &str, &str)] = &[
     ("-o", "--action", "action"),
     ("-n", "--plug", "plug"),
@@ -27,9 +27,9 @@ impl Options {
     pub fn read(args: &[String], stdin: impl Read) -> Result<Self, String> {
         let mut options = Options::default();
         if args.is_empty() {
-            options.take_stdin(stdin)?;
+            options.parse_stdin(stdin)?;
         } else {
-            options.take_args(args)?;
+            options.parse_args(args)?;
         }
         Ok(options)
     }
@@ -42,7 +42,7 @@ impl Options {
         self.get("action").unwrap_or("reboot")
     }
 
-    /// The node to act on. Pacemaker's name of the target comes as `nodename`, always.
+    /// The node to act on. `nodename` is the fallback, because Pacemaker always passes the target's name in it.
     pub fn plug(&self) -> Result<&str, String> {
         self.get("plug")
             .or_else(|| self.get("port"))
@@ -50,8 +50,8 @@ impl Options {
             .ok_or_else(|| "no node was named; give plug=NODE (or -n NODE)".to_owned())
     }
 
-    /// Names that we do not know are skipped: the cluster adds its own.
-    fn take_stdin(&mut self, stdin: impl Read) -> Result<(), String> {
+    /// Reads `key=value` lines. Unknown names are not an error, because the cluster adds its own.
+    fn parse_stdin(&mut self, stdin: impl Read) -> Result<(), String> {
         for line in BufReader::new(stdin.take(STDIN_BYTES_MAX)).lines() {
             let line = line.map_err(|e| format!("cannot read the options from stdin: {e}"))?;
             let line = line.trim();
@@ -62,7 +62,7 @@ impl Options {
                 return Err(format!("the line {line:?} on stdin is not key=value"));
             };
             let name = match name.trim() {
-                "option" => "action", // the name of old
+                "option" => "action", // the legacy name
                 name => name,
             };
             self.0.insert(name.to_owned(), value.trim().to_owned());
@@ -70,7 +70,7 @@ impl Options {
         Ok(())
     }
 
-    fn take_args(&mut self, args: &[String]) -> Result<(), String> {
+    fn parse_args(&mut self, args: &[String]) -> Result<(), String> {
         let mut args = args.iter();
         while let Some(arg) = args.next() {
             match arg.as_str() {
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_ways_say_the_same() {
+    fn stdin_and_arguments_give_the_same_options() {
         let stdin = "# comment\naction=off\n port = n2 \nunknown=1\n";
         let lines = Options::read(&[], stdin.as_bytes()).unwrap();
         let words = ["-o", "off", "--plug=n2"].map(str::to_owned);

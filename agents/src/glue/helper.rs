@@ -1,6 +1,7 @@
-//! `external/stonith-helper`: before a device is used, it finds out whether that is necessary. A machine
-//! that answers nowhere counts as down; with one that answers the next device is tried, a little later by
-//! who does not run what matters, so that of two nodes that fence each other this one loses.
+//! `external/stonith-helper`: the first fencing level, which checks whether real fencing is necessary.
+//!
+//! A target that answers at none of its addresses counts as down. Otherwise this device fails, so that the next one is
+//! tried. A node that does not run the main service first waits, so that it loses if two nodes fence each other.
 
 use super::metadata::Parameter;
 use super::{OK, Plugin, no_action};
@@ -45,7 +46,7 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
             Some(target) => format!("{target} answers"),
         },
     };
-    if !matters_here(options.get("standby_check_command"))? {
+    if !runs_main_service(options.get("standby_check_command"))? {
         let wait = options.get("standby_wait_time").unwrap_or("15");
         let wait: u64 =
             wait.parse().map_err(|_| format!("standby_wait_time={wait} is not a number of seconds"))?;
@@ -54,18 +55,18 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
     Err(format!("{host} is not known to be down ({why}); the next device has to see to it"))
 }
 
-/// All are asked at once.
+/// Pings all targets in parallel, and returns the first that is not known to be down.
 fn find_alive<'a>(targets: impl Iterator<Item = &'a str>) -> Result<Option<&'a str>, String> {
-    let ask = |target: &'a str| {
+    let start_ping = |target: &'a str| {
         let mut ping = Command::new("ping");
         ping.args(["-n", "-q", "-c", "2", "-i", "0.5", "-W", "1", "--", target]);
         let ping = ping.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
         ping.map(|ping| (target, ping)).map_err(|error| format!("cannot run ping: {error}"))
     };
-    let asked = targets.map(ask).collect::<Result<Vec<_>, _>>()?;
+    let pings = targets.map(start_ping).collect::<Result<Vec<_>, _>>()?;
     let mut alive = None;
-    for (target, mut ping) in asked {
-        // 1: no answer. Anything else, as with a network that is down here, says nothing of the machine.
+    for (target, mut ping) in pings {
+        // Only exit code 1 means that there was no reply. Other errors, such as a local network failure, prove nothing.
         let code = ping.wait().map_err(|error| format!("ping does not end: {error}"))?.code();
         if code != Some(1) {
             alive = alive.or(Some(target));
@@ -74,7 +75,7 @@ fn find_alive<'a>(targets: impl Iterator<Item = &'a str>) -> Result<Option<&'a s
     Ok(alive)
 }
 
-fn matters_here(command: Option<&str>) -> Result<bool, String> {
+fn runs_main_service(command: Option<&str>) -> Result<bool, String> {
     let Some(command) = command else { return Ok(false) };
     let shell = Command::new("sh").args(["-c", command]).stdin(Stdio::null()).stdout(Stdio::null()).status();
     shell.map(|status| status.success()).map_err(|error| format!("cannot run '{command}': {error}"))

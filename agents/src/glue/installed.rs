@@ -5,7 +5,7 @@ use crate::fence::options::Options;
 use std::process::{Command, Stdio};
 
 const STONITH: &str = "/usr/sbin/stonith";
-/// Without `status`: that of a plugin is about the device, and says nothing of a machine's power.
+/// `status` is omitted: a plugin's status describes the device, not the power of a machine.
 const ACTIONS: [&str; 7] = ["on", "off", "reboot", "list", "monitor", "metadata", "validate-all"];
 
 pub struct Installed {
@@ -51,7 +51,8 @@ impl Installed {
         })
     }
 
-    /// Parameters go by the environment, where other users cannot read a password.
+    /// Builds the `stonith` command. Parameters are passed in the environment, where other users cannot read a
+    /// password.
     fn command(&self, options: &Options) -> Result<Command, String> {
         // The cluster names the target in `port`, but for some plugins that is a TCP port.
         let node = options.get("nodename");

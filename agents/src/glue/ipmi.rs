@@ -1,4 +1,4 @@
-//! `external/ipmi`: a management board, used by `fence_ipmilan` as `stonith:fence_ipmilan` would be.
+//! `external/ipmi`: translates cluster-glue's parameters and runs `fence_ipmilan`.
 
 use super::metadata::Parameter;
 use super::{FAILED, Plugin, no_action};
@@ -40,7 +40,7 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
     };
     let mut agent = Command::new(AGENT).stdin(Stdio::piped()).spawn().map_err(missing)?;
     if let Some(mut stdin) = agent.stdin.take() {
-        // One that ends before it has read all says why by its exit.
+        // Ignore a broken pipe: if the agent exits early, its exit code reports the error.
         let _ = stdin.write_all(translated(action, options).as_bytes());
     }
     let status = agent.wait().map_err(|error| format!("{AGENT} does not end: {error}"))?;
@@ -68,7 +68,7 @@ fn translated(action: &str, options: &Options) -> String {
 }
 
 #[test]
-fn parameters_have_their_names_of_today() {
+fn parameters_are_translated_for_fence_ipmilan() {
     let old = "ipaddr=192.0.2.9\nuserid=admin\npasswd=a=b\ninterface=lanplus\nhostname=n2\nnodename=n2\n";
     let options = Options::read(&[], old.as_bytes()).unwrap();
     let new = "action=off\nip=192.0.2.9\nusername=admin\npassword=a=b\nlanplus=1\n";

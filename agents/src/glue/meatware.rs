@@ -1,4 +1,4 @@
-//! `meatware`: a person switches the machine off and says so.
+//! `meatware`: manual fencing. An operator switches the machine off and confirms it.
 
 use super::metadata::Parameter;
 use super::{OK, Plugin, no_action};
@@ -17,7 +17,7 @@ pub const PLUGIN: Plugin = Plugin {
     act,
 };
 
-/// The cluster ends an agent when its time is over, and asks again.
+/// Longer than any fencing timeout: the cluster kills the agent at its timeout, and retries.
 const FOREVER: Duration = Duration::from_secs(24 * 3600);
 
 fn act(action: &str, options: &Options) -> Result<u8, String> {
@@ -28,7 +28,7 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
             eprintln!(
                 "OPERATOR INTERVENTION REQUIRED: switch {host} off, then run 'meatclient -c {host}' on any node"
             );
-            // What he says ends the fencing in the cluster, not here.
+            // The operator's confirmation goes to the cluster, which completes the fencing. This process only waits.
             std::thread::sleep(FOREVER);
             Err(format!("no operator has confirmed that {host} is down"))
         }

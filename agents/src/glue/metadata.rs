@@ -1,4 +1,4 @@
-//! What the action `metadata` prints.
+//! Generates the metadata of a plugin.
 
 use super::Plugin;
 use std::fmt::Write;
@@ -9,7 +9,7 @@ pub struct Parameter {
     pub about: &'static str,
 }
 
-/// Names and texts are ours and have nothing to escape.
+/// Renders the XML. All names and texts are constants that need no escaping.
 pub fn text(plugin: &Plugin) -> String {
     let (name, about) = (plugin.name, plugin.about);
     let mut text = format!(

@@ -1,6 +1,6 @@
-//! Fence devices by the names that cluster-glue had for them (`stonith:external/ipmi`, ...), so that a
-//! configuration of that time works. What its plugins did is done by the fence agent of today where there
-//! is one. `fence_sbd` and `fence_watchdog` are built on the same frame.
+//! Fence devices under their cluster-glue names, such as `stonith:external/ipmi`, so that old configurations work. A
+//! plugin delegates to the current fence agent where one exists. `fence_sbd` and `fence_watchdog` use the same
+//! [`Plugin`] structure.
 
 mod helper;
 pub mod installed;
@@ -15,14 +15,14 @@ use metadata::Parameter;
 const OK: u8 = 0;
 const FAILED: u8 = 1;
 
-/// One of them.
+/// The description and implementation of one fence device.
 struct Plugin {
     name: &'static str,
     about: &'static str,
     parameters: &'static [Parameter],
-    /// Which parameter names the machines that it fences; empty if `act` lists them.
+    /// The parameter that names the machines that the device fences. Empty if `act` implements `list` itself.
     hosts: &'static str,
-    /// Does an action to a machine, or says why not.
+    /// Runs an action, and returns the exit code or an error message.
     act: fn(&str, &Options) -> Result<u8, String>,
 }
 
@@ -72,7 +72,7 @@ fn run(plugin: &Plugin, options: &Options) -> Result<u8, String> {
             let missing = plugin.parameters.iter().find(|p| p.required && options.get(p.name).is_none());
             missing.map_or(Ok(OK), |p| Err(format!("{} needs the parameter {}", plugin.name, p.name)))
         }
-        // The word of that time.
+        // cluster-glue's name for `reboot`.
         "reset" => (plugin.act)("reboot", options),
         action => (plugin.act)(action, options),
     }
@@ -91,28 +91,31 @@ fn no_action(plugin: &Plugin, action: &str) -> String {
 mod tests {
     use super::*;
 
-    fn ask(plugin: &Plugin, words: &str) -> Result<u8, String> {
+    fn run_with(plugin: &Plugin, words: &str) -> Result<u8, String> {
         run(plugin, &Options::read(&[], words.replace(';', "\n").as_bytes()).unwrap())
     }
 
     #[test]
-    fn what_is_missing_is_named() {
+    fn missing_parameters_and_unknown_actions_are_reported() {
         for plugin in [&ipmi::PLUGIN, &helper::PLUGIN, &meatware::PLUGIN] {
-            assert!(ask(plugin, "action=validate-all").unwrap_err().contains(plugin.hosts));
-            assert!(ask(plugin, "action=list").is_err());
-            assert!(ask(plugin, "action=fly").is_err());
+            assert!(run_with(plugin, "action=validate-all").unwrap_err().contains(plugin.hosts));
+            assert!(run_with(plugin, "action=list").is_err());
+            assert!(run_with(plugin, "action=fly").is_err());
             assert!(metadata::text(plugin).contains(&format!("name=\"{}\"", plugin.hosts)));
         }
-        assert_eq!(ask(&meatware::PLUGIN, "action=validate-all;hostlist=n1 n2"), Ok(OK));
+        assert_eq!(run_with(&meatware::PLUGIN, "action=validate-all;hostlist=n1 n2"), Ok(OK));
     }
 
     #[test]
     fn a_machine_that_answers_is_left_to_the_next_device() {
-        let ask =
-            |words: &str| ask(&helper::PLUGIN, &format!("action=reset;hostlist=n2;nodename=n2;{words}"));
-        // Whoever runs what matters does not wait before he leaves it to the next device.
-        let lives = ask("dead_check_target=127.0.0.1;standby_check_command=true").unwrap_err();
-        assert!(lives.contains("127.0.0.1"), "{lives}");
-        assert!(ask("standby_check_command=true").is_err(), "nothing was asked");
+        let run_with =
+            |words: &str| run_with(&helper::PLUGIN, &format!("action=reset;hostlist=n2;nodename=n2;{words}"));
+        // `standby_check_command=true` skips the wait.
+        let error = run_with("dead_check_target=127.0.0.1;standby_check_command=true").unwrap_err();
+        assert!(error.contains("127.0.0.1"), "{error}");
+        assert!(
+            run_with("standby_check_command=true").is_err(),
+            "without a dead_check_target, the device must fail"
+        );
     }
 }

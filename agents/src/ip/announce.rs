@@ -1,13 +1,12 @@
-//! The background sender: keeps telling the segment who has the address.
+//! The background sender, which repeats the announcements of an address.
 //!
-//! `start` announces once before it returns and leaves this process behind: `arp_count` packets
-//! `arp_interval` apart, then one a second until ten seconds have gone by, and the same again
-//! whenever the carrier comes back (a switch that was rebooted has forgotten us). In between it
-//! sleeps in one poll. It ends when the address or the interface goes; `stop` kills it before it
-//! takes the address away, so that nothing is announced by a node that gives up.
+//! `start` announces once and then spawns this process. It sends `arp_count` packets `arp_interval` apart, and then one
+//! a second until ten seconds have passed. It repeats that whenever the carrier returns, because a rebooted switch has
+//! lost its tables, and otherwise sleeps in `poll`. It exits when the address or the interface disappears. `stop` kills
+//! it before removing the address, so that a node never announces an address that it is releasing.
 //!
-//! It is a process group of its own, holds no descriptor of its parent, and is found again by a
-//! locked file with its pid and start time.
+//! The sender leads its own process group and holds none of its parent's pipes. `stop` finds it by a locked file with
+//! its pid and start time.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
@@ -30,15 +29,15 @@ use super::netlink::{self, Link, Netlink};
 use super::packet::Announcer;
 use super::raw;
 
-/// The first argument that makes the program this process.
-pub const WORD: &str = "__announce";
+/// The first argument that runs this program as the sender.
+pub const SUBCOMMAND: &str = "__announce";
 
-/// After the first packets one a second goes out until so much time has passed.
+/// After the initial burst, one packet is sent each `TAIL_STEP` until this much time has passed.
 const TAIL: Duration = Duration::from_secs(10);
 const TAIL_STEP: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone)]
-pub struct Plan {
+pub struct SenderConfig {
     pub index: u32,
     pub ip: IpAddr,
     pub count: u32,
@@ -51,32 +50,32 @@ pub fn file(tmp: &Path, ip: IpAddr, nic: &str) -> PathBuf {
     tmp.join(format!("rhapsody-announce-{ip}-{nic}"))
 }
 
-/// Leaves the sender behind. It inherits the packet socket, because the last close of one waits for
-/// the kernel's readers of the network lists (ten milliseconds and more): not in `start`.
-pub fn spawn(plan: &Plan, announcer: Announcer) -> io::Result<()> {
-    if let Some(dir) = plan.file.parent() {
+/// Starts the sender. It inherits the packet socket, because the last close of such a socket waits 10 ms or more for
+/// the kernel's readers of its network lists, which would delay `start`.
+pub fn spawn(config: &SenderConfig, announcer: Announcer) -> io::Result<()> {
+    if let Some(dir) = config.file.parent() {
         fs::create_dir_all(dir)?;
     }
     Command::new(std::env::current_exe()?)
-        .arg(WORD)
-        .arg(plan.index.to_string())
-        .arg(plan.ip.to_string())
-        .arg(plan.count.to_string())
-        .arg(plan.interval.as_millis().to_string())
-        .arg(&plan.file)
+        .arg(SUBCOMMAND)
+        .arg(config.index.to_string())
+        .arg(config.ip.to_string())
+        .arg(config.count.to_string())
+        .arg(config.interval.as_millis().to_string())
+        .arg(&config.file)
         .env_clear()
         .current_dir("/")
         .stdin(Stdio::from(announcer.into_fd()))
         .stdout(Stdio::null())
         .stderr(Stdio::null())
-        // Whoever ran the agent may kill or await the agent's whole group.
+        // The agent's caller may kill or wait for the agent's whole process group.
         .process_group(0)
         .spawn()?;
     Ok(())
 }
 
-/// Ends the sender that `file` names. It sends nothing any more once the signal is under way; its
-/// whole death is not waited for, because it includes the slow close of a packet socket.
+/// Kills the sender that `file` names. It sends nothing once the signal is pending. Its exit is not awaited, because
+/// that includes the slow close of a packet socket.
 pub fn end(file: &Path) {
     let Ok(text) = fs::read_to_string(file) else {
         return;
@@ -87,7 +86,7 @@ pub fn end(file: &Path) {
     };
     if let Some(pid) = pid.parse().ok().and_then(Pid::from_raw)
         && let Ok(process) = pidfd_open(pid, PidfdFlags::empty())
-        // Looked at after the descriptor is held: the number cannot be reused any more.
+        // Checked after opening the pidfd, so that the signal cannot reach a process that has reused the pid.
         && start_time(pid).as_deref() == Some(started)
     {
         let _ = pidfd_send_signal(&process, Signal::KILL);
@@ -97,21 +96,21 @@ pub fn end(file: &Path) {
 
 pub fn main(args: &[String]) -> u8 {
     raw::close_inherited();
-    let Some(plan) = plan(args) else {
+    let Some(config) = parse_args(args) else {
         eprintln!("Error: this is the background sender of IPaddr2; the agent starts it itself");
         return 1;
     };
-    match run(&plan) {
+    match run(&config) {
         Ok(()) => 0,
         Err(_) => 1,
     }
 }
 
-fn plan(args: &[String]) -> Option<Plan> {
+fn parse_args(args: &[String]) -> Option<SenderConfig> {
     let [index, ip, count, interval, file] = args else {
         return None;
     };
-    Some(Plan {
+    Some(SenderConfig {
         index: index.parse().ok()?,
         ip: ip.parse().ok()?,
         count: count.parse().ok()?,
@@ -120,38 +119,38 @@ fn plan(args: &[String]) -> Option<Plan> {
     })
 }
 
-fn run(plan: &Plan) -> io::Result<()> {
-    let Some(_lock) = claim(&plan.file)? else {
-        return Ok(()); // an earlier start left one that still does this
+fn run(config: &SenderConfig) -> io::Result<()> {
+    let Some(_lock) = claim(&config.file)? else {
+        return Ok(()); // the sender of an earlier start is still running
     };
     let events = subscribe()?;
     let mut netlink = Netlink::open()?;
     let mut began = Instant::now();
     let mut sent = 1; // `start` has sent the first
     loop {
-        let Some((link, announcer)) = look(&mut netlink, plan)? else {
+        let Some((link, announcer)) = open_announcer(&mut netlink, config)? else {
             return Ok(());
         };
         let mut running = link.running;
         loop {
-            let next = due(plan, sent).map(|d| (began + d).saturating_duration_since(Instant::now()));
+            let next = due(config, sent).map(|d| (began + d).saturating_duration_since(Instant::now()));
             let ready = wait_socket(&events, next.filter(|_| running));
             if ready {
-                match news(&events, plan) {
-                    News::Nothing => {}
-                    News::Gone => return Ok(()),
-                    News::Carrier(now) => {
+                match read_event(&events, config) {
+                    LinkEvent::Nothing => {}
+                    LinkEvent::Gone => return Ok(()),
+                    LinkEvent::Carrier(now) => {
                         let back = now && !running;
                         running = now;
                         if back {
                             (began, sent) = (Instant::now(), 0);
-                            break; // the hardware address may be another one now
+                            break; // reopen the announcer, because the MAC address may have changed
                         }
                     }
-                    News::Lost => break,
+                    LinkEvent::Lost => break,
                 }
             } else if running && next.is_some() {
-                // A link that just went down refuses; its return starts over anyway.
+                // Sending fails if the link has just gone down. The sequence restarts when it returns.
                 let _ = announcer.announce();
                 sent += 1;
             }
@@ -159,36 +158,36 @@ fn run(plan: &Plan) -> io::Result<()> {
     }
 }
 
-/// When packet number `sent` (from 0) is due after the beginning; None when all are out.
-fn due(plan: &Plan, sent: u32) -> Option<Duration> {
-    if sent < plan.count {
-        return Some(plan.interval * sent);
+/// The delay from the start to packet number `sent`, counted from 0. `None` once all packets have been sent.
+fn due(config: &SenderConfig, sent: u32) -> Option<Duration> {
+    if sent < config.count {
+        return Some(config.interval * sent);
     }
-    let first = plan.interval * plan.count.saturating_sub(1);
-    let at = first + TAIL_STEP * (sent - plan.count + 1);
+    let first = config.interval * config.count.saturating_sub(1);
+    let at = first + TAIL_STEP * (sent - config.count + 1);
     (at <= TAIL).then_some(at)
 }
 
-/// The interface and a sender for it, as long as it still has the address.
-fn look(netlink: &mut Netlink, plan: &Plan) -> io::Result<Option<(Link, Announcer)>> {
-    let held = netlink.holders(plan.ip)?;
-    if !held.iter().any(|h| h.index == plan.index) {
+/// Opens an announcer on the interface. Returns `None` if the interface or its address is gone.
+fn open_announcer(netlink: &mut Netlink, config: &SenderConfig) -> io::Result<Option<(Link, Announcer)>> {
+    let held = netlink.holders(config.ip)?;
+    if !held.iter().any(|h| h.index == config.index) {
         return Ok(None);
     }
-    let Some(link) = netlink.link_by_index(plan.index)? else {
+    let Some(link) = netlink.link_by_index(config.index)? else {
         return Ok(None);
     };
     let Some(mac) = link.mac else { return Ok(None) };
-    let announcer = Announcer::open(&link, plan.ip, mac)?;
+    let announcer = Announcer::open(&link, config.ip, mac)?;
     Ok(Some((link, announcer)))
 }
 
-enum News {
+enum LinkEvent {
     Nothing,
     /// The address or the interface is gone.
     Gone,
     Carrier(bool),
-    /// The kernel dropped messages; look again.
+    /// The kernel dropped messages, so the state must be read again.
     Lost,
 }
 
@@ -200,34 +199,36 @@ fn subscribe() -> io::Result<Socket> {
     Ok(socket)
 }
 
-fn news(events: &Socket, plan: &Plan) -> News {
+fn read_event(events: &Socket, config: &SenderConfig) -> LinkEvent {
     let datagram = match events.recv_from_full() {
         Ok((datagram, _)) => datagram,
-        Err(e) if e.kind() == io::ErrorKind::WouldBlock => return News::Nothing,
-        Err(_) => return News::Lost,
+        Err(e) if e.kind() == io::ErrorKind::WouldBlock => return LinkEvent::Nothing,
+        Err(_) => return LinkEvent::Lost,
     };
     // Each event comes in a datagram of its own.
     let Ok(message) = NetlinkMessage::<RouteNetlinkMessage>::deserialize(&datagram) else {
-        return News::Nothing;
+        return LinkEvent::Nothing;
     };
     match message.payload {
-        NetlinkPayload::InnerMessage(RouteNetlinkMessage::NewLink(l)) if l.header.index == plan.index => {
-            News::Carrier(netlink::link(&l).running)
+        NetlinkPayload::InnerMessage(RouteNetlinkMessage::NewLink(l)) if l.header.index == config.index => {
+            LinkEvent::Carrier(netlink::link(&l).running)
         }
-        NetlinkPayload::InnerMessage(RouteNetlinkMessage::DelLink(l)) if l.header.index == plan.index => {
-            News::Gone
+        NetlinkPayload::InnerMessage(RouteNetlinkMessage::DelLink(l)) if l.header.index == config.index => {
+            LinkEvent::Gone
         }
-        NetlinkPayload::InnerMessage(RouteNetlinkMessage::DelAddress(a)) => match netlink::held(&a) {
-            Some(h) if h.index == plan.index && h.ip == plan.ip => News::Gone,
-            _ => News::Nothing,
-        },
-        _ => News::Nothing,
+        NetlinkPayload::InnerMessage(RouteNetlinkMessage::DelAddress(a)) => {
+            match netlink::parse_address(&a) {
+                Some(h) if h.index == config.index && h.ip == config.ip => LinkEvent::Gone,
+                _ => LinkEvent::Nothing,
+            }
+        }
+        _ => LinkEvent::Nothing,
     }
 }
 
-/// Our file, locked for as long as we live; None when another sender has it.
+/// Locks the pid file and writes this process into it. Returns `None` if another sender holds the lock.
 fn claim(path: &Path) -> io::Result<Option<File>> {
-    // Whoever may read it may lock it.
+    // Mode 0600, because any user who can read the file could lock it.
     let mut file = OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(path)?;
     if flock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {
         return Ok(None);
@@ -239,7 +240,7 @@ fn claim(path: &Path) -> io::Result<Option<File>> {
     Ok(Some(file))
 }
 
-/// Field 22 of /proc/PID/stat: with the pid it names a process for good.
+/// Field 22 of /proc/PID/stat. Together with the pid, it identifies a process even if pids are reused.
 fn start_time(pid: Pid) -> Option<String> {
     let mut text = String::new();
     File::open(format!("/proc/{}/stat", pid.as_raw_nonzero())).ok()?.read_to_string(&mut text).ok()?;
@@ -270,14 +271,14 @@ mod tests {
 
     #[test]
     fn packets_are_spread_over_ten_seconds() {
-        let plan = Plan {
+        let config = SenderConfig {
             index: 1,
             ip: "10.0.0.1".parse().unwrap(),
             count: 3,
             interval: Duration::from_millis(200),
             file: PathBuf::new(),
         };
-        let at = |n| due(&plan, n).map(|d| d.as_millis());
+        let at = |n| due(&config, n).map(|d| d.as_millis());
         assert_eq!([at(0), at(1), at(2)], [Some(0), Some(200), Some(400)]);
         assert_eq!([at(3), at(4)], [Some(1400), Some(2400)]);
         assert_eq!([at(11), at(12)], [Some(9400), None]);
@@ -288,7 +289,7 @@ mod tests {
         let dir = std::env::temp_dir().join(format!("rhapsody-announce-{}", std::process::id()));
         fs::create_dir_all(&dir).unwrap();
         let path = dir.join("x");
-        // Our own pid with another start time: were it believed, this test would die here.
+        // Our own pid with a wrong start time: if the start time were not checked, this test would be killed.
         fs::write(&path, format!("{} 1", std::process::id())).unwrap();
         end(&path);
         assert!(!path.exists());

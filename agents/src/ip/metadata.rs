@@ -1,4 +1,5 @@
-//! What `meta-data` prints for IPaddr2. Names and defaults are the peer agent's, the words ours.
+//! The metadata of IPaddr2. The parameters' names and defaults are those of `ocf:heartbeat:IPaddr2`; the texts are our
+//! own.
 
 pub const TEXT: &str = r#"<?xml version="1.0"?>
 <!DOCTYPE resource-agent SYSTEM "ra-api-1.dtd">

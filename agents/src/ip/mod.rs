@@ -1,9 +1,9 @@
 //! `ocf:rhapsody:IPaddr2`: a virtual IPv4 or IPv6 address, over netlink.
 //!
-//! Same parameters and exit codes as `ocf:heartbeat:IPaddr2`, without a shell. Where it differs on
-//! purpose: monitor and stop go by the address itself and not by the route that would be chosen
-//! today, so an address is found and removed also after routes or the netmask have changed (an
-//! address that answers is active, whatever its prefix).
+//! It has the parameters and exit codes of `ocf:heartbeat:IPaddr2`, and needs no shell. One difference is deliberate:
+//! monitor and stop look for the address itself, not for the interface that the current routes would select. An address
+//! is therefore found and removed even after the routes or the netmask have changed, and counts as active whatever its
+//! prefix.
 
 pub mod announce;
 mod metadata;
@@ -20,11 +20,11 @@ use rustix::event::{PollFd, PollFlags};
 
 use crate::ocf::{Env, Exit, Failure, Outcome, refuse_unknown};
 use crate::unimplemented;
-use netlink::{Held, Link, Netlink, NewAddress};
+use netlink::{AssignedAddress, Link, Netlink, NewAddress};
 use packet::{Announcer, Prober};
-use params::{Params, Place};
+use params::{AddressLocation, Params};
 
-/// Duplicate address detection of the kernel may take so long.
+/// The longest wait for the kernel's duplicate address detection.
 const DAD_WAIT: Duration = Duration::from_secs(10);
 
 pub fn run(action: &str, env: &Env) -> Outcome {
@@ -74,63 +74,63 @@ fn start(env: &Env) -> Outcome {
         add(&mut netlink, &params, &link, prefix)?;
     }
     wait_for_dad(&mut netlink, &params, &link)?;
-    tell_the_segment(env, &params, &link)?;
+    announce_address(env, &params, &link)?;
     Ok(Exit::Success)
 }
 
 fn stop(env: &Env) -> Outcome {
-    // What could never be started is stopped.
-    let Ok(place) = Place::read(env) else {
+    // With invalid parameters the resource cannot have been started, so it counts as stopped.
+    let Ok(location) = AddressLocation::read(env) else {
         return Ok(Exit::Success);
     };
     if enter_namespace(env).is_err() {
-        return Ok(Exit::Success); // and so is what lived in a namespace that is gone
+        return Ok(Exit::Success); // the address has disappeared with its namespace
     }
     let mut netlink = open()?;
-    let links = active_on(&mut netlink, &place)?;
+    let links = active_on(&mut netlink, &location)?;
     for (held, link) in &links {
-        announce::end(&announce::file(&env.tmp_dir(), place.ip, &link.name));
+        announce::end(&announce::file(&env.tmp_dir(), location.ip, &link.name));
         netlink
             .remove_address(held)
-            .map_err(failed(&format!("cannot remove {} from {}", place.ip, link.name)))?;
+            .map_err(failed(&format!("cannot remove {} from {}", location.ip, link.name)))?;
     }
-    if let Some((held, link)) = active_on(&mut netlink, &place)?.first() {
+    if let Some((held, link)) = active_on(&mut netlink, &location)?.first() {
         return Err(Failure::generic(format!("{} is still on {} after it was removed", held.ip, link.name)));
     }
     if !links.is_empty() && env.flag("flush_routes", false) {
-        let file = match place.ip {
+        let file = match location.ip {
             IpAddr::V4(_) => "/proc/sys/net/ipv4/route/flush",
             IpAddr::V6(_) => "/proc/sys/net/ipv6/route/flush",
         };
         std::fs::write(file, "1").map_err(failed("cannot flush the routes"))?;
     }
     if !links.is_empty() && env.flag("lvs_support", false) {
-        back_to_loopback(&mut netlink, place.ip)?;
+        back_to_loopback(&mut netlink, location.ip)?;
     }
     Ok(Exit::Success)
 }
 
 fn monitor(env: &Env) -> Outcome {
-    let place = Place::read(env)?;
+    let location = AddressLocation::read(env)?;
     enter_namespace(env)?;
     let mut netlink = open()?;
-    let links = active_on(&mut netlink, &place)?;
+    let links = active_on(&mut netlink, &location)?;
     let Some((held, link)) = links.first() else {
         if env.is_probe() {
             return Ok(Exit::NotRunning);
         }
         return Err(Failure::new(
             Exit::NotRunning,
-            match &place.nic {
-                Some(nic) => format!("{} is not on {nic}", place.ip),
-                None => format!("{} is on no interface", place.ip),
+            match &location.nic {
+                Some(nic) => format!("{} is not on {nic}", location.ip),
+                None => format!("{} is on no interface", location.ip),
             },
         ));
     };
     if held.dad_failed {
         return Err(Failure::generic(format!(
             "{} is on {}, but another machine has it too (duplicate address detection)",
-            place.ip, link.name
+            location.ip, link.name
         )));
     }
     let refresh = env.number("arp_count_refresh", 0)?;
@@ -138,7 +138,7 @@ fn monitor(env: &Env) -> Outcome {
         && let Some(mac) = link.mac
     {
         let announcer =
-            Announcer::open(link, place.ip, mac).map_err(failed("cannot open a packet socket"))?;
+            Announcer::open(link, location.ip, mac).map_err(failed("cannot open a packet socket"))?;
         for _ in 0..refresh.min(100) {
             let _ = announcer.announce();
         }
@@ -146,18 +146,21 @@ fn monitor(env: &Env) -> Outcome {
     Ok(Exit::Success)
 }
 
-/// Where the address is active: on the given interface, or on any that is not the loopback (there
-/// `lvs_support` parks it) unless it is a loopback address.
-fn active_on(netlink: &mut Netlink, place: &Place) -> Result<Vec<(Held, Link)>, Failure> {
+/// Finds where the address is active: on the configured interface, or else on any interface. The loopback interface
+/// then counts only for a loopback address, because `lvs_support` keeps stopped addresses there.
+fn active_on(
+    netlink: &mut Netlink,
+    location: &AddressLocation,
+) -> Result<Vec<(AssignedAddress, Link)>, Failure> {
     let mut active = Vec::new();
-    for held in holders(netlink, place.ip)? {
+    for held in holders(netlink, location.ip)? {
         let Some(link) = netlink.link_by_index(held.index).map_err(failed("cannot read the interfaces"))?
         else {
             continue;
         };
-        let wanted = match &place.nic {
+        let wanted = match &location.nic {
             Some(nic) => *nic == link.name,
-            None => !link.loopback || place.ip.is_loopback(),
+            None => !link.loopback || location.ip.is_loopback(),
         };
         if wanted {
             active.push((held, link));
@@ -166,7 +169,7 @@ fn active_on(netlink: &mut Netlink, place: &Place) -> Result<Vec<(Held, Link)>, 
     Ok(active)
 }
 
-/// The interface and prefix: as given, else from the best route that leads to the address.
+/// Chooses the interface and prefix length: from the parameters, or else from the best route to the address.
 fn choose(netlink: &mut Netlink, params: &Params) -> Result<(Link, u8), Failure> {
     let routes = netlink.routes_to(params.ip).map_err(failed("cannot read the routes"))?;
     let given = match &params.nic {
@@ -174,7 +177,7 @@ fn choose(netlink: &mut Netlink, params: &Params) -> Result<(Link, u8), Failure>
         None => None,
     };
     let on_nic = |index: u32| given.as_ref().is_none_or(|l| l.index == index);
-    // A route with a prefix says which network the address belongs to; the default does not.
+    // Only a directly connected route identifies the address's network; the default route does not.
     let network = routes.iter().find(|r| r.prefix > 0 && r.direct && on_nic(r.index));
     let best = network.or_else(|| routes.iter().find(|r| on_nic(r.index)));
     let Some(prefix) = params.prefix.or(network.map(|r| r.prefix)) else {
@@ -224,7 +227,7 @@ fn add(netlink: &mut Netlink, params: &Params, link: &Link, prefix: u8) -> Resul
     }
 }
 
-/// An IPv6 address is of no use before the kernel has made sure that nobody else has it.
+/// Waits for duplicate address detection, because an IPv6 address is unusable until that has finished.
 fn wait_for_dad(netlink: &mut Netlink, params: &Params, link: &Link) -> Result<(), Failure> {
     if params.ip.is_ipv4() || params.no_dad {
         return Ok(());
@@ -252,7 +255,7 @@ fn wait_for_dad(netlink: &mut Netlink, params: &Params, link: &Link) -> Result<(
     }
 }
 
-fn tell_the_segment(env: &Env, params: &Params, link: &Link) -> Result<(), Failure> {
+fn announce_address(env: &Env, params: &Params, link: &Link) -> Result<(), Failure> {
     let Some(mac) = link.mac.filter(|_| !link.loopback) else {
         if link.infiniband {
             eprintln!(
@@ -263,7 +266,7 @@ fn tell_the_segment(env: &Env, params: &Params, link: &Link) -> Result<(), Failu
         return Ok(());
     };
     let announcer = Announcer::open(link, params.ip, mac).map_err(failed("cannot open a packet socket"))?;
-    // A link without carrier refuses; the background sender waits for it.
+    // Sending fails without a carrier. The background sender announces when the carrier returns.
     let _ = announcer.announce();
     let interval = Duration::from_millis(u64::from(params.arp_interval_ms));
     if !params.arp_background {
@@ -272,22 +275,21 @@ fn tell_the_segment(env: &Env, params: &Params, link: &Link) -> Result<(), Failu
             let _ = announcer.announce();
         }
     }
-    let plan = announce::Plan {
+    let config = announce::SenderConfig {
         index: link.index,
         ip: params.ip,
         count: if params.arp_background { params.arp_count } else { 1 },
         interval,
         file: announce::file(&env.tmp_dir(), params.ip, &link.name),
     };
-    // The address is up and has been announced once; a node that cannot start a process is no
-    // reason to take it down again, but people should know.
-    if let Err(e) = announce::spawn(&plan, announcer) {
+    // The address is up and has been announced once, so failing to start the sender is only a warning.
+    if let Err(e) = announce::spawn(&config, announcer) {
         eprintln!("WARNING: {} is announced once only: {e}", params.ip);
     }
     Ok(())
 }
 
-/// Asks the segment for up to three seconds whether the address is taken.
+/// Sends ARP probes for up to three seconds, and fails if another host has the address.
 fn check_collision(params: &Params, link: &Link) -> Result<(), Failure> {
     let (IpAddr::V4(ip), Some(mac)) = (params.ip, link.mac) else {
         return Ok(());
@@ -298,13 +300,13 @@ fn check_collision(params: &Params, link: &Link) -> Result<(), Failure> {
         Failure::generic(format!("{ip} is already used on {} by {mac}", link.name))
     };
     for wait in [1000, 1000, 1000] {
-        let _ = prober.ask();
+        let _ = prober.send_probe();
         let end = Instant::now() + Duration::from_millis(wait);
         while let left = end.saturating_duration_since(Instant::now())
             && !left.is_zero()
         {
             announce::wait(&[PollFd::new(prober.fd(), PollFlags::IN)], left);
-            if let Some(mac) = prober.answer() {
+            if let Some(mac) = prober.read_owner() {
                 return Err(taken(ip, mac));
             }
         }
@@ -330,7 +332,7 @@ fn back_to_loopback(netlink: &mut Netlink, ip: IpAddr) -> Result<(), Failure> {
     }
 }
 
-fn is_loopback(netlink: &mut Netlink, held: &Held) -> Result<bool, Failure> {
+fn is_loopback(netlink: &mut Netlink, held: &AssignedAddress) -> Result<bool, Failure> {
     Ok(netlink
         .link_by_index(held.index)
         .map_err(failed("cannot read the interfaces"))?
@@ -344,7 +346,7 @@ fn link_named(netlink: &mut Netlink, name: &str) -> Result<Link, Failure> {
         .ok_or_else(|| Failure::configured(format!("there is no interface {name} on this node")))
 }
 
-fn holders(netlink: &mut Netlink, ip: IpAddr) -> Result<Vec<Held>, Failure> {
+fn holders(netlink: &mut Netlink, ip: IpAddr) -> Result<Vec<AssignedAddress>, Failure> {
     netlink.holders(ip).map_err(failed("cannot read the addresses"))
 }
 
@@ -352,7 +354,7 @@ fn open() -> Result<Netlink, Failure> {
     Netlink::open().map_err(failed("cannot open a netlink socket"))
 }
 
-/// `network_namespace` names one made by `ip netns add`; this process moves there.
+/// Moves this process into `network_namespace`, which must have been created by `ip netns add`.
 fn enter_namespace(env: &Env) -> Result<(), Failure> {
     let Some(name) = env.get("network_namespace") else {
         return Ok(());

@@ -1,7 +1,7 @@
-//! The few questions and orders that the agent has for the kernel, over rtnetlink.
+//! The rtnetlink requests with which the agent reads and changes addresses, links and routes.
 //!
-//! One socket, one request at a time, answers read to their end. No cache: an agent lives for
-//! milliseconds and must see what is there now.
+//! Requests are sent one at a time on one socket, and each response is read to its end. Nothing is cached, because the
+//! agent runs for milliseconds and must see the current state.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
@@ -28,17 +28,17 @@ pub struct Link {
     pub index: u32,
     pub name: String,
     pub up: bool,
-    /// The carrier is there and the interface is up.
+    /// Whether the interface is up and has a carrier.
     pub running: bool,
     pub loopback: bool,
     pub infiniband: bool,
-    /// Ethernet-like: six bytes of hardware address.
+    /// The hardware address, if it has six bytes as on Ethernet.
     pub mac: Option<[u8; 6]>,
 }
 
-/// An address as it stands on an interface.
+/// An address that is configured on an interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Held {
+pub struct AssignedAddress {
     pub index: u32,
     pub ip: IpAddr,
     pub prefix: u8,
@@ -53,11 +53,11 @@ pub struct Route {
     pub index: u32,
     pub prefix: u8,
     pub metric: u32,
-    /// Reached without a gateway.
+    /// Whether the route has no gateway.
     pub direct: bool,
 }
 
-/// What [`Netlink::add_address`] adds.
+/// The arguments of [`Netlink::add_address`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewAddress {
     pub index: u32,
@@ -67,7 +67,7 @@ pub struct NewAddress {
     pub label: Option<String>,
     pub no_dad: bool,
     pub no_prefix_route: bool,
-    /// Seconds; None is forever.
+    /// The preferred lifetime in seconds. `None` means forever.
     pub preferred_s: Option<u32>,
 }
 
@@ -81,10 +81,10 @@ impl Netlink {
 
     /// Routes that match `ip`, best first: longest prefix, then a direct one, then metric.
     pub fn routes_to(&mut self, ip: IpAddr) -> io::Result<Vec<Route>> {
-        let mut ask = RouteMessage::default();
-        ask.header.address_family = family(ip);
-        let answers = self.request(RouteNetlinkMessage::GetRoute(ask), NLM_F_DUMP)?;
-        let mut routes: Vec<Route> = answers
+        let mut query = RouteMessage::default();
+        query.header.address_family = family(ip);
+        let responses = self.request(RouteNetlinkMessage::GetRoute(query), NLM_F_DUMP)?;
+        let mut routes: Vec<Route> = responses
             .into_iter()
             .filter_map(|m| match m {
                 RouteNetlinkMessage::NewRoute(r) => matching_route(&r, ip),
@@ -95,15 +95,15 @@ impl Netlink {
         Ok(routes)
     }
 
-    /// Everywhere that `ip` is configured now.
-    pub fn holders(&mut self, ip: IpAddr) -> io::Result<Vec<Held>> {
-        let mut ask = AddressMessage::default();
-        ask.header.family = family(ip);
-        let answers = self.request(RouteNetlinkMessage::GetAddress(ask), NLM_F_DUMP)?;
-        Ok(answers
+    /// Finds every interface on which `ip` is configured.
+    pub fn holders(&mut self, ip: IpAddr) -> io::Result<Vec<AssignedAddress>> {
+        let mut query = AddressMessage::default();
+        query.header.family = family(ip);
+        let responses = self.request(RouteNetlinkMessage::GetAddress(query), NLM_F_DUMP)?;
+        Ok(responses
             .into_iter()
             .filter_map(|m| match m {
-                RouteNetlinkMessage::NewAddress(a) => held(&a),
+                RouteNetlinkMessage::NewAddress(a) => parse_address(&a),
                 _ => None,
             })
             .filter(|h| h.ip == ip)
@@ -111,84 +111,83 @@ impl Netlink {
     }
 
     pub fn link_by_name(&mut self, name: &str) -> io::Result<Option<Link>> {
-        let mut ask = LinkMessage::default();
-        ask.attributes.push(LinkAttribute::IfName(name.to_owned()));
-        self.link(ask)
+        let mut query = LinkMessage::default();
+        query.attributes.push(LinkAttribute::IfName(name.to_owned()));
+        self.link(query)
     }
 
     pub fn link_by_index(&mut self, index: u32) -> io::Result<Option<Link>> {
-        let mut ask = LinkMessage::default();
-        ask.header.index = index;
-        self.link(ask)
+        let mut query = LinkMessage::default();
+        query.header.index = index;
+        self.link(query)
     }
 
-    fn link(&mut self, ask: LinkMessage) -> io::Result<Option<Link>> {
-        match self.request(RouteNetlinkMessage::GetLink(ask), NLM_F_ACK) {
-            Ok(answers) => Ok(answers.into_iter().find_map(|m| match m {
+    fn link(&mut self, query: LinkMessage) -> io::Result<Option<Link>> {
+        match self.request(RouteNetlinkMessage::GetLink(query), NLM_F_ACK) {
+            Ok(responses) => Ok(responses.into_iter().find_map(|m| match m {
                 RouteNetlinkMessage::NewLink(l) => Some(link(&l)),
                 _ => None,
             })),
             Err(e) if e.raw_os_error() == Some(libc::ENODEV) => Ok(None),
-            // A name longer than the kernel's limit is refused as such.
+            // The kernel returns `ERANGE` for a name that is too long to exist.
             Err(e) if e.raw_os_error() == Some(libc::ERANGE) => Ok(None),
             Err(e) => Err(e),
         }
     }
 
     pub fn set_up(&mut self, index: u32) -> io::Result<()> {
-        let mut order = LinkMessage::default();
-        order.header.index = index;
-        order.header.flags = LinkFlags::Up;
-        order.header.change_mask = LinkFlags::Up;
-        self.request(RouteNetlinkMessage::SetLink(order), NLM_F_ACK)?;
+        let mut message = LinkMessage::default();
+        message.header.index = index;
+        message.header.flags = LinkFlags::Up;
+        message.header.change_mask = LinkFlags::Up;
+        self.request(RouteNetlinkMessage::SetLink(message), NLM_F_ACK)?;
         Ok(())
     }
 
     pub fn add_address(&mut self, new: &NewAddress) -> io::Result<()> {
-        let mut order = AddressMessage::default();
-        order.header.family = family(new.ip);
-        order.header.prefix_len = new.prefix;
-        order.header.index = new.index;
-        order.header.scope = AddressScope::Universe;
-        order.attributes.push(AddressAttribute::Local(new.ip));
-        order.attributes.push(AddressAttribute::Address(new.ip));
+        let mut message = AddressMessage::default();
+        message.header.family = family(new.ip);
+        message.header.prefix_len = new.prefix;
+        message.header.index = new.index;
+        message.header.scope = AddressScope::Universe;
+        message.attributes.push(AddressAttribute::Local(new.ip));
+        message.attributes.push(AddressAttribute::Address(new.ip));
         if let Some(broadcast) = new.broadcast {
-            order.attributes.push(AddressAttribute::Broadcast(broadcast));
+            message.attributes.push(AddressAttribute::Broadcast(broadcast));
         }
         if let Some(label) = &new.label {
-            order.attributes.push(AddressAttribute::Label(label.clone()));
+            message.attributes.push(AddressAttribute::Label(label.clone()));
         }
         let mut flags = AddressFlags::empty();
         flags.set(AddressFlags::Nodad, new.no_dad);
         flags.set(AddressFlags::Noprefixroute, new.no_prefix_route);
         if !flags.is_empty() {
-            order.attributes.push(AddressAttribute::Flags(flags));
+            message.attributes.push(AddressAttribute::Flags(flags));
         }
         if let Some(preferred) = new.preferred_s {
             let mut info = CacheInfo::default();
             info.ifa_preferred = preferred;
             info.ifa_valid = u32::MAX;
-            order.attributes.push(AddressAttribute::CacheInfo(info));
+            message.attributes.push(AddressAttribute::CacheInfo(info));
         }
-        self.request(RouteNetlinkMessage::NewAddress(order), NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL)?;
+        self.request(RouteNetlinkMessage::NewAddress(message), NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL)?;
         Ok(())
     }
 
-    /// Removes one address; one that is gone already is no error.
-    pub fn remove_address(&mut self, held: &Held) -> io::Result<()> {
-        let mut order = AddressMessage::default();
-        order.header.family = family(held.ip);
-        order.header.prefix_len = held.prefix;
-        order.header.index = held.index;
-        order.attributes.push(AddressAttribute::Local(held.ip));
-        match self.request(RouteNetlinkMessage::DelAddress(order), NLM_F_ACK) {
+    /// Removes an address. Succeeds if it is already gone.
+    pub fn remove_address(&mut self, held: &AssignedAddress) -> io::Result<()> {
+        let mut message = AddressMessage::default();
+        message.header.family = family(held.ip);
+        message.header.prefix_len = held.prefix;
+        message.header.index = held.index;
+        message.attributes.push(AddressAttribute::Local(held.ip));
+        match self.request(RouteNetlinkMessage::DelAddress(message), NLM_F_ACK) {
             Err(e) if !matches!(e.raw_os_error(), Some(libc::EADDRNOTAVAIL) | Some(libc::ENODEV)) => Err(e),
             _ => Ok(()),
         }
     }
 
-    /// Sends one message and collects the answers up to the end of the dump or the
-    /// acknowledgement.
+    /// Sends one message, and collects the responses up to the end of the dump or the acknowledgement.
     fn request(&mut self, message: RouteNetlinkMessage, flags: u16) -> io::Result<Vec<RouteNetlinkMessage>> {
         self.sequence += 1;
         let mut header = NetlinkHeader::default();
@@ -200,28 +199,28 @@ impl Netlink {
         packet.serialize(&mut bytes);
         self.socket.send(&bytes, 0)?;
 
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         loop {
             let (datagram, _) = self.socket.recv_from_full()?;
             let mut rest = &datagram[..];
             while rest.len() >= 16 {
-                let Ok(answer) = NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest) else {
+                let Ok(response) = NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest) else {
                     // An attribute that our library cannot read: skip that message only.
                     let length = u32::from_ne_bytes([rest[0], rest[1], rest[2], rest[3]]);
-                    rest = after(rest, length as usize);
+                    rest = skip_message(rest, length as usize);
                     continue;
                 };
-                rest = after(rest, answer.header.length as usize);
-                if answer.header.sequence_number != self.sequence {
+                rest = skip_message(rest, response.header.length as usize);
+                if response.header.sequence_number != self.sequence {
                     continue;
                 }
-                match answer.payload {
-                    NetlinkPayload::Done(_) => return Ok(answers),
+                match response.payload {
+                    NetlinkPayload::Done(_) => return Ok(responses),
                     NetlinkPayload::Error(e) => match e.code {
-                        None => return Ok(answers),
+                        None => return Ok(responses),
                         Some(code) => return Err(io::Error::from_raw_os_error(code.get().abs())),
                     },
-                    NetlinkPayload::InnerMessage(m) => answers.push(m),
+                    NetlinkPayload::InnerMessage(m) => responses.push(m),
                     _ => {}
                 }
             }
@@ -229,8 +228,8 @@ impl Netlink {
     }
 }
 
-/// The next message of a datagram: lengths are padded to four.
-fn after(rest: &[u8], length: usize) -> &[u8] {
+/// Skips to the next message in a datagram. Lengths are padded to a multiple of four.
+fn skip_message(rest: &[u8], length: usize) -> &[u8] {
     let step = length.max(16).next_multiple_of(4);
     rest.get(step..).unwrap_or_default()
 }
@@ -286,7 +285,7 @@ pub fn same_network(a: IpAddr, b: IpAddr, prefix: u8) -> bool {
     wide_a == wide_b && (prefix == 0 || (a ^ b) >> (128 - u32::from(prefix.min(wide_a))) == 0)
 }
 
-pub fn held(message: &AddressMessage) -> Option<Held> {
+pub fn parse_address(message: &AddressMessage) -> Option<AssignedAddress> {
     let mut flags = AddressFlags::from_bits_retain(u32::from(message.header.flags.bits()));
     let (mut address, mut local, mut label) = (None, None, None);
     for attribute in &message.attributes {
@@ -298,7 +297,7 @@ pub fn held(message: &AddressMessage) -> Option<Held> {
             _ => {}
         }
     }
-    Some(Held {
+    Some(AssignedAddress {
         index: message.header.index,
         // On point-to-point links `address` is the other end; `local` is ours.
         ip: local.or(address)?,

@@ -18,7 +18,7 @@ pub enum Arp {
     Reply = 2,
 }
 
-/// Says on the segment that `ip` lives at `mac`.
+/// Announces to the segment that `ip` is at `mac`.
 pub struct Announcer {
     socket: PacketSocket,
     ip: IpAddr,
@@ -38,12 +38,13 @@ impl Announcer {
         Ok(Announcer { socket: PacketSocket::sender(link.index, protocol)?, ip, mac, router })
     }
 
-    /// The socket, for a process that is to keep it open.
+    /// Returns the socket, to be passed to a process that keeps it open.
     pub fn into_fd(self) -> std::os::fd::OwnedFd {
         self.socket.into_fd()
     }
 
-    /// Once. IPv4 goes out as request and as reply: there are neighbours that believe only one.
+    /// Sends one announcement. IPv4 uses both an ARP request and a reply, because some neighbours accept only one of
+    /// them.
     pub fn announce(&self) -> io::Result<()> {
         match self.ip {
             IpAddr::V4(ip) => {
@@ -61,7 +62,7 @@ impl Announcer {
     }
 }
 
-/// Asks whether somebody has `ip` (RFC 5227 probe: no sender address, so no cache is changed).
+/// Probes whether another host has `ip` (RFC 5227). A probe has no sender address, so it changes no ARP cache.
 pub struct Prober {
     socket: PacketSocket,
     ip: Ipv4Addr,
@@ -73,13 +74,13 @@ impl Prober {
         Ok(Prober { socket: PacketSocket::receiver(index, ETH_ARP)?, ip, mac })
     }
 
-    pub fn ask(&self) -> io::Result<()> {
+    pub fn send_probe(&self) -> io::Result<()> {
         let frame = arp(Arp::Request, self.mac, Ipv4Addr::UNSPECIFIED, [0; 6], self.ip);
         self.socket.send(BROADCAST, &frame)
     }
 
-    /// The hardware address of an owner, if one has answered by now.
-    pub fn answer(&self) -> Option<[u8; 6]> {
+    /// Returns the MAC address of another owner of the address, if one has replied so far.
+    pub fn read_owner(&self) -> Option<[u8; 6]> {
         let mut buffer = [0; 128];
         while let Ok(length) = self.socket.receive(&mut buffer) {
             if let Some(mac) = owner(&buffer[..length], self.ip)
@@ -107,14 +108,14 @@ fn arp(kind: Arp, mac: [u8; 6], sender: Ipv4Addr, target_mac: [u8; 6], target: I
     frame
 }
 
-/// Who says in this ARP packet that `ip` is theirs.
+/// Returns the sender's MAC address if this ARP packet claims `ip`.
 fn owner(frame: &[u8], ip: Ipv4Addr) -> Option<[u8; 6]> {
     let claims = frame.len() >= 28 && frame[..6] == [0, 1, 8, 0, 6, 4] && frame[14..18] == ip.octets();
     claims.then(|| frame[8..14].try_into().ok()).flatten()
 }
 
-/// An IPv6 packet to all nodes: unsolicited, override, with our link-layer address. A router must say that it
-/// is one, or hosts drop it as their gateway (RFC 4861, 7.2.5).
+/// Builds an unsolicited neighbour advertisement to all nodes, with the override flag and our link-layer address. A
+/// router must set the router flag, or hosts drop it as their gateway (RFC 4861, 7.2.5).
 fn advertisement(mac: [u8; 6], ip: Ipv6Addr, router: bool) -> [u8; 72] {
     let all_nodes = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
     let mut packet = [0; 72];
@@ -152,7 +153,7 @@ mod tests {
     const MAC: [u8; 6] = [2, 0, 0, 0, 0, 9];
 
     #[test]
-    fn arp_says_who_owns_the_address() {
+    fn the_owner_is_read_from_an_arp_packet() {
         let ip = Ipv4Addr::new(10, 77, 0, 200);
         let frame = arp(Arp::Request, MAC, ip, BROADCAST, ip);
         assert_eq!(owner(&frame, ip), Some(MAC));

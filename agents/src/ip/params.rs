@@ -1,8 +1,8 @@
-//! Parameters of IPaddr2, checked once.
+//! Parses and validates the parameters of IPaddr2.
 //!
-//! Names and defaults as `ocf:heartbeat:IPaddr2`. Not here: the CLUSTERIP mode of anonymous clones
-//! (`mac`, `clusterip_hash`; the kernel has dropped it) and `lvs_ipv6_addrlabel`: both are refused
-//! with a sentence, never ignored.
+//! Names and defaults are those of `ocf:heartbeat:IPaddr2`. Two features are unsupported, and are rejected with an
+//! error rather than ignored: `lvs_ipv6_addrlabel`, and the CLUSTERIP mode of anonymous clones (`mac`,
+//! `clusterip_hash`), which the kernel has dropped.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -63,14 +63,14 @@ pub struct Params {
     pub preferred_s: Option<u32>,
 }
 
-/// The address and the interface only: all that stop and monitor go by.
+/// The address and the interface, which are the only parameters that stop and monitor need to find the address.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
+pub struct AddressLocation {
     pub ip: IpAddr,
     pub nic: Option<String>,
 }
 
-impl Place {
+impl AddressLocation {
     pub fn read(env: &Env) -> Result<Self, Failure> {
         let text = env
             .get("ip")
@@ -81,21 +81,21 @@ impl Place {
             ))
         })?;
         let ip = match env.flag("unique_clone_address", false) {
-            true => plus(ip, env.number("CRM_meta_clone", 0)?),
+            true => offset_address(ip, env.number("CRM_meta_clone", 0)?),
             false => ip,
         };
         let nic = env.get("nic").map(|n| match n.split_once(':') {
             Some((base, _)) => base.to_owned(),
             None => n.to_owned(),
         });
-        Ok(Place { ip, nic })
+        Ok(AddressLocation { ip, nic })
     }
 }
 
 impl Params {
     pub fn read(env: &Env) -> Result<Self, Failure> {
-        let Place { ip, nic } = Place::read(env)?;
-        refuse_what_is_missing(env, ip)?;
+        let AddressLocation { ip, nic } = AddressLocation::read(env)?;
+        refuse_unsupported(env, ip)?;
         let prefix = match env.get("cidr_netmask").or_else(|| env.get("netmask")) {
             None => None,
             Some(text) => Some(prefix(text, ip)?),
@@ -157,7 +157,7 @@ pub fn broadcast(rule: Broadcast, ip: IpAddr, prefix: u8) -> Option<Ipv4Addr> {
     }
 }
 
-fn refuse_what_is_missing(env: &Env, ip: IpAddr) -> Result<(), Failure> {
+fn refuse_unsupported(env: &Env, ip: IpAddr) -> Result<(), Failure> {
     let unique = env.flag("unique_clone_address", false);
     if env.number("CRM_meta_clone_max", 1)? > 1 && !unique {
         return Err(Failure::configured(
@@ -183,7 +183,7 @@ fn refuse_what_is_missing(env: &Env, ip: IpAddr) -> Result<(), Failure> {
         return Err(Failure::configured(format!("arp_sender={sender} is none of {}", SENDERS.join(", "))));
     }
     match env.get("send_arp_opts") {
-        // Both kinds are sent anyway.
+        // The agent sends both requests and replies in any case.
         None | Some("-A") | Some("-U") => Ok(()),
         Some(options) => Err(Failure::configured(format!(
             "send_arp_opts={options}: this agent sends the packets itself and knows only -A and -U"
@@ -191,7 +191,7 @@ fn refuse_what_is_missing(env: &Env, ip: IpAddr) -> Result<(), Failure> {
     }
 }
 
-/// `24`, or the dotted form that old configurations have.
+/// Parses a prefix length such as `24`, or the dotted netmask of old configurations.
 fn prefix(text: &str, ip: IpAddr) -> Result<u8, Failure> {
     let most = if ip.is_ipv4() { 32 } else { 128 };
     let wrong = || Failure::configured(format!("cidr_netmask={text} is not a number of 0 to {most}"));
@@ -209,8 +209,8 @@ fn prefix(text: &str, ip: IpAddr) -> Result<u8, Failure> {
     }
 }
 
-/// `iflabel`, or the part after the colon of a `nic` in the old spelling; checked against the
-/// interface's name once that is known.
+/// Returns the label from the legacy form `nic=NAME:LABEL`, or else from `iflabel`. Its length is checked here if the
+/// interface is already known.
 fn label(env: &Env, nic: Option<&str>) -> Result<Option<String>, Failure> {
     let old = env.get("nic").and_then(|n| n.split_once(':')).map(|x| x.1);
     let Some(label) = old.or_else(|| env.get("iflabel")) else {
@@ -232,7 +232,7 @@ pub fn full_label(nic: &str, label: &str) -> Result<String, Failure> {
     Ok(full)
 }
 
-fn plus(ip: IpAddr, clone: u32) -> IpAddr {
+fn offset_address(ip: IpAddr, clone: u32) -> IpAddr {
     match ip {
         IpAddr::V4(a) => IpAddr::V4(Ipv4Addr::from(u32::from(a).wrapping_add(clone))),
         IpAddr::V6(a) => IpAddr::V6(Ipv6Addr::from(u128::from(a).wrapping_add(u128::from(clone)))),

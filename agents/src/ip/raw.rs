@@ -1,15 +1,15 @@
 //! Packet sockets: the only unsafe code of the agents.
 //!
-//! `std` and `rustix` have no `sockaddr_ll`, without which a packet socket cannot be told the
-//! interface. Everything here is one socket call with a structure that lives across it.
+//! `std` and `rustix` have no `sockaddr_ll`, which is needed to choose a packet socket's interface. Each unsafe block
+//! is a single call whose arguments outlive it.
 #![allow(unsafe_code)]
 
 use std::io;
 use std::mem;
 use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 
-/// Closes every descriptor above stderr. Only for the first line of a process: nothing that owns
-/// a descriptor may exist yet.
+/// Closes every descriptor above stderr. Call it only at the very start of a process, before any object owns a
+/// descriptor.
 pub fn close_inherited() {
     // SAFETY: a plain system call; by the contract above no live object owns these descriptors.
     unsafe {
@@ -17,7 +17,7 @@ pub fn close_inherited() {
     }
 }
 
-/// Lends a descriptor of a type that has no `AsFd` for the time of a call.
+/// Borrows the descriptor of a type that lacks `AsFd`, for the duration of `f`.
 pub fn with_fd<T>(fd: RawFd, f: impl FnOnce(BorrowedFd<'_>) -> T) -> T {
     // SAFETY: the caller's borrow of the owner lasts for this whole call.
     f(unsafe { BorrowedFd::borrow_raw(fd) })
@@ -31,13 +31,13 @@ pub struct PacketSocket {
 }
 
 impl PacketSocket {
-    /// For sending only. `protocol` is an Ethernet type, as in 0x0806 for ARP; the socket itself has
-    /// none, because one that could receive takes the kernel ten milliseconds to bind.
+    /// Opens a socket for sending only. `protocol` is the Ethernet type of sent packets, such as 0x0806 for ARP. The
+    /// socket itself has no protocol, because the kernel takes 10 ms to bind one that can receive.
     pub fn sender(index: u32, protocol: u16) -> io::Result<Self> {
         Self::open(index, protocol, 0)
     }
 
-    /// Receives as well.
+    /// Opens a socket that also receives packets of `protocol`.
     pub fn receiver(index: u32, protocol: u16) -> io::Result<Self> {
         let socket = Self::open(index, protocol, protocol)?;
         let address = socket.address([0; 6]);
@@ -56,7 +56,7 @@ impl PacketSocket {
     }
 
     fn open(index: u32, protocol: u16, receives: u16) -> io::Result<Self> {
-        // SAFETY: a plain system call; the returned descriptor is owned by nobody else.
+        // SAFETY: a plain system call; nothing else owns the returned descriptor.
         let fd = unsafe {
             let fd = libc::socket(
                 libc::AF_PACKET,
@@ -90,7 +90,7 @@ impl PacketSocket {
         Ok(())
     }
 
-    /// One packet, or WouldBlock.
+    /// Reads one packet, or fails with `WouldBlock`.
     pub fn receive(&self, buffer: &mut [u8]) -> io::Result<usize> {
         rustix::io::read(&self.fd, buffer).map_err(io::Error::from)
     }
