@@ -20,8 +20,8 @@ pub fn check(context: &RenderContext, kind: Kind, e: Element, lines: &[Line]) ->
             (kind, _, _) => ("ocf".to_owned(), Some("heartbeat".to_owned()), kind.unwrap_or_default()),
         })
     };
-    let context = ParseContext { nodes: context.nodes, agent: &agent };
-    let reparsed = read(&unquoted_words(lines), &context)?;
+    let parse_context = ParseContext { nodes: context.nodes, agent: &agent };
+    let reparsed = read(&unquoted_words(lines), &parse_context)?;
     debug_assert_eq!(reparsed.kind, kind);
     Ok(same(context.doc, e, &reparsed.doc, reparsed.doc.root(), true))
 }
