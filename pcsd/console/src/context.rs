@@ -1,4 +1,4 @@
-//! What the console needs from the server.
+//! The interface between the console and the server that hosts it.
 
 use rhapsody_api::core::Quorum;
 use rhapsody_api::{Message, Report, messages};
@@ -11,15 +11,15 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Acts as the session's user. Its calls block.
+/// Runs commands with the permissions of the session's user. Its calls block.
 pub trait Backend {
     fn run(&self, command: &'static str, params: Value, mode: Mode) -> Result<Outcome, Error>;
 
-    /// The newest first.
+    /// Lists the failovers, newest first.
     fn failovers(&self) -> Result<Vec<Failover>, Error>;
 
-    /// The same, each with what ended the wait for a lost node as the API names it, or with `threshold` if an
-    /// attribute is the cause.
+    /// Like `failovers`, and adds to each how the node's loss was detected, as the API names it, or `threshold` if a
+    /// node attribute caused it.
     fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
         Ok(self.failovers()?.into_iter().map(|failover| (failover, None)).collect())
     }
@@ -41,9 +41,9 @@ pub enum Mode {
 pub struct Outcome {
     pub result: Value,
     pub reports: Vec<Report>,
-    /// In a dry run: the change of the configuration.
+    /// The change to the configuration. Set only by a dry run.
     pub diff: Vec<String>,
-    /// In a dry run: what the cluster would do.
+    /// The actions that the cluster would take. Set only by a dry run.
     pub actions: Vec<String>,
 }
 
@@ -92,7 +92,7 @@ pub struct Cluster<'a> {
     pub status: &'a Status,
     pub quorum: &'a Quorum,
     pub members: &'a Members,
-    /// Of the configuration.
+    /// The version of the configuration.
     pub version: &'a str,
 }
 

@@ -10,7 +10,7 @@ pub struct Level {
     pub devices: Vec<String>,
 }
 
-/// By target, in the order in which they are tried.
+/// Returns all levels, sorted by target and then in the order in which they are tried.
 pub fn all(cib: &Cib) -> Vec<Level> {
     let section = cib.child(cib.root(), "configuration").and_then(|all| cib.child(all, "fencing-topology"));
     let read = |element| {

@@ -4,7 +4,7 @@
 //! change is a command of the tables, which the [`Backend`] runs with the user's permissions. The script in `assets/`
 //! fetches the open page again after each event, and patches the document.
 //!
-//! All markup comes from `maud`, which escapes every value.
+//! All markup comes from `maud`, which escapes every value. Start reading at [`page`], which maps paths to pages.
 
 mod constraints;
 mod context;

@@ -1,4 +1,4 @@
-//! What needs attention, in words, each with its next step.
+//! The problems listed on the overview, each with a description and a next step.
 
 use crate::state::{State, Tone};
 use crate::widgets::{button, node_url, resource_url};
@@ -23,7 +23,7 @@ impl Render for Problem {
     }
 }
 
-/// The most urgent first.
+/// Collects all problems, the most urgent first.
 pub fn all(context: &Context, cluster: Cluster, readiness: Option<&Readiness>) -> Vec<Problem> {
     let status = cluster.status;
     let mut all: Vec<_> =
@@ -70,10 +70,11 @@ fn other_consoles(context: &Context, cluster: Cluster) -> Markup {
     }
 }
 
-/// One line; the card below has the rest. The loss of a cluster's only node is no news.
+/// Summarizes the readiness check in one line; its card has the details. A one-node cluster is not reported for being
+/// unable to survive the loss of its node.
 fn of_readiness(cluster: Cluster, readiness: &Readiness) -> Option<Problem> {
     let mut findings = readiness.findings.iter().filter(|finding| finding.acknowledged.is_none());
-    // The nodes' and the status's own problems report the other errors.
+    // Other error findings are already reported as problems of a node or of the status.
     let finding = findings.find(|finding| {
         ["unfenceable@", "same-plug@", "corosync-conf-refused"]
             .iter()
@@ -92,7 +93,7 @@ fn of_warning(context: &Context, cluster: Cluster, warning: &Warning) -> Option<
     let add_device = || button(context, "Add fence device", "fence-device", &[]);
     let mut text = format!("{}.", warning.text.trim_end_matches('.'));
     let (tone, next) = match warning.code {
-        // Other problems say the same.
+        // The problems of nodes and resources already report these.
         "NOTHING_STARTS" | "WAITING_FOR_FENCING" | "LINK_DOWN" if !is_only_report(cluster, warning) => {
             return None;
         }
@@ -107,14 +108,14 @@ fn of_warning(context: &Context, cluster: Cluster, warning: &Warning) -> Option<
             text = format!("{text} {MINORITY}");
             (Tone::Bad, other_consoles(context, cluster))
         }
-        // It is made anew from the whole answer.
+        // `of_readiness` reports these from the full result of the check.
         "NOT_READY" | "NOT_PROVEN" => return None,
         _ => (Tone::Warn, log_link()),
     };
     Some(Problem { tone, text, next })
 }
 
-/// A link between two other nodes is not among this node's link states.
+/// Whether this is a `LINK_DOWN` that no node's problem reports, because the link is between two other nodes.
 fn is_only_report(cluster: Cluster, warning: &Warning) -> bool {
     warning.code == "LINK_DOWN" && !cluster.status.nodes.iter().any(|node| has_dead_link(cluster, node))
 }
@@ -208,7 +209,7 @@ fn of_failure(context: &Context, failure: &Failure) -> Problem {
 }
 
 pub fn failure_text(failure: &Failure) -> String {
-    // The exit status is the agent's only if it ran to its end.
+    // The exit code is meaningful only if the agent ran to completion.
     let result = if failure.status_code == 0 { failure.rc_text } else { failure.status }.to_lowercase();
     let reason =
         if failure.exit_reason.is_empty() { String::new() } else { format!(" ({})", failure.exit_reason) };

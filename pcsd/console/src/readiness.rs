@@ -1,4 +1,4 @@
-//! The answer of `cluster check`: on the overview, and for one node.
+//! Renders the result of `cluster check`, on the overview and on a node's page.
 
 use crate::state::Tone;
 use crate::widgets::{commas, count, node_link, resource_link, table};
@@ -9,7 +9,7 @@ use rhapsody_rest::readiness::Check;
 use rhapsody_status::Entry;
 use std::collections::BTreeSet;
 
-/// `None` for a user whom ACLs restrict.
+/// Fetches the cached result. Returns `None` if the query fails, as it does for a user whom ACLs restrict.
 pub fn get(context: &Context) -> Option<Readiness> {
     context.query(rhapsody_rest::CLUSTER_CHECK, &Check { cached: true, ..Check::default() }).ok()
 }
@@ -67,7 +67,7 @@ pub fn card(readiness: &Readiness) -> Markup {
     }
 }
 
-/// The witness and the watchdogs, where the cluster has them.
+/// The overview's indicators for the witness and the watchdogs, if the cluster has them.
 pub fn vitals(readiness: &Readiness) -> Vec<(&'static str, (Tone, String))> {
     let witness = readiness.witness.iter().map(|witness| match witness.problems.len() {
         0 => ("Witness", (Tone::Good, format!("{} votes", witness.host))),
@@ -81,7 +81,7 @@ pub fn vitals(readiness: &Readiness) -> Vec<(&'static str, (Tone, String))> {
     witness.chain((!all.is_empty()).then_some(("Watchdogs", (tone, text)))).collect()
 }
 
-/// The cluster as it would settle without this node.
+/// Renders the predicted placement after the loss of this node.
 pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
     let mut failures = get(context).into_iter().flat_map(|readiness| readiness.failures);
     let Some(failure) = failures.find(|failure| failure.kind == FailureKind::Node && failure.name == name)

@@ -3,7 +3,7 @@
 use maud::{Markup, Render, html};
 use rhapsody_status::{Node, Resource};
 
-/// The most urgent first. The style sheet gives each a colour and a shape.
+/// A severity, ordered with the most urgent first. The style sheet gives each a colour and a shape.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tone {
     Bad,
@@ -60,7 +60,7 @@ impl State {
         State { tone, label }
     }
 
-    /// Of a group or clone. A clone's spare instances do not count while another one runs.
+    /// The combined state of a group or clone. A clone's stopped instances do not count while another instance runs.
     pub fn of_all(instances: &[&Resource]) -> State {
         let is_spare = |one: &Resource| {
             one.nodes.is_empty() && instances.iter().any(|other| other.active && other.id == one.id)

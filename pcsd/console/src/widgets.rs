@@ -4,7 +4,7 @@ use crate::input::encode;
 use crate::{Context, Error};
 use maud::{Markup, html};
 
-/// Opens a dialog. Users who may only read get nothing.
+/// A button that opens a dialog. It is omitted for read-only users.
 pub fn button(context: &Context, label: &str, dialog: &str, fields: &[(&str, &str)]) -> Markup {
     html! {
         @if context.session.may_write {
@@ -38,7 +38,7 @@ pub fn commas(items: impl IntoIterator<Item = Markup>) -> Markup {
     html! { @for (index, item) in items.into_iter().enumerate() { @if index > 0 { ", " } (item) } }
 }
 
-/// The script converts it to the browser's time zone.
+/// A timestamp, which the script converts to the browser's time zone.
 pub fn time(seconds: u64) -> Markup {
     html! { time data-seconds=(seconds) { (rhapsody_cib::time::format_local(seconds as i64)) } }
 }
@@ -55,7 +55,7 @@ pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
-/// Hides the `data-filter` elements whose text does not contain what is typed.
+/// A search field that hides the `data-filter` elements whose text does not contain its value.
 pub fn filter(label: &str) -> Markup {
     html! { input id="filter" type="search" aria-label=(label) placeholder=(label); }
 }

@@ -1,4 +1,4 @@
-//! The cluster as a whole: making it, starting and stopping it, nodes that come and go.
+//! Requests that set up, start and stop the cluster, and add and remove nodes.
 
 pub mod engine;
 
@@ -47,7 +47,7 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// What of it is about corosync.conf.
+    /// Returns the part of the request that determines corosync.conf.
     pub fn file(&self) -> setup::Request {
         let of = |options: &Option<Options>| options.clone().unwrap_or_default();
         setup::Request {
@@ -94,7 +94,7 @@ pub struct NewNode {
 }
 
 impl NewNode {
-    /// Its part in corosync.conf.
+    /// Returns the node's entry for corosync.conf.
     pub fn member(&self) -> setup::Node {
         setup::Node { name: self.name.clone(), addrs: self.addrs.clone() }
     }
@@ -126,12 +126,12 @@ pub struct ClearNode {
     pub force_flags: ForceFlags,
 }
 
-/// Who has the turn to change what all nodes share, or wants it.
+/// A command that holds or requests the cluster-wide permit to change shared state.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Holder {
-    /// Begins with the time, so that who came first is less.
+    /// Begins with a timestamp, so that earlier requests sort first.
     pub id: String,
-    /// For those who wait; nothing: he leaves.
+    /// A description of the command, shown to those that wait. `None` releases the permit.
     pub what: Option<String>,
 }

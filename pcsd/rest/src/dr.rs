@@ -35,7 +35,7 @@ pub enum Role {
 }
 
 impl Sites {
-    /// What a node of a site with this role is told about the other.
+    /// Builds the configuration for a site with this role, given the nodes of the other site.
     pub fn seen_by(role: Role, others: &[String]) -> Sites {
         let other = if role == Role::Primary { Role::Recovery } else { Role::Primary };
         let nodes = others.iter().map(|name| Node { name: name.clone() }).collect();
@@ -62,7 +62,7 @@ pub struct Statuses {
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct SiteStatus {
     pub role: Role,
-    /// None where no node of it answers.
+    /// `None` if no node of the site responds.
     pub text: Option<String>,
 }
 
@@ -72,7 +72,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn each_site_is_told_who_the_other_is_in_the_words_of_pcs() {
+    fn a_sites_configuration_names_the_other_site_in_pcs_format() {
         let there = Sites::seen_by(Role::Recovery, &["n1".to_owned(), "n2".to_owned()]);
         assert_eq!(
             json!(there),

@@ -1,4 +1,4 @@
-//! Fencing by hand, its history, and sbd.
+//! Requests for manual fencing, fencing tests, the fencing history and sbd.
 
 use rhapsody_api::core::FenceAction;
 use rhapsody_ops::work::ForceFlags;
@@ -18,7 +18,7 @@ pub struct Fence {
 #[serde(deny_unknown_fields)]
 pub struct Confirm {
     pub node: String,
-    /// The asking is done where the user is.
+    /// The client asks the user for confirmation; the server does not.
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
@@ -58,7 +58,7 @@ pub struct TestedDevice {
     /// A stonith resource, or `watchdog`.
     pub device: String,
     pub works: bool,
-    /// What was found, for people.
+    /// A human-readable description of the result.
     pub detail: String,
 }
 
@@ -126,7 +126,7 @@ pub struct DisableSbd {
     pub force_flags: ForceFlags,
 }
 
-/// None where the node does not tell.
+/// The state of sbd on a node. A field is `None` if the node did not report it.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct SbdState {
     pub installed: Option<bool>,

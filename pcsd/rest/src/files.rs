@@ -1,4 +1,4 @@
-//! Files that the nodes have: corosync.conf and its key, booth's, checkpoints and backups.
+//! Requests for the nodes' files: corosync.conf and its key, booth's configuration, checkpoints and backups.
 
 use rhapsody_ops::booth::DEFAULT_NAME;
 use rhapsody_ops::configuration::Configuration;
@@ -24,7 +24,7 @@ pub struct SetConf {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Authkey {
-    /// Base64; a new one is made where none is given.
+    /// The key in base64. A new one is generated if none is given.
     #[serde(default)]
     pub key: Option<String>,
     #[serde(default)]

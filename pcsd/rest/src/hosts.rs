@@ -1,5 +1,5 @@
-//! Hosts that know each other: passwords, tokens and certificates. None of it is `Debug`, so that no secret
-//! reaches a log.
+//! Requests that authenticate hosts to each other, with passwords, tokens and certificates. These types do not
+//! implement `Debug`, so that no secret reaches a log.
 
 use rhapsody_host::known_hosts::{Destination, Host};
 use rhapsody_ops::work::ForceFlags;
@@ -71,7 +71,7 @@ pub struct Known {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DropTokens {
-    /// None of them: all.
+    /// The tokens to revoke. Empty: all.
     #[serde(default)]
     pub tokens: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! What has happened: events, the inputs of transitions, reports.
+//! Requests for the cluster's history: events, the inputs of transitions, and reports.
 
 use indexmap::IndexMap;
 use rhapsody_api::core::Event;
@@ -35,11 +35,11 @@ pub struct Period {
 pub struct ReportOf {
     pub from: u64,
     pub to: u64,
-    /// What the tarball unpacks to.
+    /// The name of the directory that the tarball unpacks to.
     pub folder: String,
 }
 
-/// What one node has for a report: in base64, by name.
+/// One node's files for a report, in base64, by name.
 pub type Files = BTreeMap<String, String>;
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
@@ -47,7 +47,7 @@ pub type Files = BTreeMap<String, String>;
 pub struct Log {
     pub from: u64,
     pub to: u64,
-    /// Of all nodes that answer.
+    /// Read the journals of all reachable nodes.
     #[serde(default)]
     pub all: bool,
 }
@@ -58,13 +58,13 @@ pub struct OfNode {
     pub events: Vec<Event>,
 }
 
-/// The inputs that one node keeps: their names, with the milliseconds since 1970 of when they were kept.
+/// The names of the inputs that one node stores, each with the time when it was stored, in milliseconds since 1970.
 pub type Kept = IndexMap<String, u64>;
 
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InputOf {
-    /// This one, where none is named.
+    /// Default: this node.
     #[serde(default)]
     pub node: Option<String>,
     pub name: String,

@@ -1,9 +1,10 @@
-//! pcsd's own commands as both sides have them: a constant for each, with the types of its request and its
-//! answer. What changes the CIB or corosync.conf and nothing else is in the tables of `rhapsody_ops`.
+//! The declarations of pcsd's own commands, shared by pcsd and its clients: a constant for each command, with the types
+//! of its request and response. Commands that only change the CIB or corosync.conf are in the tables of `rhapsody_ops`.
+//! Start reading at `table.rs`, which lists the commands; the other modules hold their types.
 //!
-//! These types are the JSON of `/api/v2`, which pcs and neighbouring versions speak too. A request is sent
-//! with all of its fields and refused for one that is not known, so a new field needs `#[serde(default)]` for
-//! older callers and `skip_serializing_if` for older daemons. A new field of an answer needs the first.
+//! These types are the JSON of `/api/v2`, which pcs and neighbouring versions also use. A request is sent with all of
+//! its fields, and is refused if it has an unknown one. So a new field of a request needs `#[serde(default)]` for older
+//! callers and `skip_serializing_if` for older daemons. A new field of a response needs only the former.
 
 pub mod capabilities;
 pub mod cluster;

@@ -1,9 +1,9 @@
-//! Who may do what.
+//! Requests for the permissions of users and groups, and for the synchronisation of pcsd's files.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What one user or group may do.
+/// The permissions of one user or group.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "PermissionEntry")]
 pub struct Entry {
@@ -16,7 +16,7 @@ pub struct Entry {
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Listed {
     pub permissions: Vec<Entry>,
-    /// Older versions do not say how new theirs is.
+    /// The version of the permissions. Older releases omit it.
     pub data_version: Option<u64>,
 }
 

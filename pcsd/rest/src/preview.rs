@@ -18,6 +18,6 @@ pub struct Request {
 pub struct Preview {
     /// The change of the configuration, as lines that begin with `+`, `-` or a space.
     pub diff: Vec<String>,
-    /// What the cluster would do, such as `Move vip ( n1 -> n2 )`.
+    /// The actions that the cluster would take, such as `Move vip ( n1 -> n2 )`.
     pub actions: Vec<String>,
 }

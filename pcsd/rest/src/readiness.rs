@@ -1,4 +1,4 @@
-//! `cluster check`.
+//! The requests and responses of `cluster check`.
 
 pub use rhapsody_api::readiness::{Evidence, NodeEvidence, Readiness};
 use schemars::JsonSchema;
@@ -7,15 +7,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Check {
-    /// What fails together. Empty: each single failure.
+    /// The failures to simulate together. Empty: each single failure.
     pub fail: Vec<String>,
     /// Probe the nodes first, if the user may change the cluster. Otherwise the last results are used.
     pub probe: bool,
-    /// In a large cluster, an answer from before the latest changes will do.
+    /// In a large cluster, accept a result from before the latest changes.
     pub cached: bool,
 }
 
-/// What each failure would do to the services, with the verdict.
+/// The effect of each failure on the services, with the verdict.
 #[derive(Serialize, Deserialize, JsonSchema)]
 // Generated clients name their class after the schema.
 #[schemars(rename = "Readiness")]
@@ -25,7 +25,7 @@ pub struct ReadinessAnswer {
     pub readiness: Readiness,
     /// `ready`, `not_proven` or `not_ready`. `ready` is true for the first two.
     pub verdict: String,
-    /// What keeps the cluster from being proven.
+    /// The unknowns that keep the cluster from being proven.
     pub unknown: Vec<String>,
 }
 
@@ -49,7 +49,7 @@ pub struct Share {
     pub evidence: Evidence,
 }
 
-/// What the pcsd of one node tells another about the comparison of spares. Its form is pcsd's own.
+/// A message between the pcsd of two nodes, such as for the comparison of spares. Its format is private to pcsd.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

@@ -1,4 +1,4 @@
-//! What is done to resources beyond one change of the CIB.
+//! Requests for resource commands that need more than one change of the CIB.
 
 use crate::wait::Wait;
 use schemars::JsonSchema;
@@ -31,7 +31,7 @@ pub struct Refresh {
     pub strict: bool,
 }
 
-/// What a cleanup or a refresh has reached, as its report says it.
+/// The result of a cleanup or refresh, as the text of its report.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Cleaned {
     pub text: String,
@@ -46,10 +46,10 @@ pub struct Move {
     /// The older name of `promoted`.
     #[serde(default, alias = "promoted")]
     pub master: bool,
-    /// Seconds; 0 is as long as it takes.
+    /// In seconds; 0 waits as long as it takes.
     #[serde(default)]
     pub wait_timeout: u64,
-    /// Nothing else may be touched.
+    /// Fail if any other resource would be affected.
     #[serde(default)]
     pub strict: bool,
 }
@@ -83,13 +83,13 @@ pub struct Restart {
 #[serde(deny_unknown_fields)]
 pub struct Disable {
     pub resource_or_tag_ids: Vec<String>,
-    /// Other resources may not even move.
+    /// Also refuse if another resource would move.
     pub strict: bool,
     #[serde(default)]
     pub wait: Wait,
 }
 
-/// What disabling would do.
+/// The predicted effect of disabling resources.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Simulated {
     pub plaintext_simulated_status: String,

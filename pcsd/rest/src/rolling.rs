@@ -1,4 +1,4 @@
-//! Taking nodes out and bringing them back, a rolling reboot, and a rehearsal of failovers.
+//! Requests for standby, maintenance, draining and returning nodes, rolling reboots, and rehearsals of failovers.
 
 use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
@@ -59,7 +59,7 @@ pub struct RebootRequest {
     pub force_flags: ForceFlags,
 }
 
-/// What the reboot of one node is predicted to move.
+/// The resources that the reboot of one node is predicted to move.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct NodeReboot {
@@ -111,7 +111,7 @@ pub struct RollingReboot {
     pub runs_command: bool,
     pub timeout_s: u64,
     pub force: bool,
-    /// The boot of the current node that its reboot ends.
+    /// The boot id that the current node had before its reboot.
     pub boot: Option<String>,
     /// The configuration's epoch at the last change of this state.
     pub epoch: u64,

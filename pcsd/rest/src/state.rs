@@ -1,4 +1,4 @@
-//! How the running cluster stands.
+//! Requests for the state of the running cluster.
 
 use rhapsody_api::core::{Quorum, Request};
 use schemars::JsonSchema;
@@ -39,7 +39,8 @@ pub struct QuorumStatus {
     pub quorum: Quorum,
 }
 
-/// pcsd writes a `rhapsody_status::Status` as `S`; who wants the text alone does not pay for reading it.
+/// The status as text and as data. pcsd writes a `rhapsody_status::Status` as `S`. The default `S` skips parsing it,
+/// for callers that need only the text.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(bound = "")]
 pub struct Shown<S = IgnoredAny> {
@@ -55,7 +56,7 @@ pub struct CibOf {
     pub scope: Option<String>,
 }
 
-/// A request of the core socket, of somebody who is not root.
+/// A request for the core socket, relayed for a user other than root.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Asked {

@@ -197,7 +197,7 @@ commands! {
     TRANSITIONS_PART "rhapsody.transitions_part" Read: Nothing => journal::Kept { effect: Read };
     TRANSITION_INPUT "rhapsody.transition_input" Read: journal::InputOf => String { effect: Read };
     EVENTS "rhapsody.events" Read: journal::Events => journal::Page { effect: Read };
-    // Whatever the core counts; pcsd passes it on unread.
+    // The core's counters, which pcsd relays without parsing them.
     CORE_STATISTICS "rhapsody.core.statistics" Read: Nothing => Value { effect: Read };
     // The handler checks the permission for each kind of request, and audits the changes.
     CORE_REQUEST "rhapsody.core.request" Read: state::Asked => Response { effect: Internal };

@@ -1,4 +1,4 @@
-//! How long a command waits for what it has begun.
+//! How long a command waits for its effect on the cluster.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -25,7 +25,7 @@ impl Wait {
         }
     }
 
-    /// 0 is as long as usual.
+    /// Waits this many seconds. 0 selects the command's default timeout.
     pub fn seconds(seconds: u64) -> Wait {
         if seconds == 0 { Wait::AsLongAsUsual } else { Wait::For(Duration::from_secs(seconds)) }
     }
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_written_as_every_version_reads_it() {
+    fn wait_is_serialized_as_a_boolean_or_a_number() {
         assert_eq!(json!([Wait::No, Wait::seconds(0), Wait::seconds(7)]), json!([false, true, 7]));
     }
 }

@@ -18,7 +18,7 @@ fn hash(value: &str) -> String {
     format!("{:x}", hasher.finish())
 }
 
-/// The hashes of the present values.
+/// Encodes the hashes of the fields' current values.
 pub fn of(fields: &[Field]) -> String {
     let pairs = fields.iter().map(|field| (&field.name, hash(&field.initial)));
     form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
@@ -28,14 +28,14 @@ fn opened(input: &Input) -> Input {
     Input::parse(input.text(FIELD).as_bytes())
 }
 
-/// Without the fields that the user has left alone, which then have their present values.
+/// Removes the unedited fields from `input`, so that they take their current values from the configuration.
 pub fn edits(input: &Input) -> Input {
     let opened = opened(input);
     input.filter(|name, value| opened.get(name) != Some(&hash(value)))
 }
 
-/// Marks each field that the user and somebody else have changed in different ways. The form that shows these errors
-/// has the present hashes, so submitting it again replaces the other value.
+/// Adds an error for each field that the user and a concurrent change have set to different values. The form that shows
+/// these errors has the current hashes, so submitting it again overwrites the other value.
 pub fn add_conflicts(fields: &[Field], edits: &Input, errors: &mut Errors) {
     let opened = opened(edits);
     for field in fields.iter().filter(|field| field.value(edits) != field.initial) {

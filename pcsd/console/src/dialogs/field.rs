@@ -21,7 +21,7 @@ pub struct Field {
     pub name: String,
     pub label: String,
     pub help: String,
-    /// What applies if the field is empty.
+    /// The value that applies if the field is empty.
     pub default: Option<String>,
     pub initial: String,
     pub required: bool,
@@ -58,7 +58,7 @@ impl Field {
         Field { section: Some(section), ..self }
     }
 
-    /// The name by which reports know it.
+    /// The option's name as reports give it, without a prefix such as `meta.`.
     pub fn key(&self) -> &str {
         self.name.split_once('.').map_or(&self.name, |(_, key)| key)
     }

@@ -32,7 +32,7 @@ pub fn add_common(editor: &Editor, fields: &mut Vec<Field>) {
     );
 }
 
-/// The ids of those that are in no group or clone.
+/// The ids of the objects of these kinds that are in no group or clone.
 fn top_level<'a>(cib: &'a Cib, kinds: &[Kind]) -> Vec<&'a str> {
     let all = kinds.iter().flat_map(|kind| kind.elements(cib));
     all.filter(|(_, element)| tree::parent(cib, *element).is_none()).map(|(id, _)| id).collect()

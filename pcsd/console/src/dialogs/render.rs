@@ -38,7 +38,7 @@ fn general(errors: &Errors) -> Markup {
 }
 
 fn warnings(reports: &[Report]) -> Markup {
-    // The second code only announces an option of the command line.
+    // `AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS` only advertises an option of the command line.
     let is_shown = |report: &&Report| {
         report.severity.level == Level::Warning
             && report.message.code != "AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS"
@@ -149,7 +149,7 @@ fn action(line: &str) -> Markup {
 /// The script closes the dialog if it finds `data-done`, and shows that text.
 pub fn done(form: &Form, outcome: &Outcome) -> Markup {
     let body = html! {
-        // With a dry run, the review has shown them.
+        // If there was a dry run, the review has already shown the warnings.
         @if !form.has_dry_run { (warnings(&outcome.reports)) }
         @if let Some(secret) = outcome.result["secret"].as_str() {
             p { "Copy the token now. It cannot be shown again." }

@@ -1,4 +1,4 @@
-//! The picture of the cluster: a card for each node, with a tile for each resource on it.
+//! The board on the overview: a card for each node, with a tile for each resource on it.
 
 use super::node;
 use crate::state::State;
@@ -9,7 +9,7 @@ use rhapsody_api::core::FenceState;
 use rhapsody_status::{Entry, Node, Resource};
 use std::collections::{BTreeMap, HashMap};
 
-/// Beyond either, each node is one row of small tiles.
+/// If either of these two limits is exceeded, each node is drawn as one row of small tiles.
 const CARDS_MAX: usize = 8;
 const TILES_ON_CARD_MAX: usize = 12;
 
@@ -63,7 +63,7 @@ pub fn render(context: &Context, cluster: Cluster) -> Markup {
                         @if !dense { (node::links(cluster, node)) }
                     }
                     @if let Some(tiles) = tiles.get(&Some(node.name.as_str())) { (list(tiles)) }
-                    @else { (vacancy(cluster, node)) }
+                    @else { (empty_node(cluster, node)) }
                     @if !dense { footer.buttons { (node::buttons(context, node)) } }
                 }
             }
@@ -74,7 +74,7 @@ pub fn render(context: &Context, cluster: Cluster) -> Markup {
     }
 }
 
-fn vacancy(cluster: Cluster, node: &Node) -> Markup {
+fn empty_node(cluster: Cluster, node: &Node) -> Markup {
     let fenced = cluster.status.fencing.iter().find(|event| {
         !node.online
             && event.target == node.name
@@ -91,7 +91,7 @@ fn vacancy(cluster: Cluster, node: &Node) -> Markup {
     }
 }
 
-/// A clone runs everywhere: only its promoted role can move.
+/// Whether the resource can be moved to another node. For a clone, only the promoted role can.
 pub fn is_movable(entry: &Entry, instances: &[&Resource]) -> bool {
     let is_single = matches!(entry, Entry::Resource(_) | Entry::Group(_));
     instances.iter().any(|one| one.active && one.managed && (is_single || one.role == "Promoted"))

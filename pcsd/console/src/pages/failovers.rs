@@ -20,7 +20,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     Ok(history_page("Failovers", content))
 }
 
-/// Whether it has started a unit so recently that the unit may still turn out to have died.
+/// Whether the failover started a systemd unit so recently that the unit may still turn out to have failed.
 fn is_unproven(context: &Context, failover: &Failover, duration_ms: u64) -> bool {
     let Ok(Cluster { cib, .. }) = context.cluster() else { return false };
     let is_unit =
@@ -32,7 +32,7 @@ fn is_unproven(context: &Context, failover: &Failover, duration_ms: u64) -> bool
 pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
     let missing = context.backend.not_recovered(failover.started_ms);
     let total_ms = failover.phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
-    // The last hundredth is left over, so that the shortest phase still has a visible bar.
+    // Scale to 99%, so that a very short last phase still has room for a visible bar.
     let percent = |ms: u64, least: f64| format!("{:.1}%", (ms as f64 * 99.0 / total_ms as f64).max(least));
     let recovered = failover.recovered.iter().map(|(id, node)| html! { (resource_link(id)) " on " (node) });
     html! {

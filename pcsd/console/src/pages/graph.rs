@@ -1,5 +1,5 @@
-//! A resource's constraints as a graph. Each arrow reads as a sentence from left to right: dependents are on the
-//! left, and what the resource depends on is on the right.
+//! A resource's constraints as a graph. Each arrow reads as a sentence from left to right: the resource's dependents
+//! are on the left, and its dependencies on the right.
 
 use crate::constraints::Constraint;
 use crate::widgets::{node_url, resource_url};

@@ -1,4 +1,4 @@
-//! The journal in the words of `rhapsody log`, the newest first.
+//! The journal, formatted as by `rhapsody log`, with the newest entry first.
 
 use super::{Page, history_page};
 use crate::state::Tone;
@@ -16,7 +16,7 @@ const RECENT_ENTRIES: usize = 7;
 struct Entry {
     time_ms: u64,
     is_change: bool,
-    /// The board and the timeline of the overview show it already.
+    /// Whether this is routine progress, which the overview's board and timeline already show.
     is_progress: bool,
     priority: Priority,
     lines: Vec<Line>,
@@ -37,9 +37,9 @@ fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry
         Log { from: context.now.saturating_sub(days as u64 * 86_400), to: context.now + 1, all: all_nodes };
     let mut entries = Vec::new();
     for journal in context.query(rhapsody_rest::LOG, &request)? {
-        let mut story = Story::default();
+        let mut formatter = Story::default();
         entries.extend(journal.events.iter().filter_map(|event| {
-            let lines = story.tell(event);
+            let lines = formatter.tell(event);
             let priority = lines.iter().map(|line| line.priority).min()?;
             let data = event.data();
             let is_start =
@@ -99,7 +99,7 @@ fn selection(
     Ok(history_page(title, content))
 }
 
-/// A part of the overview.
+/// The list of recent events on the overview.
 pub fn recent(context: &Context) -> Markup {
     read(context, Scope::TODAY).map_or_else(
         |error| widgets::error(&error),

@@ -56,7 +56,7 @@ pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
     Ok(Page { title: name.to_owned(), content })
 }
 
-/// As the node that serves the console sees them.
+/// Renders a node's addresses, with the state of each link as seen from the node that serves the console.
 pub fn links(cluster: Cluster, node: &Node) -> Markup {
     let Some(member) = cluster.members.members.iter().find(|member| member.name == node.name) else {
         return html! {};

@@ -1,4 +1,4 @@
-//! The first page: problems, vital signs, what runs where, and what has just happened.
+//! The overview page: problems, key indicators, the placement of resources, and recent events.
 
 use super::{Page, board, failovers};
 use crate::state::{State, Tone};

@@ -56,7 +56,8 @@ fn scores(reasons: &Reasons) -> Markup {
                 td.nowrap { @if let Some(score) = node.score { (Score(score)) } @else { "none" } }
                 td {
                     @for obstacle in &node.obstacles { p { (obstacle) } }
-                    // That other resources avoid an unavailable node explains nothing.
+                    // On an unavailable node, omit the scores inherited from other resources, which only repeat that it
+                    // is unavailable.
                     @for part in node.parts.iter().filter(|part| node.obstacles.is_empty() || part.other.is_none()) { (contribution(part)) }
                     @if node.obstacles.is_empty() && node.parts.is_empty() { span.muted { "no preference" } }
                 }

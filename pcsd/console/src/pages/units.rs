@@ -1,4 +1,4 @@
-//! What systemd knows of a resource's failed units.
+//! The failed systemd units of a resource, with their last log lines.
 
 use crate::Context;
 use maud::{Markup, html};

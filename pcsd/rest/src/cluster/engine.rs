@@ -1,4 +1,4 @@
-//! Which engine runs the cluster.
+//! Requests that show and switch the engine that runs the cluster.
 
 use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
