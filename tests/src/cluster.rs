@@ -1,4 +1,4 @@
-//! A lab of nodes and, on it, a cluster set up as an operator would.
+//! A lab of nodes, and a cluster that is set up on it with an operator's commands.
 
 use crate::{View, bin_dir, until};
 use std::fs::File;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// What a command printed and returned.
+/// The exit code and output of a command.
 #[derive(Debug, Clone)]
 pub struct Output {
     pub code: i32,
@@ -22,13 +22,13 @@ impl Output {
     }
 }
 
-/// A lab; taken down when dropped.
+/// A running lab, which is removed on drop.
 pub struct Cluster {
     program: PathBuf,
     name: String,
     nodes: Vec<String>,
-    // labs are started one after the other: two cores do not carry two of them in time
-    _turn: File,
+    // A lock that allows one lab at a time, because two labs on two cores would miss their timeouts.
+    _lock: File,
 }
 
 impl Cluster {
@@ -37,7 +37,7 @@ impl Cluster {
         Cluster::boot_with(name, count, &[])
     }
 
-    /// The same with further options of `lab up`.
+    /// Like `boot`, with further options of `lab up`.
     pub fn boot_with(name: &str, count: usize, options: &[&str]) -> Cluster {
         // Tests wait for lost nodes, and the default of `cluster setup` would more than double that time.
         let has_token = options.iter().any(|option| ["--token", "--bare"].contains(option));
@@ -45,20 +45,20 @@ impl Cluster {
         Cluster::boot_with_defaults(name, count, &[options, token].concat())
     }
 
-    /// The same without a shorter `token`.
+    /// Like `boot_with`, but keeps the default `token` timeout.
     pub fn boot_with_defaults(name: &str, count: usize, options: &[&str]) -> Cluster {
         Cluster::boot_from(&bin_dir().join("rhapsody"), name, count, options)
     }
 
-    /// The same with another `rhapsody`, and the daemons beside it.
+    /// Like `boot_with_defaults`, with another `rhapsody` and the daemons in its directory.
     pub fn boot_from(program: &Path, name: &str, count: usize, options: &[&str]) -> Cluster {
-        let turn = File::create(std::env::temp_dir().join("rhapsody-live-tests.lock")).expect("lock file");
-        flock(&turn);
+        let lock = File::create(std::env::temp_dir().join("rhapsody-live-tests.lock")).expect("lock file");
+        flock(&lock);
         let cluster = Cluster {
             program: program.to_owned(),
             name: format!("t-{name}"),
             nodes: (1..=count).map(|n| format!("n{n}")).collect(),
-            _turn: turn,
+            _lock: lock,
         };
         cluster.lab(&["down"]);
         let nodes = count.to_string();
@@ -69,7 +69,7 @@ impl Cluster {
         cluster
     }
 
-    /// Boots nodes and sets up a running cluster on them; fencing as it is by default.
+    /// Boots nodes, and sets up and starts a cluster on them. Fencing stays enabled, as by default.
     pub fn start(name: &str, count: usize, setup_options: &[&str]) -> Cluster {
         let cluster = Cluster::boot(name, count);
         cluster.authenticate();
@@ -96,7 +96,8 @@ impl Cluster {
         self.ok("n1", &format!("rhapsody host auth {} -u hacluster -p rhapsody", self.hosts()));
     }
 
-    /// The embedded engine gets the shortest `consensus` that Corosync accepts, so that a test waits only `token` for each lost node.
+    /// Runs `cluster setup`. The embedded engine gets the shortest `consensus` that Corosync accepts, so that a test
+    /// waits only `token` for each lost node.
     pub fn set_up(&self, cluster_name: &str, options: &[&str]) {
         let options = match options.join(" ") {
             given if given.contains("pacemaker") || given.contains("consensus=") => given,
@@ -118,12 +119,12 @@ impl Cluster {
         out
     }
 
-    /// A shell command line on a node.
+    /// Runs a shell command line on a node.
     pub fn on(&self, node: &str, command: &str) -> Output {
         run(&mut self.shell(node, command))
     }
 
-    /// The same in the background; its output can be read as it comes.
+    /// Starts a shell command line on a node, with its stdout piped.
     pub fn spawn(&self, node: &str, command: &str) -> Child {
         self.shell(node, command)
             .stdin(Stdio::null())
@@ -138,23 +139,23 @@ impl Cluster {
         c
     }
 
-    /// A shell command line that must succeed; what it asks is answered with the lines of `typed`.
+    /// Runs a shell command line that must succeed, with `typed` as its standard input.
     pub fn types(&self, node: &str, command: &str, typed: &str) {
         let mut child = self.shell(node, command).stdin(Stdio::piped()).spawn().expect("lab exec starts");
-        // A command that asks nothing does not read it.
+        // Ignore a broken pipe: the command may not read its input.
         let _ = std::io::Write::write_all(child.stdin.as_mut().expect("stdin is piped"), typed.as_bytes());
         drop(child.stdin.take());
         assert!(child.wait().expect("lab exec ends").success(), "{node}# {command}");
     }
 
-    /// A shell command line on a node that must succeed; its stdout.
+    /// Runs a shell command line that must succeed, and returns its stdout.
     pub fn ok(&self, node: &str, command: &str) -> String {
         let out = self.on(node, command);
         assert_eq!(out.code, 0, "{node}# {command}\n{}", out.all());
         out.stdout
     }
 
-    /// A command that must be refused: exit 1, `Error: ` with all of `words` in it.
+    /// Runs a command that must exit with 1 and print all of `words` to stderr.
     pub fn refused(&self, node: &str, command: &str, words: &[&str]) -> Output {
         let out = self.on(node, command);
         assert_eq!(out.code, 1, "{node}# {command}\n{}", out.all());
@@ -176,7 +177,7 @@ impl Cluster {
         });
     }
 
-    /// The cluster as a node sees it, or why it does not.
+    /// Returns the cluster's status as `node` reports it, or the error.
     pub fn view(&self, node: &str) -> Result<View, String> {
         let out = self.on(node, "rhapsody status xml");
         if out.code != 0 {
@@ -193,7 +194,7 @@ impl Cluster {
         })
     }
 
-    /// Waits until `resource` is started somewhere else than on `not_on`, as `node` sees it; where.
+    /// Waits until `node` reports `resource` as started on one node other than `not_on`, and returns that node.
     pub fn started_elsewhere(&self, node: &str, resource: &str, not_on: &str) -> String {
         let view = self.see(node, &format!("{resource} runs, but not on {not_on}"), 30, |v| {
             v.running(resource).len() == 1 && v.running(resource)[0] != not_on
@@ -210,7 +211,7 @@ impl Cluster {
             .clone()
     }
 
-    /// A client that pings `address` in the background.
+    /// Starts pinging `address` from the client, in the background.
     pub fn probe(&self, address: &str, seconds: u32) -> Probe {
         let child = Command::new(&self.program)
             .args(["lab", "probe", "--name", &self.name, address, "--duration", &seconds.to_string()])
@@ -222,7 +223,7 @@ impl Cluster {
         Probe { child }
     }
 
-    /// A file in a node, as seen from outside of it.
+    /// Writes a file in a node.
     pub fn write(&self, node: &str, path: &str, content: impl AsRef<[u8]>) {
         let mut c = self.shell(node, &format!("cat > {path}"));
         let mut child = c.stdin(Stdio::piped()).spawn().expect("lab exec starts");
@@ -249,13 +250,13 @@ impl Drop for Cluster {
     }
 }
 
-/// A client that watches an address.
+/// A running `rhapsody lab probe`.
 pub struct Probe {
     child: Child,
 }
 
 impl Probe {
-    /// Waits for its end; the outages it printed.
+    /// Waits for the probe to end, and returns its output.
     pub fn finish(self) -> Output {
         let out = self.child.wait_with_output().expect("the probe ends");
         output(out)

@@ -1,5 +1,5 @@
-//! An address and nginx on three machines with a systemd, with fencing. All is done by the units and tools
-//! that the real stack and our packages both have, so that either gets the same files and the same commands.
+//! An address and nginx on three systemd machines, with fencing. It uses only the units and tools that both the
+//! original stack and our packages provide, so that both get the same files and commands.
 
 use crate::{Cluster, Outage, View, Visitor, until};
 use std::net::Ipv4Addr;
@@ -7,10 +7,10 @@ use std::time::Duration;
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 100);
 const LIMIT: Duration = Duration::from_secs(120);
-/// Between two looks at the cluster, which take processor time from it.
-const PAUSE: Duration = Duration::from_millis(150);
-/// How exact the end of an outage is.
-const PATIENCE: Duration = Duration::from_millis(5);
+/// The pause between polls, which take processor time from the cluster.
+const POLL_INTERVAL: Duration = Duration::from_millis(150);
+/// The client's default connect timeout, which determines how precisely the end of an outage is measured.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(5);
 
 pub struct Site<'a>(&'a Cluster);
 
@@ -34,34 +34,34 @@ impl<'a> Site<'a> {
         self.settled();
     }
 
-    /// Waits until all nodes are there and nothing is left to do; the node that has the service.
+    /// Waits until all nodes are online and the cluster is idle. Returns the node that runs the service.
     pub fn settled(&self) -> String {
         let view = self.see("all are online, and nginx runs", |view| {
             let is_idle = |dc| self.0.on(dc, &format!("crmadmin --status {dc}")).all().contains("S_IDLE");
             view.all_online(3) && view.running("nginx").len() == 1 && view.dc.as_deref().is_some_and(is_idle)
         });
-        // Our crmadmin calls every coordinator idle; Pacemaker's `crm_resource --wait` would cost seconds.
+        // With our packages, also run `status wait`. Pacemaker's `crm_resource --wait` would cost seconds.
         self.0.ok("n1", "test ! -L /usr/sbin/crmadmin || rhapsody status wait 120");
         assert_eq!(view.failed_actions, 0, "{}", self.0.on("n1", "crm_mon -1").all());
         view.running("nginx").remove(0)
     }
 
-    /// `systemctl reboot`, until the node is a member again.
+    /// Reboots a node with `systemctl`, waits until it has rejoined, and returns the outage.
     pub fn reboot(&self, node: &str) -> Outage {
-        // The command may be ended by what it has begun.
-        self.through_a_boot(node, || drop(self.0.on(node, "systemctl reboot")))
+        // The reboot may kill the command, so its exit code is ignored.
+        self.measure_reboot(node, || drop(self.0.on(node, "systemctl reboot")))
     }
 
-    /// A power cut, until the node is a member again: its fencing switches it on.
+    /// Cuts a node's power, waits until fencing has rebooted it and it has rejoined, and returns the outage.
     pub fn cut_power(&self, node: &str) -> Outage {
-        let outage = self.through_a_boot(node, || drop(self.0.must(&["crash", node])));
+        let outage = self.measure_reboot(node, || drop(self.0.must(&["crash", node])));
         assert!(self.has_fenced(), "{node} was not fenced");
         outage
     }
 
-    /// Does something to one node after the other, each time in a cluster that has settled.
-    pub fn in_turn(&self, patience: Option<Duration>, step: impl Fn(&str)) -> Outage {
-        let visitor = self.visitor(patience.unwrap_or(PATIENCE));
+    /// Runs `step` on each node in turn, letting the cluster settle after each, and returns the total outage.
+    pub fn in_turn(&self, connect_timeout: Option<Duration>, step: impl Fn(&str)) -> Outage {
+        let visitor = self.visitor(connect_timeout.unwrap_or(CONNECT_TIMEOUT));
         for node in self.0.nodes() {
             step(node);
             self.settled();
@@ -69,22 +69,22 @@ impl<'a> Site<'a> {
         visitor.finish()
     }
 
-    /// Whether any node knows of a fencing, be it one that failed.
+    /// Whether any node's history has a fencing, even a failed one.
     pub fn has_fenced(&self) -> bool {
         let history = |node| self.0.ok(node, "crm_mon -1 --fence-history=3 --output-as=xml");
         self.0.nodes().iter().any(|node| history(node).contains("<fence_event"))
     }
 
-    fn through_a_boot(&self, node: &str, end_it: impl Fn()) -> Outage {
+    fn measure_reboot(&self, node: &str, take_down: impl Fn()) -> Outage {
         let has_service = self.0.on(node, "systemctl is-active nginx").code == 0;
         self.0.ok(node, "touch /run/same-boot");
-        let mut visitor = self.visitor(PATIENCE);
-        end_it();
+        let mut visitor = self.visitor(CONNECT_TIMEOUT);
+        take_down();
         if has_service {
             visitor.await_return();
         }
         until(&format!("{node} has booted"), LIMIT, || {
-            std::thread::sleep(PAUSE);
+            std::thread::sleep(POLL_INTERVAL);
             let seen = self.0.on(node, "test ! -e /run/same-boot && systemctl is-active pacemaker");
             if seen.code == 0 { Ok(()) } else { Err(seen.all()) }
         });
@@ -92,21 +92,21 @@ impl<'a> Site<'a> {
         visitor.finish()
     }
 
-    fn visitor(&self, patience: Duration) -> Visitor {
-        Visitor::start(self.0, (ADDRESS, 80).into(), patience)
+    fn visitor(&self, connect_timeout: Duration) -> Visitor {
+        Visitor::start(self.0, (ADDRESS, 80).into(), connect_timeout)
     }
 
-    /// Waits until every node sees it: one alone may not have heard yet that another was away.
+    /// Waits until `check` holds on every node, because a single node may not have noticed a peer's absence yet.
     fn see(&self, what: &str, check: impl Fn(&View) -> bool) -> View {
-        let look = |node: &str| {
+        let check_node = |node: &str| {
             let seen = self.0.on(node, "timeout 10 crm_mon -1 --output-as=xml");
-            // So we show a node that is away for an upgrade.
+            // Rhapsody shows a node that is detached for an upgrade as in maintenance.
             let is_whole = seen.code == 0 && !seen.stdout.contains(" maintenance=\"true\"");
             View::read(&seen.stdout).ok().filter(|view| is_whole && check(view)).ok_or_else(|| seen.all())
         };
         until(what, LIMIT, || {
-            std::thread::sleep(PAUSE);
-            self.0.nodes().iter().try_fold(View::default(), |_, node| look(node))
+            std::thread::sleep(POLL_INTERVAL);
+            self.0.nodes().iter().try_fold(View::default(), |_, node| check_node(node))
         })
     }
 }

@@ -1,9 +1,9 @@
-//! A cluster's status as a test asks about it, read from `rhapsody status xml`.
+//! A summary of a cluster's status for assertions, parsed from `rhapsody status xml`.
 
 use rhapsody_xml::{Document, Element};
 use std::collections::BTreeMap;
 
-/// Who is online and what runs where.
+/// The state of the nodes, and where each resource is active.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct View {
     pub dc: Option<String>,
@@ -31,7 +31,7 @@ impl View {
                         attr("online") == "true" && attr("pending") != "true" && attr("unclean") != "true";
                     if up { &mut view.online } else { &mut view.offline }.push(attr("name").to_owned());
                 }
-                // what is still starting does not run yet
+                // A resource that is still starting does not count as active.
                 "resource" if attr("role") == "Starting" => {}
                 "resource" if attr("active") == "true" && attr("pending").is_empty() => view.add(&doc, e),
                 "failure" => view.failed_actions += 1,

@@ -1,6 +1,6 @@
-//! A client of a web server that asks for a page all the time. Other than the lab's probe it sees the
-//! service and not only its address, and only a request that failed begins an outage: a machine that keeps
-//! the visitor itself waiting makes none.
+//! An HTTP client that requests a page continuously to measure outages. Unlike the lab's probe, it tests the service
+//! and not only its address. Only a failed request begins an outage, so a busy machine that delays the client causes
+//! none.
 
 use crate::{Cluster, until};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
@@ -15,63 +15,63 @@ use std::time::{Duration, Instant};
 const PAUSE: Duration = Duration::from_millis(5);
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// How far a request came.
+/// How far a request got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Reached {
-    Nobody,
+    Nothing,
     Address,
     Page,
 }
 
-/// For how long there was no answer, all gaps together.
+/// The total time for which the address, and the page, were unavailable.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Outage {
     pub address: Duration,
     pub page: Duration,
 }
 
-/// Asks until it is dropped.
+/// A client that sends requests until it is dropped.
 pub struct Visitor {
-    answers: Receiver<(Instant, Reached)>,
+    results: Receiver<(Instant, Reached)>,
     seen: Vec<(Instant, Reached)>,
 }
 
 impl Visitor {
-    /// Returns once it has had a page. `patience` is how long it waits for a connection.
-    pub fn start(lab: &Cluster, server: SocketAddr, patience: Duration) -> Visitor {
+    /// Starts the client, and returns once it has received a page.
+    pub fn start(lab: &Cluster, server: SocketAddr, connect_timeout: Duration) -> Visitor {
         let network = network_of_client(lab);
-        let (tell, answers) = channel();
+        let (sender, results) = channel();
         std::thread::spawn(move || {
             move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))
                 .expect("root may enter a network");
-            while tell.send((Instant::now(), ask(server, patience))).is_ok() {
+            while sender.send((Instant::now(), request_page(server, connect_timeout))).is_ok() {
                 std::thread::sleep(PAUSE);
             }
         });
-        let mut visitor = Visitor { answers, seen: Vec::new() };
+        let mut visitor = Visitor { results, seen: Vec::new() };
         visitor.wait("a first page", |_, reached| reached == Reached::Page);
         visitor
     }
 
-    /// Waits until the page has been away and is back, which costs the nodes nothing.
+    /// Waits for an outage of the page and for its end, without running any command on the nodes.
     pub fn await_return(&mut self) {
         self.wait("an outage", |_, reached| reached != Reached::Page);
         self.wait("the end of the outage", |_, reached| reached == Reached::Page);
     }
 
-    /// Ends with the next page.
+    /// Waits for one more successful request, and returns the total outage.
     pub fn finish(mut self) -> Outage {
         let now = Instant::now();
         self.wait("a last page", |at, reached| at >= now && reached == Reached::Page);
-        Outage { address: without(&self.seen, Reached::Address), page: without(&self.seen, Reached::Page) }
+        Outage { address: outage(&self.seen, Reached::Address), page: outage(&self.seen, Reached::Page) }
     }
 
-    fn wait(&mut self, what: &str, is_it: impl Fn(Instant, Reached) -> bool) {
+    fn wait(&mut self, what: &str, is_match: impl Fn(Instant, Reached) -> bool) {
         let end = Instant::now() + LIMIT;
         loop {
-            let (at, reached) = self.answers.recv().expect("the thread asks while somebody listens");
+            let (at, reached) = self.results.recv().expect("the thread runs as long as its receiver exists");
             self.seen.push((at, reached));
-            if is_it(at, reached) {
+            if is_match(at, reached) {
                 return;
             }
             assert!(at < end, "not within {LIMIT:?}: {what}");
@@ -79,7 +79,7 @@ impl Visitor {
     }
 }
 
-/// By a process that is in it: the networks of a lab have no names.
+/// Opens the client's network namespace through one of its processes, because a lab's namespaces have no names.
 fn network_of_client(lab: &Cluster) -> File {
     let name = lab.ok("client", "readlink /proc/self/ns/net");
     until("a process of the client", LIMIT, || {
@@ -90,41 +90,41 @@ fn network_of_client(lab: &Cluster) -> File {
     })
 }
 
-fn ask(server: SocketAddr, patience: Duration) -> Reached {
-    let mut stream = match TcpStream::connect_timeout(&server, patience) {
+fn request_page(server: SocketAddr, connect_timeout: Duration) -> Reached {
+    let mut stream = match TcpStream::connect_timeout(&server, connect_timeout) {
         Ok(stream) => stream,
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => return Reached::Address,
-        Err(_) => return Reached::Nobody,
+        Err(_) => return Reached::Nothing,
     };
-    // Ended by a reset: a connection left in TIME_WAIT would swallow a later request from the same port
-    // while nobody listens, and the address would seem to be away.
+    // Close with a reset. A connection left in TIME_WAIT would swallow a later request from the same port while the
+    // server is down, and the address would appear unreachable.
     let _ = rustix::net::sockopt::set_socket_linger(&stream, Some(Duration::ZERO));
     let mut page = Vec::new();
-    // The kernel makes a connection at once; for a page a process must get its turn.
+    // The kernel accepts a connection at once, but the server must be scheduled to send a page, so allow more time.
     let read = stream
-        .set_read_timeout(Some(patience * 50))
+        .set_read_timeout(Some(connect_timeout * 50))
         .and_then(|()| stream.write_all(b"GET / HTTP/1.0\r\n\r\n"))
         .and_then(|()| stream.read_to_end(&mut page));
     if read.is_ok() && page.starts_with(b"HTTP/1.1 200") { Reached::Page } else { Reached::Address }
 }
 
-/// The time between two requests that came as far as `wanted`, wherever one between them did not.
-fn without(seen: &[(Instant, Reached)], wanted: Reached) -> Duration {
+/// Sums the intervals between requests that reached `wanted`, wherever a request between them did not.
+fn outage(seen: &[(Instant, Reached)], wanted: Reached) -> Duration {
     let good: Vec<usize> = (0..seen.len()).filter(|&n| seen[n].1 >= wanted).collect();
     good.windows(2).filter(|two| two[1] > two[0] + 1).map(|two| seen[two[1]].0 - seen[two[0]].0).sum()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Reached::{Address, Nobody, Page};
+    use super::Reached::{Address, Nothing, Page};
     use super::*;
 
     #[test]
     fn failed_requests_are_an_outage_and_a_late_one_is_none() {
         let begin = Instant::now();
-        let seen = [(0, Page), (500, Page), (505, Address), (510, Nobody), (600, Address), (700, Page)]
+        let seen = [(0, Page), (500, Page), (505, Address), (510, Nothing), (600, Address), (700, Page)]
             .map(|(ms, reached)| (begin + Duration::from_millis(ms), reached));
-        assert_eq!(without(&seen, Address), Duration::from_millis(95));
-        assert_eq!(without(&seen, Page), Duration::from_millis(200));
+        assert_eq!(outage(&seen, Address), Duration::from_millis(95));
+        assert_eq!(outage(&seen, Page), Duration::from_millis(200));
     }
 }

@@ -1,4 +1,4 @@
-//! A program for a test that runs it as another user, who cannot enter a checkout below a private directory.
+//! Copies a program for tests that run it as another user, who may not be able to enter the checkout's directory.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -19,8 +19,8 @@ impl PublicCopy {
         fs::create_dir_all(&directory).expect("/tmp is writable");
         fs::set_permissions(&directory, fs::Permissions::from_mode(0o755)).expect("the directory is ours");
         let copy = directory.join(program.file_name().expect("a program has a name"));
-        // By another process: a descriptor of ours could leak into another test's fork, and exec would then fail
-        // with ETXTBSY.
+        // Copy in another process: a write descriptor of ours could leak into another test's fork, and exec would then
+        // fail with ETXTBSY.
         let copied = Command::new("install").args(["-m", "755"]).args([program, &copy]).status();
         assert!(copied.is_ok_and(|status| status.success()), "cannot copy {}", program.display());
         PublicCopy(copy)

@@ -1,10 +1,14 @@
-//! `make bench`: ours beside the real stack, in one run, as ratios. Times are wall time on this
-//! machine; only the ratio of two figures of one run says anything.
+//! `make bench`: measures Rhapsody and the original stack (the "peer") in one run, and prints their ratios. Absolute
+//! times depend on the machine, so only ratios within a run are meaningful. Start reading at `main`, which calls one
+//! module for each part.
 //!
-//! Usage: `bench [--runs N] [--only files|input|scheduler|check|http|ours|peer|churn|api|console|machines|reboots|rolling|engines|split|watchdog|recovery|detection|pauses|start] [--shared FOLDER]` with the release
-//! programs in `RHAPSODY_BIN_DIR`. Rows whose peer is not installed show ours alone; recorded cases
-//! are measured where they lie in FOLDER. `--older PROGRAM` measures only the scheduler, beside an older `rhapsody`;
-//! with `--only start`, the start of live clusters of `--sizes NODESxRESOURCES,...`.
+//! Usage: `bench [--runs N] [--only PART] [--shared DIR]`, with the release programs in `RHAPSODY_BIN_DIR`. PART is one
+//! of files, input, scheduler, check, http, ours, peer, churn, api, console, machines, reboots, rolling, engines,
+//! split, watchdog, recovery, detection, pauses and start. If a row's peer is not installed, the row shows only
+//! Rhapsody. The recorded scheduler cases are measured if DIR contains them.
+//!
+//! `--older PROGRAM` compares only the scheduler with an older `rhapsody`. With `--only start`, it instead compares the
+//! start of live clusters of `--sizes NODESxRESOURCES,...`.
 
 #[path = "bench/api.rs"]
 mod api;

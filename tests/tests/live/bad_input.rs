@@ -1,4 +1,4 @@
-//! What goes wrong is said, with exit 1, and changes nothing.
+//! Invalid commands and a full disk produce an error with exit code 1, and change nothing.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -8,7 +8,7 @@ fn refusals_help_and_change_nothing() {
         return;
     }
     let c = Cluster::boot("bad", 3);
-    // before there is a cluster
+    // Errors before a cluster exists.
     c.refused("n1", "rhapsody resorce create a Dummy", &["Error", "resource"]);
     c.refused("n1", "rhapsody status", &["Error"]);
     c.refused("n1", &format!("rhapsody host auth {} -u hacluster -p wrong", c.hosts()), &["Error", "n1"]);
@@ -40,14 +40,14 @@ fn refusals_help_and_change_nothing() {
     c.refused("n1", "rhapsody-pcsd", &["2224"]);
     assert_eq!(c.ok("n2", "rhapsody cluster cib --config"), before);
 
-    // a copy that has missed a change, mostly of the same second
+    // A copy that has missed a change cannot be pushed, even though both usually fall within the same second.
     let lines = "rhapsody node attribute n1 a=1 && rhapsody cluster cib /tmp/copy.xml && rhapsody node attribute n1 b=1";
     c.ok("n1", lines);
     c.ok("n1", "rhapsody -f /tmp/copy.xml node attribute n1 c=1");
     c.refused("n1", "rhapsody cluster cib-push /tmp/copy.xml", &["Error", "would undo that"]);
     c.ok("n1", "rm /tmp/copy.xml");
 
-    // an unreadable key
+    // A node without its authkey does not start.
     c.ok("n3", "rhapsody cluster stop");
     c.refused("n1", "rhapsody cluster stop n2", &["loss of the quorum", "--force"]);
     c.ok("n3", "mv /etc/corosync/authkey /etc/corosync/authkey.away");
@@ -56,7 +56,7 @@ fn refusals_help_and_change_nothing() {
     c.ok("n3", "rhapsody cluster start --wait=30");
     c.see("n1", "three online", 30, |v| v.all_online(3));
 
-    // no quorum: n1 alone may not change anything
+    // Without quorum, n1 refuses changes.
     c.must(&["partition", "n1", "/", "n2,n3"]);
     c.see("n1", "n1 is alone", 20, |v| !v.quorate);
     c.refused("n1", "rhapsody property set maintenance-mode=true", &["Error", "quorum"]);
@@ -71,7 +71,7 @@ fn a_full_disk_refuses_changes_and_nothing_else() {
         return;
     }
     let c = Cluster::boot("full", 2);
-    // a small file system under the state of n1 and n2, filled to the brim once the cluster runs
+    // Put the CIB of both nodes on a small file system, which is filled once the cluster runs.
     for node in ["n1", "n2"] {
         c.ok(
             node,
@@ -89,7 +89,7 @@ fn a_full_disk_refuses_changes_and_nothing_else() {
         c.on(node, "dd if=/dev/zero of=/var/lib/rhapsody/cib/filler bs=4k 2>/dev/null");
     }
     let view = c.see("n1", "both online", 20, |v| v.all_online(2));
-    // Old versions make room for a small change, not for this one.
+    // Deleting old versions makes room for a small change, but not for a large one.
     c.ok("n1", "rhapsody property set stop-all-resources=false");
     c.refused(
         "n1",

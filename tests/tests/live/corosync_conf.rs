@@ -1,4 +1,4 @@
-//! Changes of corosync.conf: on all nodes or on none, and taken by a cluster that runs.
+//! Changes of corosync.conf reach all nodes or none, and a running cluster applies them.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -6,7 +6,7 @@ fn confs(c: &Cluster) -> Vec<String> {
     c.nodes().iter().map(|node| c.ok(node, "cat /etc/corosync/corosync.conf")).collect()
 }
 
-/// The file, which all nodes must have.
+/// Returns corosync.conf, after asserting that all nodes have the same one.
 fn conf(c: &Cluster) -> String {
     let mut all = confs(c);
     let first = all.remove(0);
@@ -49,7 +49,7 @@ fn a_stopped_cluster_gets_what_a_running_one_cannot_take() {
         c.ok("n1", "head -c 64 /dev/urandom > /run/short; rhapsody cluster authkey corosync /run/short 2>&1");
     assert!(short.contains("Warning: for Corosync, an authkey has 128"), "{short}");
 
-    // A node that cannot be asked: nothing, or all the others.
+    // If a node is unreachable, nothing changes, unless `--skip-offline` limits the change to the other nodes.
     c.ok("n2", "kill $(pidof rhapsody-pcsd)");
     c.refused("n1", "rhapsody cluster config update totem token=1600", &["n2", "--skip-offline"]);
     assert_eq!(conf(&c), after);
@@ -57,7 +57,7 @@ fn a_stopped_cluster_gets_what_a_running_one_cannot_take() {
     let [first, second] = confs(&c).try_into().expect("two nodes");
     assert!(first.contains("token: 1600") && second == after);
     rhapsody_tests::until("n2 answers again", std::time::Duration::from_secs(10), || {
-        // The one that was told to end may still hold the port.
+        // Retry, because the terminated pcsd may still hold the port.
         c.on("n2", "pidof rhapsody-pcsd || setsid -f rhapsody-pcsd > /dev/null 2>&1");
         let out = c.on("n1", "rhapsody pcsd status");
         if out.code == 0 { Ok(()) } else { Err(out.all()) }
@@ -71,7 +71,7 @@ fn a_stopped_cluster_gets_what_a_running_one_cannot_take() {
     c.shows("n2", "cat /var/log/rhapsody/core.log", &["a new authkey is in use"]);
     c.see("n1", "both nodes", 20, |view| view.all_online(2));
 
-    // Not in order and not brought back; what it ran is nobody's until it is started again.
+    // `cluster kill` ends the core without an orderly shutdown, and nothing restarts it until `cluster start`.
     c.ok("n2", "rhapsody cluster kill");
     c.see("n1", "n2 is lost", 20, |view| view.offline == ["n2"]);
     c.refused("n2", "rhapsody status", &["not running"]);
@@ -79,8 +79,8 @@ fn a_stopped_cluster_gets_what_a_running_one_cannot_take() {
     c.see("n1", "n2 is back", 30, |view| view.all_online(2));
 }
 
-/// What `quorum status` says of a figure.
-fn figure(c: &Cluster, node: &str, name: &str) -> String {
+/// Returns the value of one line of `quorum status`.
+fn quorum_field(c: &Cluster, node: &str, name: &str) -> String {
     let text = c.ok(node, "rhapsody quorum status");
     let line = text.lines().find(|line| line.starts_with(&format!("{name}:"))).unwrap_or_default();
     line.split_once(':').map(|(_, value)| value.trim().to_owned()).unwrap_or_default()
@@ -101,11 +101,11 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
         c.ok(node, &format!("ip address add 192.168.9.{number}/24 dev lo"));
     }
     c.ok("n2", "rhapsody quorum update wait_for_all=1 last_man_standing=1");
-    assert!(figure(&c, "n3", "Flags").contains("LastManStanding"));
-    assert!(figure(&c, "n1", "Flags").contains("WaitForAll"));
+    assert!(quorum_field(&c, "n3", "Flags").contains("LastManStanding"));
+    assert!(quorum_field(&c, "n1", "Flags").contains("WaitForAll"));
     c.ok("n1", "rhapsody cluster config update totem token=700");
     c.ok("n3", "rhapsody cluster link add n1=192.168.9.1 n2=192.168.9.2 n3=192.168.9.3 options linknumber=2");
-    // That one carries nothing.
+    // The new link carries no traffic, so link 0 cannot be removed.
     c.refused("n1", "rhapsody cluster link remove 0", &["no working link"]);
     c.ok("n1", "rhapsody cluster link remove 2");
     c.refused("n1", "rhapsody cluster link update 0 options mcastport=5555", &["no working link"]);
@@ -114,11 +114,11 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
         "rhapsody quorum device add model net host=10.77.0.1 algorithm=lms",
         &["host auth 10.77.0.1"],
     );
-    // The only way to a node leads nowhere: it would be lost, and fenced.
+    // A wrong address on a node's only link would get the node lost and fenced.
     c.refused("n1", "rhapsody cluster link update 0 n3=192.168.8.3", &["n3", "does not have the address"]);
     assert!(conf(&c).contains("config_version: 4"));
 
-    // Nobody was lost, nothing was stopped, and no node began a new life.
+    // No node was lost or began a new incarnation, and no resource was stopped.
     let after = c.view("n2").expect("a status");
     assert!(after.all_online(3) && after.active == before.active, "{after:?}");
     assert_eq!(after.failed_actions, 0);
@@ -135,7 +135,7 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     c.ok("n2", "cp /run/all.conf /etc/corosync/corosync.conf");
     assert!(conf(&c).contains("name: n3"));
 
-    // A reload gives a manually edited file the next version, and every member takes it.
+    // A reload gives a manually edited file the next version, and every member applies it.
     c.ok("n2", "sed -i 's/token: 700/token: 800/' /etc/corosync/corosync.conf");
     c.ok("n2", "rhapsody cluster reload corosync");
     for node in c.nodes() {
@@ -148,7 +148,7 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     c.refused("n1", "rhapsody cluster reload corosync", &["encrypted", "stop it"]);
     c.ok("n2", "rhapsody cluster sync corosync");
 
-    // A node that was away takes the newest file with its first view, whatever it has.
+    // A node that was stopped adopts the newest file with its first view, whatever file it has.
     c.ok("n3", "rhapsody cluster stop && cp /etc/corosync/corosync.conf /run/old.conf");
     c.see("n1", "n3 is gone", 20, |view| view.offline == ["n3"]);
     c.ok("n1", "rhapsody cluster config update totem token=900");
@@ -156,7 +156,8 @@ fn a_running_cluster_takes_links_votes_and_the_token() {
     c.see("n3", "n3 is back", 30, |view| view.all_online(3));
     assert!(conf(&c).contains("token: 900"));
 
-    // A stopped node sends no file without a node that runs, nor does the cluster take it from there.
+    // A stopped node cannot distribute a file that omits a running node, and the cluster does not adopt it when that
+    // node joins.
     c.ok("n3", "rhapsody cluster stop");
     c.ok(
         "n3",
@@ -192,7 +193,7 @@ fn votes_are_set_and_waiting_is_ended_by_hand() {
     c.refused("n1", "rhapsody quorum unblock --force", &["not waiting"]);
     c.ok("n1", "rhapsody quorum expected-votes 9");
     c.see("n2", "nine votes are too many", 20, |view| !view.quorate);
-    assert_eq!(figure(&c, "n1", "Expected votes"), "9");
+    assert_eq!(quorum_field(&c, "n1", "Expected votes"), "9");
     c.ok("n2", "rhapsody quorum expected-votes 2");
     c.see("n1", "two are enough", 20, |view| view.quorate);
     c.refused("n1", "rhapsody quorum expected-votes none", &["none"]);
@@ -218,7 +219,7 @@ fn a_stopped_node_believes_a_command_that_the_other_is_gone_and_hands_when_told_
     c.must(&["crash", "n2"]);
     c.ok("n1", "rhapsody cluster node remove n2 --skip-offline --force --request-timeout=2");
     c.ok("n1", "rhapsody cluster start --wait=60");
-    c.see("n1", "it waits for nobody", 20, |view| view.quorate);
+    c.see("n1", "n1 is quorate alone", 20, |view| view.quorate);
 }
 
 #[test]
@@ -240,10 +241,13 @@ fn nodes_come_and_go_while_the_cluster_runs() {
     c.refused("n1", "rhapsody cluster node add n3 addr=10.77.0.11", &["10.77.0.11", "already used"]);
     c.ok("n1", &format!("rhapsody cluster node add {} --start --enable --wait=60", host("n3")));
     let view = c.see("n1", "three nodes", 30, |view| view.all_online(3));
-    // Who did not add it knows it as well.
+    // n2 also knows the new host, although n1 added it.
     assert!(c.ok("n2", "rhapsody pcsd status").contains("n3: Online"));
     assert_eq!(view.active, before, "nothing moved");
-    assert_eq!((figure(&c, "n3", "Expected votes"), figure(&c, "n3", "Quorum")), ("3".into(), "2".into()));
+    assert_eq!(
+        (quorum_field(&c, "n3", "Expected votes"), quorum_field(&c, "n3", "Quorum")),
+        ("3".into(), "2".into())
+    );
     assert!(conf(&c).contains("name: n3"));
     c.refused("n1", "rhapsody cluster node remove n2 n3", &["loss of the quorum", "--force"]);
 
@@ -261,7 +265,7 @@ fn nodes_come_and_go_while_the_cluster_runs() {
     c.refused("n1", "rhapsody cluster node clear n2", &["n2", "member"]);
     c.ok("n1", "rhapsody cluster node clear n3");
 
-    // It may come again, and a node that is not there can be removed by whoever says so.
+    // A removed node can be added again, and an unreachable one can be removed with `--skip-offline`.
     c.ok("n1", &format!("rhapsody cluster node add {} --start --wait=60", host("n3")));
     c.see("n2", "three nodes", 30, |view| view.all_online(3));
     c.must(&["crash", "n3"]);
@@ -270,7 +274,7 @@ fn nodes_come_and_go_while_the_cluster_runs() {
     c.ok("n1", "rhapsody cluster node remove n3 --skip-offline");
     c.see("n2", "two nodes are all", 30, |view| view.all_online(2));
 
-    // Only the one that runs has what was changed since.
+    // Removing the only running node is refused, because only it has the changes since the other one stopped.
     c.ok("n2", "rhapsody cluster stop --force");
     c.refused("n1", "rhapsody cluster node remove n1", &["runs only on 'n1'", "--force"]);
 }
@@ -295,7 +299,7 @@ fn a_node_gets_another_number_when_no_quorum_goes_on_by_the_old_one() {
     c.shows("n2", "rhapsody status", &["corosync.conf on n2 differs", "Online: [ n1 n2 n3 ]"]);
     assert_eq!(fencings(), 0);
 
-    // Lost under the one number, and fenced under the other.
+    // n3 is lost under its old node id, and fenced under the new one.
     c.ok("n2", "rhapsody cluster stop");
     c.ok("n3", "rhapsody cluster kill");
     c.see("n1", "n1 is alone", 30, |view| !view.quorate);
@@ -303,7 +307,7 @@ fn a_node_gets_another_number_when_no_quorum_goes_on_by_the_old_one() {
     c.started_elsewhere("n1", "r", "n3");
     c.ok("n1", "rhapsody status wait 30");
     assert_eq!(fencings(), 1);
-    // It has never had the old number in its file.
+    // Since its restart, n2 has had only the new id in its file.
     c.shows("n2", "rhapsody status", &["OFFLINE: [ n3 ]"]);
     rhapsody_tests::until("n3 has booted", std::time::Duration::from_secs(30), || {
         let out = c.on("n1", "rhapsody cluster start n3 --wait=30");
@@ -312,7 +316,7 @@ fn a_node_gets_another_number_when_no_quorum_goes_on_by_the_old_one() {
     c.see("n1", "n3 is back", 30, |view| view.all_online(3) && view.running("r") == ["n3"]);
 }
 
-/// As where the nodes have a network of their own.
+/// The nodes' cluster names differ from their host names, as on a dedicated cluster network.
 #[test]
 fn nodes_with_names_of_their_own_outlast_the_name_server_and_a_spoiled_file() {
     if !can_run_live() {

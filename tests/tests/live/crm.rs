@@ -1,4 +1,4 @@
-//! crm's language on a running cluster, as guides tell people to type it.
+//! Tests crm on a running cluster, with the commands that guides use.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -23,13 +23,13 @@ fn a_cluster_is_run_in_crms_language() {
     c.started_elsewhere("n1", "web", &there);
     c.ok("n1", &format!("rhapsody crm node online {there}"));
 
-    // What somebody else changes while a working copy is open stays.
+    // A concurrent change made while a working copy is open is preserved.
     let program = "rhapsody property set cluster-recheck-interval=7min >&2; sed s/10s/11s/";
     c.ok("n1", &format!("rhapsody crm configure filter '{program}' vip"));
     let shown = c.ok("n2", "rhapsody crm configure show");
     assert!(shown.contains("interval=11s") && shown.contains("cluster-recheck-interval=7min"), "{shown}");
 
-    // One of them is not the coordinator that keeps the inputs of transitions.
+    // The DC stores the inputs of transitions, so one of the two nodes has to fetch them.
     for node in ["n1", "n2"] {
         let last = c.ok(node, "rhapsody crm history transition");
         assert!(last.contains("Executing Cluster Transition:"), "{last}");
@@ -57,12 +57,12 @@ fn a_cluster_begins_with_one_host_and_others_join_it() {
     let refused = c.on("n2", "rhapsody crm cluster join -y -c n1 -p wrong");
     assert!(refused.code == 1 && refused.stderr.contains("password is incorrect"), "{}", refused.stderr);
     c.ok("n2", "rhapsody crm cluster join -y -c n1 -p rhapsody");
-    // The second is as good as the first, and asks for the password.
+    // A host can join through any member. Without `-p`, it prompts for the password.
     c.ok("n3", "echo rhapsody | rhapsody crm cluster join -y -c 10.77.0.12");
     let status = c.ok("n3", "rhapsody crm status");
     assert!(status.contains("Online: [ n1 n2 n3 ]"), "{status}");
     c.see("n3", "the resource goes on", 20, |v| v.running("a") == ["n1"]);
-    // Each can be managed from each.
+    // n1 can reach all nodes, including the one that joined through n2.
     assert_eq!(c.ok("n1", "rhapsody pcsd status").matches("Online").count(), 3);
     assert_eq!(c.on("n3", "rhapsody crm cluster join -y -c n1 -p rhapsody").code, 1);
 }

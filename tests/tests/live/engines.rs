@@ -1,10 +1,10 @@
-//! Our commands on Debian's Corosync and Pacemaker, and the switch between the engines.
+//! Tests our commands on Debian's Corosync and Pacemaker, and the switch between the engines.
 
 use rhapsody_tests::{Cluster, Outage, Visitor, can_run_live, has};
 use std::time::Duration;
 
 const VIP: &str = "10.77.0.100";
-/// Shared by all nodes.
+/// The log of the agents' actions, which all nodes share.
 const ACTIONS: &str = "/run/rhapsody-lab/actions";
 
 #[test]
@@ -29,7 +29,7 @@ fn a_pacemaker_cluster_fails_over_and_switches_there_and_back() {
     c.ok("n1", "rhapsody resource delete box");
     round_trips(&c, 1);
 
-    // The embedded core has left resources running on this node, which must not count any more.
+    // In the switch, the embedded core left resources running on this node. That record must not block its removal.
     c.ok(&holder, &format!("rhapsody cluster node remove {survivor}"));
     c.ok(&holder, &format!("rhapsody cluster node add {survivor} --start --wait=180"));
     c.ok(&survivor, "systemctl is-active pacemaker");
@@ -45,7 +45,7 @@ fn ten_round_trips_disturb_no_service() {
     let Some(c) = has("redis-server").then(|| pacemaker_cluster("engines", &redis)).flatten() else { return };
     let client = format!("redis-cli -h {VIP}");
     c.shows("client", &format!("{client} info replication"), &["role:master", "state=online"]);
-    // It ends at the first error.
+    // The writer exits at its first error.
     let mut writer = c.spawn("client", &format!("exec {client} -e -r -1 -i 0.05 incr counter > /dev/null"));
     round_trips(&c, 10);
     assert!(writer.try_wait().unwrap().is_none(), "a write to Redis has failed");
@@ -91,7 +91,7 @@ fn pacemaker_cluster(name: &str, more: &[&str]) -> Option<Cluster> {
     Some(c)
 }
 
-/// Once over IPC, and once with the tools, as for Pacemaker 3.
+/// Runs the commands once over IPC, and once through Pacemaker's tools, as is needed for Pacemaker 3.
 fn commands_work_without_pcsd(c: &Cluster) {
     c.ok("n2", "systemctl stop rhapsody-pcsd");
     for ipc in ["yes", "no"] {

@@ -1,11 +1,11 @@
-//! With a fence device a lost node is fenced before anything starts elsewhere, and no resource is
-//! ever active on two nodes. An agent writes when it was started and stopped, the journal when the
-//! fencing was confirmed, both by the machine's one monotonic clock.
+//! A lost node is fenced before its resources start elsewhere, and no resource is ever active on two nodes. A test
+//! agent logs its starts and stops, and the journal records when fencing was confirmed. Both use the host's monotonic
+//! clock.
 
 use rhapsody_tests::{Cluster, can_run_live, until};
 use std::time::Duration;
 
-/// A resource that leaves a line for each start and stop in a file that all nodes share.
+/// An agent that logs each start and stop to a file that all nodes share.
 fn stamping_agent(log: &str) -> String {
     format!(
         r#"#!/bin/sh
@@ -38,13 +38,13 @@ fn a_lost_node_is_fenced_before_its_resource_starts_elsewhere() {
     let c = Cluster::start("fencing", 3, &[]);
     let log = c.temp("stamps");
     let _ = std::fs::remove_file(&log);
-    let folder = "/usr/lib/ocf/resource.d/rhapsody-test";
-    std::fs::create_dir_all(folder).expect("root may write agents");
-    let agent = format!("{folder}/Stamp");
+    let directory = "/usr/lib/ocf/resource.d/rhapsody-test";
+    std::fs::create_dir_all(directory).expect("root may write agents");
+    let agent = format!("{directory}/Stamp");
     std::fs::write(&agent, stamping_agent(&log.display().to_string())).expect("agent");
     std::fs::set_permissions(&agent, std::os::unix::fs::PermissionsExt::from_mode(0o755)).expect("mode");
 
-    // no device and fencing on: nothing may start, and status says why
+    // With fencing enabled and no device, nothing starts, and the status gives the reason.
     c.ok("n1", "rhapsody resource create stamp ocf:rhapsody-test:Stamp");
     let status = c.ok("n1", "rhapsody status");
     assert!(status.contains("No stonith devices and stonith-enabled is not false"), "{status}");
@@ -55,25 +55,25 @@ fn a_lost_node_is_fenced_before_its_resource_starts_elsewhere() {
     let mut losses = Vec::new();
 
     for how in ["crash", "cut off"] {
-        let witness = c.other_than(&[&holder]);
-        c.ok(&witness, &format!("rhapsody cluster enable {holder}"));
+        let observer = c.other_than(&[&holder]);
+        c.ok(&observer, &format!("rhapsody cluster enable {holder}"));
         match how {
             "crash" => drop(c.must(&["crash", &holder])),
             _ => drop(c.must(&["link", &holder, "down"])),
         }
-        let next = c.started_elsewhere(&witness, "stamp", &holder);
+        let next = c.started_elsewhere(&observer, "stamp", &holder);
         losses.push((holder.clone(), fenced_at_ms(&c, &holder)));
         c.lab(&["link", &holder, "up"]);
         c.lab(&["boot", &holder]);
-        // A connection to its last life is no hindrance.
-        c.ok(&witness, &format!("rhapsody cluster disable {holder}"));
+        // A stale connection from before the node's reboot must not make this fail.
+        c.ok(&observer, &format!("rhapsody cluster disable {holder}"));
         c.on(&holder, "rhapsody cluster start");
-        c.see(&witness, &format!("{holder} is back after: {how}"), 60, |v| v.all_online(3));
+        c.see(&observer, &format!("{holder} is back after: {how}"), 60, |v| v.all_online(3));
         holder = next;
     }
 
     no_overlap(&std::fs::read_to_string(&log).expect("the agent wrote its stamps"), &losses);
-    let _ = std::fs::remove_dir_all(folder);
+    let _ = std::fs::remove_dir_all(directory);
     let _ = std::fs::remove_file(&log);
 }
 
@@ -89,7 +89,7 @@ fn who_joins_or_leaves_in_order_is_not_fenced() {
     c.ok("n1", &format!("rhapsody cluster setup linuxha {first} --start --wait=60"));
     c.ok("n1", "rhapsody stonith create fence fence_rhapsody_lab pcmk_host_list='n1 n2 n3 n4' --wait=30");
 
-    // A node that nobody has started yet holds up nothing.
+    // A node that was added but never started does not block the cluster.
     c.ok("n1", &format!("rhapsody cluster node add {}", host("n4")));
     c.ok("n2", "rhapsody resource create r1 ocf:heartbeat:Dummy --wait=30");
     c.ok("n4", "rhapsody cluster start --wait=60");
@@ -104,7 +104,7 @@ fn who_joins_or_leaves_in_order_is_not_fenced() {
     }
 }
 
-/// Every node tells of a fencing that failed, until one of them is told to forget it.
+/// Every node reports a failed fencing, until the history is cleaned up on any one of them.
 #[test]
 fn a_failed_fencing_is_seen_everywhere() {
     if !can_run_live() {
@@ -112,7 +112,7 @@ fn a_failed_fencing_is_seen_everywhere() {
     }
     let c = Cluster::start("fencing-fails", 3, &[]);
     c.ok("n1", "rhapsody stonith create fence fence_rhapsody_lab pcmk_host_list='n1 n2 n3' --wait=30");
-    // The device knows no such machine.
+    // Map n3 to a machine that the device does not know.
     c.ok("n1", "rhapsody stonith update fence pcmk_host_map='n3:nowhere' pcmk_host_list=");
     c.refused("n2", "rhapsody stonith fence n3", &["n3"]);
     for node in c.nodes() {
@@ -128,8 +128,8 @@ fn a_failed_fencing_is_seen_everywhere() {
     assert!(!c.ok("n2", "rhapsody status").contains("Fencing Actions"));
 }
 
-/// Three devices a node, as clusters of the days of cluster-glue have them: one that asks whether the node is
-/// dead, its management board, and a person.
+/// Three devices for a node, as in clusters that used cluster-glue: a check whether the node is already dead, its BMC,
+/// and manual confirmation.
 #[test]
 fn old_devices_fall_through_to_a_person() {
     if !can_run_live() {
@@ -137,7 +137,7 @@ fn old_devices_fall_through_to_a_person() {
     }
     let c = Cluster::start("glue", 3, &[]);
     for line in [
-        // One of the addresses answers yet; there is no board.
+        // One of the addresses still answers, and the BMC does not exist, so the first two devices fail.
         "primitive s1 stonith:external/stonith-helper params hostlist=n3 dead_check_target='10.77.0.13 10.77.0.11' \
          standby_wait_time=1",
         "primitive s2 stonith:external/ipmi params hostname=n3 ipaddr=10.77.0.99 userid=admin passwd=x",
@@ -157,12 +157,12 @@ fn old_devices_fall_through_to_a_person() {
     });
     assert!(c.ok("n1", "crm_mon -1").contains("Pending Fencing Actions:\n  * reboot of n3 for "));
     assert_ne!(c.on("n1", "echo n | rhapsody tools meatclient -c n3").code, 0);
-    assert_eq!(c.view("n1").expect("a status").running("r"), ["n3"], "nobody knows that it is down");
+    assert_eq!(c.view("n1").expect("a status").running("r"), ["n3"], "n3 is not yet confirmed down");
     c.ok("n2", "echo y | rhapsody tools meatclient -c n3");
     c.started_elsewhere("n1", "r", "n3");
     assert!(c.ok("n1", "rhapsody stonith history").contains("delegate=a human"));
 
-    // A machine that answers nowhere needs no person.
+    // If none of the node's addresses answers, the first device succeeds and no confirmation is needed.
     c.must(&["boot", "n3"]);
     c.ok("n1", "rhapsody stonith update s1 dead_check_target=10.77.0.13");
     until("n3 takes commands", Duration::from_secs(20), || {
@@ -174,7 +174,7 @@ fn old_devices_fall_through_to_a_person() {
     c.started_elsewhere("n1", "r", "n3");
 }
 
-/// When the survivors had the confirmation that `victim` is down (the last one in any journal).
+/// The time of the latest confirmed fencing of `victim` in the survivors' journals.
 fn fenced_at_ms(c: &Cluster, victim: &str) -> u64 {
     let survivors = c.nodes().iter().filter(|n| *n != victim);
     let journals: String = survivors.map(|n| c.ok(n, "cat /var/log/rhapsody/journal.jsonl")).collect();
@@ -186,11 +186,11 @@ fn fenced_at_ms(c: &Cluster, victim: &str) -> u64 {
     confirmed.max().unwrap_or_else(|| panic!("no confirmed fencing of {victim} in: {journals}"))
 }
 
-/// /proc/uptime has hundredths of a second, cut off: a stamp may be so much too early.
+/// /proc/uptime is truncated to hundredths of a second, so a stamp may be this much too early.
 const STAMP_STEP_MS: u64 = 10;
 
-/// Each move of the resource answers one loss, and begins only after the fencing of the lost node
-/// was confirmed: that node may have stopped by itself (it lost quorum) or have died without a stop.
+/// Asserts that each move of the resource corresponds to one loss, and starts only after the lost node's fencing was
+/// confirmed. That node may have stopped the resource itself on losing quorum, or have died without a stop.
 fn no_overlap(stamps: &str, losses: &[(String, u64)]) {
     let mut losses = losses.iter();
     let mut held: Option<&str> = None;

@@ -1,5 +1,5 @@
-//! First clusters as guides of 2016 to 2018 have people type them, with the names and spellings of their time.
-//! The Redis pair of a later one is in `redis`, the running of a cluster in `operating`.
+//! Sets up first clusters as guides from 2016 to 2018 do, with the command names and spellings of that time. The Redis
+//! cluster of a later guide is in `redis`, and a guide to operations is in `operating`.
 
 use crate::yesterdays_files::{PLUGIN, TWO_NODES};
 use rhapsody_tests::{Cluster, can_run_live, has};
@@ -11,7 +11,7 @@ fn centos_7_a_virtual_ip_in_crms_shell() {
     }
     let c = Cluster::boot("guide-shell", 2);
     for node in c.nodes() {
-        // Nothing is encrypted, and there is no key.
+        // This configuration has no encryption and no key.
         c.write(node, "/etc/corosync/corosync.conf", TWO_NODES);
         c.ok(node, "crm cluster start");
     }
@@ -78,7 +78,7 @@ fn ubuntu_14_04_apache_by_its_init_script() {
         before.matches("<meta").count()
     );
 
-    // Who watches there is told that the cluster is away, and sees it come back.
+    // A crm_mon on that node reports that the cluster has stopped, and reconnects when it starts again.
     c.ok(&first, "setsid -f crm_mon -i 1h > /run/watched 2>&1");
     c.shows(&first, "cat /run/watched", &["Online: [ n1 n2 ]"]);
     c.ok(&first, "crm -F cluster stop");

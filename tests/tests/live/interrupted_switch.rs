@@ -27,7 +27,7 @@ fn cluster(name: &str, nodes: usize) -> Option<Cluster> {
     Some(c)
 }
 
-/// Kills the command and its pcsd while it takes this step.
+/// Starts a switch, and kills the command and its pcsd during `step`.
 fn interrupt(c: &Cluster, engine: &str, step: usize) {
     let script = format!(
         "{SWITCH} {engine} > /tmp/switch 2>&1 & until grep -qF '[{step}/6]' /tmp/switch; do kill -0 $! || exit 1; sleep 0.02; done
@@ -94,20 +94,20 @@ fn changes_and_leased_tickets_do_not_meet_a_switch() {
     c.ok("n2", "rhapsody property set maintenance-mode=false");
 }
 
-/// The switch to `engine` loses n2, and the others go on to `finally`.
-fn lose_a_node(c: &Cluster, step: usize, engine: &str, finally: &str) {
+/// Interrupts a switch to `engine` and crashes n2. The remaining nodes then complete a switch to `final_engine`.
+fn lose_a_node(c: &Cluster, step: usize, engine: &str, final_engine: &str) {
     interrupt(c, engine, step);
     c.must(&["crash", "n2"]);
     // Until the node has left the membership, it does not count as dead.
-    c.shows("n1", &format!("{SWITCH} {finally} --dry-run 2>&1"), &["will be fenced"]);
-    c.ok("n1", &format!("{SWITCH} {finally}"));
+    c.shows("n1", &format!("{SWITCH} {final_engine} --dry-run 2>&1"), &["will be fenced"]);
+    c.ok("n1", &format!("{SWITCH} {final_engine}"));
     c.see("n1", "the service is back", 120, |v| v.running("app").len() == 1);
-    c.ok("n1", &format!("rhapsody resource meta app after={step}-{finally}"));
-    // Only its fencing has powered it on.
+    c.ok("n1", &format!("rhapsody resource meta app after={step}-{final_engine}"));
+    // The test never boots n2, so it is on only because it was fenced.
     c.shows("n1", "rhapsody pcsd status", &["n2: Online"]);
-    c.ok("n2", &format!("{SWITCH} {finally}"));
-    nothing_is_lost(c, finally);
-    c.shows("n2", "rhapsody resource config app", &[&format!("after={step}-{finally}")]);
+    c.ok("n2", &format!("{SWITCH} {final_engine}"));
+    nothing_is_lost(c, final_engine);
+    c.shows("n2", "rhapsody resource config app", &[&format!("after={step}-{final_engine}")]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! What a command says is so, and nothing is left behind.
+//! Commands report their outcome truthfully, and leave no stale resources or state behind.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -20,8 +20,8 @@ fn who_is_cut_off_does_not_say_that_there_is_nothing_to_change() {
     c.must(&["partition", "n3", "/", "n1,n2"]);
     c.see("n3", "it is alone", 20, |v| v.online == ["n3"]);
     for command in ["rhapsody node unstandby n3", "rhapsody crm node online n3", &format!("{policy} stop")] {
-        let answer = c.on("n3", command);
-        assert!(answer.code != 0 && answer.all().contains("quorum"), "{command}: {}", answer.all());
+        let out = c.on("n3", command);
+        assert!(out.code != 0 && out.all().contains("quorum"), "{command}: {}", out.all());
     }
 }
 
@@ -92,7 +92,7 @@ fn nothing_is_left_of_what_is_changed_or_deleted_and_alerts_tell_of_it() {
     assert_eq!(
         c.ok("n1", "find /var/log/rhapsody -maxdepth 0 -perm /o+rx"),
         "",
-        "logs are not for everybody"
+        "the log directory is world-readable"
     );
     c.shows("n1", "rhapsody log", &["root"]);
     c.ok(

@@ -1,4 +1,4 @@
-//! Moves a running pair from Debian's keepalived, by the commands of docs/keepalived.md.
+//! Migrates two running nodes from Debian's keepalived, with the commands of docs/keepalived.md.
 
 use crate::services::{VIP, cluster};
 use rhapsody_tests::{Cluster, has};
@@ -35,7 +35,7 @@ fn a_running_pair_keeps_one_holder_of_its_address() {
         c.ok(node, "systemctl enable --now keepalived");
         holds(&c, "n1");
     }
-    // A line each second, with the number of hosts that have answered for the address.
+    // The client prints a line each second, with the number of hosts that answered ARP for the address.
     let done = c.temp("done");
     let _ = std::fs::remove_file(&done);
     let count = format!("arping -b -w 1 -I eth0 {VIP} | grep -o '[[].*]' | sort -u | wc -l");
@@ -45,7 +45,7 @@ fn a_running_pair_keeps_one_holder_of_its_address() {
     for step in PAGE.split("<!-- on ").skip(1) {
         let (node, rest) = step.split_once(" -->\n```sh\n").unwrap();
         c.ok(node, &format!("set -e; cd /root\n{}", rest.split_once("```").unwrap().0));
-        // An administrator is slower than a test, and keepalived needs three seconds to take an address.
+        // Pause as an administrator would: keepalived needs three seconds to take an address over.
         std::thread::sleep(std::time::Duration::from_secs(5));
         steps += 1;
     }

@@ -1,5 +1,5 @@
-//! SIGKILL of each daemon, on the DC and elsewhere, also while a start is under way: no resource
-//! stops, none is started twice, and status is right again within two seconds.
+//! Kills each daemon with SIGKILL, on the DC and on other nodes, also during a start. No resource stops or is started
+//! twice, and the status is correct again within seconds.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -24,15 +24,15 @@ esac
 "#;
 
 fn install_agent() -> std::path::PathBuf {
-    let folder = std::path::PathBuf::from("/usr/lib/ocf/resource.d/rhapsody-slow");
-    std::fs::create_dir_all(&folder).expect("root may write agents");
-    std::fs::write(folder.join("Slow"), SLOW).expect("agent");
-    std::fs::set_permissions(folder.join("Slow"), std::os::unix::fs::PermissionsExt::from_mode(0o755))
+    let directory = std::path::PathBuf::from("/usr/lib/ocf/resource.d/rhapsody-slow");
+    std::fs::create_dir_all(&directory).expect("root may write agents");
+    std::fs::write(directory.join("Slow"), SLOW).expect("agent");
+    std::fs::set_permissions(directory.join("Slow"), std::os::unix::fs::PermissionsExt::from_mode(0o755))
         .expect("mode");
-    folder
+    directory
 }
 
-/// pcsd dies while it moves a resource; and what it must not begin.
+/// Checks that an interrupted move or deletion leaves nothing behind, and that unsafe removals of a node are refused.
 fn commands_cut_short_leave_nothing(c: &Cluster) {
     let holder = c.started_elsewhere("n1", "slow", "");
     let other = c.other_than(&[&holder]);
@@ -60,10 +60,10 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
     rhapsody_tests::until("its ban is gone", limit, || (bans() == 0).then_some(()).ok_or("it stays".into()));
     c.ok(&other, "rhapsody cluster cib-push /run/while-it-moves.xml --config");
     assert_eq!(bans(), 0, "no copy brings it back");
-    // What an operator has banned meanwhile is still there.
+    // The ban that the operator added during the move is still there.
     c.ok(&other, &format!("rhapsody constraint delete cli-ban-slow-on-{holder}"));
 
-    // A deletion that is interrupted does not come later.
+    // An interrupted deletion is not completed later.
     let holder = c.started_elsewhere(&other, "slow", "");
     c.ok(&holder, "rhapsody status wait 30 && rm /run/slow-calls && touch /run/slow-held");
     let stops = "timeout 20 sh -c 'until [ -e /run/slow-calls ]; do sleep 0.1; done'";
@@ -71,7 +71,7 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
     c.ok(&holder, "rhapsody status wait 30");
     c.see(&other, "it runs again", 20, |v| v.running("slow").len() == 1);
 
-    // What is not stopped with its node would run twice.
+    // A node that leaves resources running cannot be removed, because they would then run twice.
     let holder = c.started_elsewhere(&other, "slow", "");
     let other = c.other_than(&[&holder]);
     c.ok(&other, &format!("rhapsody node maintenance {holder}"));
@@ -79,16 +79,16 @@ fn commands_cut_short_leave_nothing(c: &Cluster) {
     c.ok(&holder, "rhapsody cluster stop --force");
     let delete = format!("rhapsody tools cibadmin --delete --xpath '//nodes/node[@uname=\"{holder}\"]'");
     c.refused(&other, &delete, &["was left running"]);
-    // Also where the others have booted since, and know nothing of it.
+    // The removal is also refused when the other nodes are stopped and have no status for that node.
     c.ok(&other, "rhapsody cluster stop --all");
     c.refused(&other, &format!("rhapsody cluster node remove {holder}"), &["in maintenance", "--force"]);
 }
 
-/// The pid of one daemon on a node, as the node counts: `pcsd`, `executor` or `node`.
+/// The pid of a daemon in the node's pid namespace. `daemon` is `pcsd`, `executor` or `node`.
 fn pid(c: &Cluster, node: &str, daemon: &str) -> String {
     let find = match daemon {
         "pcsd" => "pgrep -x rhapsody-pcsd | head -n 1",
-        // the node process says so in its command line; the executor is the other one
+        // The node process has `node` in its command line. The other `rhapsody-core` is the executor.
         "node" => "pgrep -f 'rhapsody-core node' | head -n 1",
         _ => {
             "for p in $(pgrep -x rhapsody-core); do tr '\\0' ' ' < /proc/$p/cmdline | grep -q 'rhapsody-core node' || echo $p; done | head -n 1"
@@ -109,7 +109,7 @@ fn no_daemon_takes_a_resource_with_it() {
     if !can_run_live() {
         return;
     }
-    let folder = install_agent();
+    let directory = install_agent();
     let c = Cluster::start("killed", 3, &[]);
     c.ok("n1", "rhapsody property set stonith-enabled=false");
     c.ok("n1", "rhapsody resource create slow ocf:rhapsody-slow:Slow --wait=30");
@@ -123,15 +123,15 @@ fn no_daemon_takes_a_resource_with_it() {
     for node in &nodes {
         for daemon in ["pcsd", "node", "executor"] {
             kill(&c, node, daemon);
-            let witness = c.other_than(&[node.as_str()]);
-            c.see(&witness, &format!("all is well after {daemon} of {node} died"), 5, |v| {
+            let observer = c.other_than(&[node.as_str()]);
+            c.see(&observer, &format!("all is well after {daemon} of {node} died"), 5, |v| {
                 v.all_online(3) && v.running("slow") == std::slice::from_ref(&holder)
             });
             assert_eq!(c.ok(&holder, "cat /run/slow-calls"), calls, "after {daemon} of {node} died");
         }
     }
 
-    // a start of three seconds is under way when the executor or the node process dies
+    // Kill the node process or the executor during a start that takes three seconds.
     for daemon in ["node", "executor"] {
         c.ok("n1", "rhapsody resource disable slow --wait=30");
         for n in c.nodes() {
@@ -143,8 +143,8 @@ fn no_daemon_takes_a_resource_with_it() {
             c.nodes().iter().find(began).cloned().ok_or_else(|| "no start yet".to_owned())
         });
         kill(&c, &starting, daemon);
-        let witness = c.other_than(&[&starting]);
-        c.see(&witness, &format!("slow runs after {daemon} died during its start"), 20, |v| {
+        let observer = c.other_than(&[&starting]);
+        c.see(&observer, &format!("slow runs after {daemon} died during its start"), 20, |v| {
             v.all_online(3) && v.running("slow") == std::slice::from_ref(&starting)
         });
         let mut starts = 0;
@@ -154,5 +154,5 @@ fn no_daemon_takes_a_resource_with_it() {
         assert_eq!(starts, 1, "started once although {daemon} died");
     }
     commands_cut_short_leave_nothing(&c);
-    let _ = std::fs::remove_dir_all(folder);
+    let _ = std::fs::remove_dir_all(directory);
 }

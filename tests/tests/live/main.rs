@@ -1,5 +1,5 @@
-//! Whole clusters of real processes on this machine. One program runs them all, because most of each test is
-//! waiting for a cluster: so two of them wait at the same time.
+//! Tests of whole clusters of real processes on this machine. They are one program, because each test mostly waits for
+//! its cluster and two can then wait at the same time. Start reading at `three_nodes`.
 
 mod api;
 mod awaited;

@@ -1,4 +1,4 @@
-//! The manual: its links, and the command blocks of some pages run as printed.
+//! Checks the manual's links, and runs the command blocks of some pages as printed.
 //!
 //! Each `sh` block of those pages follows a comment that says where it runs: `<!-- on n1 n2 -->`, or
 //! `<!-- on n1, against a file -->` for devices that a lab does not have. `<!-- status shows: A | B -->`

@@ -1,5 +1,5 @@
-//! Commands that act on running resources: move, ban, clear, restart, relocate, disable --safe,
-//! cleanup, refresh, failcount, debug-start; with what each leaves in the configuration: nothing.
+//! Tests the commands that act on running resources: move, ban, clear, restart, relocate, disable --safe, cleanup,
+//! refresh, failcount and the debug commands. None may leave temporary changes in the configuration.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -28,7 +28,7 @@ fn resources_are_moved_restarted_and_asked_about() {
     let to = c.other_than(&[&from]);
     let clean = constraints(&c);
 
-    // move: there, and no constraint stays behind
+    // `move` moves the resource and leaves no constraint behind.
     let moved = c.on("n1", &format!("rhapsody resource move a {to}"));
     assert_eq!(moved.code, 0, "{}", moved.all());
     assert!(moved.stderr.contains(&format!("resource 'a' is running on node '{to}'")), "{}", moved.stderr);
@@ -40,7 +40,7 @@ fn resources_are_moved_restarted_and_asked_about() {
     c.refused("n1", "rhapsody resource move gone", &["'gone' does not exist"]);
     c.refused("n1", "rhapsody resource move b --strict", &["affects resources", "'a'"]);
 
-    // without stickiness it would go back, so it is not moved at all
+    // A resource that would move straight back is not moved at all.
     c.ok("n1", &format!("rhapsody constraint location lone prefers {to}=1000"));
     c.ok("n1", "rhapsody status wait 30");
     runs_on(&c, "lone", &to);
@@ -48,14 +48,14 @@ fn resources_are_moved_restarted_and_asked_about() {
     runs_on(&c, "lone", &to);
     assert!(!constraints(&c).contains("cli-"), "{}", constraints(&c));
 
-    // ban and clear
+    // `ban` adds a constraint, and `clear` removes it.
     c.ok("n1", &format!("rhapsody resource ban lone {to} --wait=30"));
     runs_on(&c, "lone", &from);
     assert!(constraints(&c).contains(&format!("cli-ban-lone-on-{to}")));
     c.ok("n1", "rhapsody resource clear lone --wait=30");
     runs_on(&c, "lone", &to);
 
-    // relocate: back to the node it likes better than its stickiness lets it
+    // `relocate` moves the resource to its preferred node, despite its stickiness.
     c.ok("n1", "rhapsody resource meta lone resource-stickiness=5000");
     c.ok("n1", &format!("rhapsody resource move-with-constraint lone {from} --wait=30"));
     c.ok("n1", "rhapsody resource clear lone --wait=30");
@@ -66,7 +66,7 @@ fn resources_are_moved_restarted_and_asked_about() {
     runs_on(&c, "lone", &to);
     assert!(!constraints(&c).contains("pcs-relocate"), "{}", constraints(&c));
 
-    // restart: stopped and started, wherever, and the configuration is as it was
+    // `restart` leaves the configuration unchanged.
     let config = c.ok("n1", "rhapsody resource config");
     let restarted = c.on("n1", "rhapsody resource restart a");
     assert_eq!(restarted.code, 0, "{}", restarted.all());
@@ -74,9 +74,9 @@ fn resources_are_moved_restarted_and_asked_about() {
     assert_eq!(c.ok("n1", "rhapsody resource config"), config);
     c.refused("n1", &format!("rhapsody resource restart a {to}"), &["clone or bundle"]);
     let at = c.started_elsewhere("n1", "a", "");
-    let away = c.other_than(&[&at]);
+    let other = c.other_than(&[&at]);
 
-    // disable --safe: not when something else would stop
+    // `disable --safe` refuses if another resource would stop.
     c.refused("n1", "rhapsody resource disable --safe a", &["'b'", "other resources"]);
     let brief = c.refused("n1", "rhapsody resource safe-disable a --brief", &["'b'"]);
     assert_eq!(brief.stderr.lines().count(), 1, "{}", brief.stderr);
@@ -89,10 +89,10 @@ fn resources_are_moved_restarted_and_asked_about() {
     c.ok("n1", "rhapsody resource enable b --wait=30");
     runs_on(&c, "b", &at);
 
-    // debug-start: the agent itself, here; then failures are counted, shown and forgotten
+    // The debug commands run the agent on the local node. The resulting failure is counted, shown and cleaned up.
     let debug = c.ok(&at, "rhapsody resource debug-monitor a");
     assert!(debug.contains("Operation force-check for a (ocf:rhapsody:Dummy) returned 0 (OK)"), "{debug}");
-    assert_eq!(c.on(&away, "rhapsody resource debug-monitor a").code, 7);
+    assert_eq!(c.on(&other, "rhapsody resource debug-monitor a").code, 7);
     assert_eq!(c.ok("n1", "rhapsody resource failcount show a"), "No failcounts for resource 'a'\n");
     c.ok(&at, "rhapsody resource debug-stop a");
     rhapsody_tests::until("the failure is counted", std::time::Duration::from_secs(20), || {

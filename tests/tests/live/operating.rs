@@ -1,5 +1,5 @@
-//! A pair as Linux-HA Japan's guide to operations has it, and what `crm_mon -fA` and the log say when Apache
-//! is killed, a network goes, a link breaks, and a node dies.
+//! A two-node cluster from Linux-HA Japan's guide to operations. Checks the output of `crm_mon -fA` and the log when
+//! Apache is killed, the gateway becomes unreachable, a link breaks, and a node dies.
 
 use rhapsody_tests::{Cluster, can_run_live, has};
 
@@ -17,7 +17,8 @@ clone clone_ping ping
 location connected web rule -inf: not_defined default_ping_set or default_ping_set lt 100
 "#;
 
-/// For node `@`. One of the addresses that the first asks always answers, and the second has no board.
+/// The fence devices for node `@`. The first always fails because one of its addresses answers, and the second has no
+/// BMC.
 const DEVICES: &str = r#"
 primitive stonith@-1 stonith:external/stonith-helper \
     params priority="1" hostlist="n@" dead_check_target="10.77.0.1@ 10.77.0.250" standby_wait_time="0"
@@ -28,15 +29,15 @@ group grpStonith@ stonith@-1 stonith@-2 stonith@-3
 location not-itself@ grpStonith@ rule -inf: #uname eq n@
 "#;
 
-/// Without fencing a node that is only slow would have the service started twice.
-const PATIENT: &str = "totem token=3000";
+/// A long token timeout: without fencing, a node that is merely slow would get the service started twice.
+const LONG_TOKEN: &str = "totem token=3000";
 
 #[test]
 fn a_killed_apache_and_a_lost_gateway_are_shown_and_told() {
     if !can_run_live() || !has("apache2") || !has("ping") || !has("curl") {
         return;
     }
-    let c = Cluster::start("operating", 2, &[PATIENT]);
+    let c = Cluster::start("operating", 2, &[LONG_TOKEN]);
     c.types("n1", "crm configure load update -", WEB);
     c.shows("n1", "crm_mon -fA -1", &["n1: * default_ping_set : 100", "n2: * default_ping_set : 100"]);
     let first = c.started_elsewhere("n1", "httpd", "");
@@ -96,7 +97,7 @@ fn a_dead_link_is_seen_and_a_dead_node_is_left_to_a_person() {
     }
     let c = Cluster::boot("operating-links", 2);
     for n in 1..=2 {
-        // The address is on an interface of its own; what is sent to it takes the only cable there is.
+        // Give the second link its own interface. Its traffic still goes over eth0, the node's only connection.
         c.ok(
             &format!("n{n}"),
             &format!(
@@ -107,7 +108,7 @@ fn a_dead_link_is_seen_and_a_dead_node_is_left_to_a_person() {
     }
     c.authenticate();
     let nodes = "n1 addr=10.77.0.11 addr=10.78.0.1 n2 addr=10.77.0.12 addr=10.78.0.2";
-    c.ok("n1", &format!("pcs cluster setup pair {nodes} {PATIENT} --start --wait=60"));
+    c.ok("n1", &format!("pcs cluster setup pair {nodes} {LONG_TOKEN} --start --wait=60"));
     c.shows("n1", "crm_mon -A -1", &["n2-eth0 : up * n2-eth1 : up", "n1-eth0 : up * n1-eth1 : up"]);
     c.ok("n2", "ip route add blackhole 10.78.0.1");
 

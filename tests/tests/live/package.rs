@@ -1,5 +1,5 @@
-//! The Debian packages on machines with a systemd, from `apt install` to `apt purge`, by the lines of
-//! the manual as they are printed; and `make install`.
+//! Tests the Debian packages on systemd machines, from `apt install` to `apt purge`, with the manual's commands as
+//! printed. Also tests `make install`.
 
 use rhapsody_tests::{Cluster, LENT_PROGRAMS, Outage, Site, can_run_live, has, tree, until};
 use std::process::Command;
@@ -23,8 +23,8 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     let c = Cluster::boot_with("package", 2, &["--systemd", "--bare"]);
     c.give_packages(1);
     let typed = format!("{PASSWORD}\n{PASSWORD}\n");
-    let of_glue = || c.on("n1", "md5sum /usr/sbin/meatclient*").stdout;
-    let glue = of_glue();
+    let glue_checksums = || c.on("n1", "md5sum /usr/sbin/meatclient*").stdout;
+    let glue = glue_checksums();
     c.on_each(|node| {
         for line in lines("docs/install.md", "every node") {
             let line = line.replace("apt install", "apt-get install -qq --no-install-recommends");
@@ -51,15 +51,15 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     };
     both("n1");
     c.ok("n1", "systemctl is-active corosync pacemaker pcsd && systemctl is-enabled pacemaker");
-    let story = c.ok("n1", "journalctl -o cat -t rhapsody-core -p info RHAPSODY_RESOURCE=nginx");
-    assert!(story.contains("Resource nginx started on n1. (rc=0"), "{story}");
+    let journal = c.ok("n1", "journalctl -o cat -t rhapsody-core -p info RHAPSODY_RESOURCE=nginx");
+    assert!(journal.contains("Resource nginx started on n1. (rc=0"), "{journal}");
     let file = c.ok("n1", "cat /var/log/corosync/corosync.log");
     assert!(file.contains(" n1 info: Resource nginx started on n1. (rc=0"), "{file}");
 
     let log = c.ok("n2", "rhapsody log --all --resource nginx");
     assert_eq!(log.matches(" n1 info: Resource nginx started on n1. (rc=0").count(), 1, "{log}");
 
-    // What is left of the originals goes, and takes nothing of ours along; their units do what they did.
+    // Purging the remains of the original packages removes nothing of ours, and their unit names keep working.
     c.ok(
         "n2",
         "dpkg --purge corosync pcs && test -s /etc/corosync/corosync.conf && systemctl is-enabled rhapsody-pcsd",
@@ -67,12 +67,12 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     let ended = "test $(systemctl show -P ActiveState rhapsody-core) = inactive && ! rhapsody cluster start";
     c.ok("n2", &format!("systemctl mask --now pacemaker && {ended}"));
     c.ok("n2", "systemctl unmask pacemaker");
-    a_start_by_the_known_names_waits_and_tells_a_failure(&c, "n2");
+    alias_units_wait_for_the_start_and_report_failures(&c, "n2");
     both("n1");
 
     c.on_each(|node| remove_dependants(&c, node));
 
-    // A newer version, node by node: nothing is started anew. Where it was removed before, what is enabled starts.
+    // A node-by-node upgrade restarts no resource. Where the packages had been removed, the enabled units start again.
     c.give_packages(2);
     let process = || c.ok("n1", "systemctl show -P MainPID nginx");
     let before = process();
@@ -82,22 +82,22 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
         c.ok(node, "dpkg --install /root/2/*.deb && rhapsody status wait 30");
         both("n1");
     }
-    // One that could not start with the file that is there now: the old one goes on.
+    // If the new core could not start with the current corosync.conf, the old one keeps running.
     let core = || c.ok("n1", "systemctl show -P MainPID rhapsody-core");
     let old = core();
     let broken = "cd /etc/corosync && cp -p corosync.conf /root && echo 'nodelist {' >> corosync.conf; \
                   /var/lib/dpkg/info/rhapsody.postinst configure 0; mv /root/corosync.conf .";
-    let told = c.ok("n1", broken);
-    assert!(told.contains("is not closed") && core() == old, "{told}");
-    // The same beside a mask; what it advises then works as it is printed.
-    let told = c.ok("n1", "systemctl mask corosync && /var/lib/dpkg/info/rhapsody.postinst configure 0");
-    assert_eq!(core(), old, "{told}");
-    c.ok("n1", told.lines().last().unwrap_or_default());
-    assert_ne!(core(), old, "{told}");
+    let output = c.ok("n1", broken);
+    assert!(output.contains("is not closed") && core() == old, "{output}");
+    // The old core also keeps running if a unit is masked. The command that postinst then suggests works as printed.
+    let output = c.ok("n1", "systemctl mask corosync && /var/lib/dpkg/info/rhapsody.postinst configure 0");
+    assert_eq!(core(), old, "{output}");
+    c.ok("n1", output.lines().last().unwrap_or_default());
+    assert_ne!(core(), old, "{output}");
     both("n1");
-    assert_eq!(process(), before, "nginx was started anew");
+    assert_eq!(process(), before, "nginx was restarted");
 
-    // The node that has it goes for good.
+    // Purge the packages on the node that runs the service.
     c.ok("n1", "apt-get purge -qq 'rhapsody*'");
     let now = c.ok("n2", "pcs status wait 30; pcs status");
     assert_eq!(now.matches("Started n2").count(), 2, "{now}");
@@ -108,15 +108,16 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
                 /usr/lib/rhapsody /run/systemd/system/*.d/*rhapsody* \
                 /etc/systemd/system/*/*rhapsody* /var/cache/rhapsody 2> /dev/null; pgrep -l rhapsody";
     assert_eq!(c.on("n1", left).stdout, "");
-    assert_eq!(of_glue(), glue, "cluster-glue has its program back");
+    assert_eq!(glue_checksums(), glue, "cluster-glue has its program back");
 }
 
-/// On a node whose cluster is stopped; it runs afterwards.
-fn a_start_by_the_known_names_waits_and_tells_a_failure(c: &Cluster, node: &str) {
+/// Tests the units `pcsd`, `corosync` and `pacemaker`. The node's cluster must be stopped, and runs afterwards.
+fn alias_units_wait_for_the_start_and_report_failures(c: &Cluster, node: &str) {
     let udp = format!("--datagram -l {}:5405", c.address(node));
     for (unit, listen, port) in [("pcsd", "-l 0.0.0.0:2224", "2224"), ("pacemaker", &udp, "5405")] {
-        let squat = format!("systemd-run -u port{port} systemd-socket-activate {listen} sleep infinity");
-        c.ok(node, &format!("systemctl stop {unit} && {squat}"));
+        let occupy_port =
+            format!("systemd-run -u port{port} systemd-socket-activate {listen} sleep infinity");
+        c.ok(node, &format!("systemctl stop {unit} && {occupy_port}"));
         eventually(c, node, &format!("ss -lntu | grep :{port}"));
         c.ok(node, &format!("! systemctl start {unit}"));
         eventually(c, node, &format!("journalctl -o cat -u {unit} | grep {port}"));
@@ -125,33 +126,34 @@ fn a_start_by_the_known_names_waits_and_tells_a_failure(c: &Cluster, node: &str)
     c.ok(node, "systemctl start pcsd && service corosync start && systemctl is-active rhapsody-core");
     c.ok(node, "systemctl restart pacemaker && corosync-cfgtool -s && systemctl restart pcsd && pcs status");
 
-    // Whenever a stop meets a start, it has the last word.
+    // A stop that races with a start always wins.
     c.ok(node, "systemctl stop pacemaker");
     for pause in ["0.01", "0.02", "0.04", "0.08"] {
         c.ok(node, &format!("systemctl start --no-block pacemaker; sleep {pause}; systemctl stop pacemaker"));
         eventually(c, node, "! systemctl is-active rhapsody-core corosync | grep -vxE 'inactive|failed'");
     }
 
-    // A machine that knows itself as Debian's installer leaves it is told why it stays alone.
+    // With the /etc/hosts of Debian's installer, the node's name resolves to loopback. The log explains why it cannot
+    // join.
     c.ok(node, &format!("sed -i '1i 127.0.1.1 {node}' /etc/hosts && systemctl start pacemaker"));
     eventually(c, node, "journalctl -t rhapsody-core -p err | grep '127.0.1.1 .*/etc/hosts'");
     c.ok(node, "sed -i 1d /etc/hosts");
 
-    // What an administrator has ordered before the core still comes first.
+    // A unit that an administrator has ordered before the core still starts first.
     let disk = "[Unit]\nBefore=rhapsody-core.service\n[Service]\nType=oneshot\nExecStart=sleep infinity\n";
     c.write(node, "/run/systemd/system/disk.service", disk);
     c.ok(node, "systemctl stop pacemaker && systemctl start --no-block disk && systemctl start pacemaker");
     c.ok(node, "! systemctl is-active rhapsody-core && systemctl stop disk && systemctl start rhapsody-core");
 
-    // The names do not keep a core that was killed from coming back.
+    // The alias units do not prevent a killed core from restarting.
     let core = "systemctl show -P MainPID rhapsody-core";
     let old = c.ok(node, &format!("{core} && systemctl kill --signal=KILL rhapsody-core"));
     let all = "for unit in rhapsody-core corosync pacemaker; do systemctl is-active $unit || exit; done";
     eventually(c, node, &format!("test $({core}) != {} && {all}", old.trim()));
 }
 
-/// Removes from a node the machine's packages that need a cluster stack (resource-agents-paf, corosync-qdevice).
-/// Ours have satisfied them so far, and could not be removed while they are there.
+/// Purges the host's packages that depend on a cluster stack, such as resource-agents-paf and corosync-qdevice. Our
+/// packages satisfy their dependencies, and could not be removed while they are installed.
 fn remove_dependants(c: &Cluster, node: &str) {
     let simulate =
         "apt-get -s -o Dir::Etc::SourceList=/dev/null -o Dir::Etc::SourceParts=/dev/null purge 'rhapsody*'";
@@ -175,19 +177,19 @@ fn three_machines_are_upgraded_and_back_rebooted_in_turn_and_lose_power() {
     c.give_packages(1);
     c.give_packages(2);
     c.on_each(|node| c.install(node, 1));
-    // Long enough that a busy machine gets nobody fenced.
+    // The token timeout is long enough that a busy machine gets no node fenced.
     let site = Site::start(&c, 3000);
     site.configure();
 
     let holder = site.settled();
     let process = || c.ok(&holder, "systemctl show -P MainPID nginx");
     let before = process();
-    // As patient as can be: after a second TCP would ask again, and hide a request that was lost.
-    let patience = Some(Duration::from_millis(900));
+    // Stay just under one second, after which TCP would retransmit and hide a lost request.
+    let connect_timeout = Some(Duration::from_millis(900));
     for revision in [2, 1] {
-        assert_eq!(site.in_turn(patience, |node| c.upgrade(node, revision)), Outage::default());
+        assert_eq!(site.in_turn(connect_timeout, |node| c.upgrade(node, revision)), Outage::default());
     }
-    assert_eq!(process(), before, "nginx was started anew");
+    assert_eq!(process(), before, "nginx was restarted");
 
     for node in c.nodes() {
         site.reboot(node);
@@ -219,7 +221,7 @@ fn make_install_needs_no_cargo_and_takes_any_prefix() {
     ] {
         c.ok("n1", &format!("/opt/ha/bin/rhapsody {words}"));
     }
-    // Once more, as for a newer version: pcsd is the new one, and what the administrator wrote stays.
+    // Install again, as for an upgrade: pcsd is restarted, and the administrator's edits are preserved.
     c.ok(
         "n1",
         &format!("echo '# mine' >> /etc/pam.d/rhapsody && {install} && grep mine /etc/pam.d/rhapsody"),

@@ -2,7 +2,7 @@
 
 use rhapsody_tests::{Cluster, can_run_live};
 
-/// Fails if another call holds the lock. Its validation hangs on demand.
+/// An agent that fails if two of its calls overlap. Its validation hangs on demand.
 const AGENT: &str = r#"#!/bin/sh
 [ "$1" != meta-data ] || exec rhapsody-agent ocf:rhapsody:Dummy meta-data
 exec 9>/run/agent.lock
@@ -16,7 +16,7 @@ case $1 in
 esac
 "#;
 
-/// A switch that takes one login, from any node.
+/// A fence device that allows one login at a time, across all nodes.
 const DEVICE: &str = r#"#!/bin/sh
 input=$(cat)
 case $input in *action=status* | *action=monitor*)

@@ -1,5 +1,4 @@
-//! Dry runs, batches and plans on a live cluster: what is tried changes nothing, what is done is
-//! done at once.
+//! Tests dry runs, batches and plans on a live cluster: a dry run changes nothing, and a real change is atomic.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -22,15 +21,15 @@ fn what_is_tried_changes_nothing_and_what_is_done_is_done_at_once() {
     c.ok("n1", "rhapsody property set stonith-enabled=false");
 
     let before = epoch(&c);
-    let tried =
+    let dry_run =
         c.ok("n1", "rhapsody resource create a ocf:heartbeat:Dummy op monitor interval=10s --dry-run");
-    assert!(tried.contains("+   primitive a class=ocf"), "{tried}");
-    assert!(tried.contains("* Start      a"), "{tried}");
-    let tried = c.ok("n1", "rhapsody node standby --dry-run");
-    assert!(tried.contains("standby=on"), "{tried}");
-    assert_eq!(epoch(&c), before, "a dry run is dry");
+    assert!(dry_run.contains("+   primitive a class=ocf"), "{dry_run}");
+    assert!(dry_run.contains("* Start      a"), "{dry_run}");
+    let dry_run = c.ok("n1", "rhapsody node standby --dry-run");
+    assert!(dry_run.contains("standby=on"), "{dry_run}");
+    assert_eq!(epoch(&c), before, "a dry run changes nothing");
 
-    // The third command fails: nothing of the first two is there.
+    // The third command fails, so the first two are not applied either.
     let failed = c.on("n1", "printf 'resource create a ocf:heartbeat:Dummy\\nresource create b ocf:heartbeat:Dummy\\ntag create t nothing\\n' | rhapsody batch");
     assert_eq!(failed.code, 1);
     assert!(failed.stderr.contains("line 3"), "{}", failed.stderr);
@@ -39,27 +38,27 @@ fn what_is_tried_changes_nothing_and_what_is_done_is_done_at_once() {
     c.ok("n1", "printf 'resource create a ocf:heartbeat:Dummy\\nresource create b ocf:heartbeat:Dummy\\nresource group add g a b\\n' | rhapsody batch --wait=30");
     c.see("n1", "the batch runs", 20, |v| v.running("a").len() == 1 && v.running("a") == v.running("b"));
 
-    // What is behind it in the group is stopped with it, and that is said.
-    let tried = c.ok("n1", "rhapsody resource delete a --dry-run");
-    assert!(tried.contains("Stop       b") && tried.contains("may start again"), "{tried}");
+    // The dry run reports that later members of the group would be stopped too.
+    let dry_run = c.ok("n1", "rhapsody resource delete a --dry-run");
+    assert!(dry_run.contains("Stop       b") && dry_run.contains("may start again"), "{dry_run}");
 
     c.ok("n1", "rhapsody config --output-format json > /tmp/plans.json");
-    let answer = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json");
-    assert!(answer.contains("\"changed\": false"), "{answer}");
+    let output = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json");
+    assert!(output.contains("\"changed\": false"), "{output}");
 
     c.ok("n1", "rhapsody resource meta g target-role=Stopped --wait=30");
     let plan = c.ok("n1", "rhapsody plan /tmp/plans.json");
     assert!(plan.contains("rhapsody resource meta g -- target-role="), "{plan}");
     assert!(plan.contains("* Start      a"), "{plan}");
-    let answer = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json --wait=30");
-    assert!(answer.contains("\"changed\": true"), "{answer}");
+    let output = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json --wait=30");
+    assert!(output.contains("\"changed\": true"), "{output}");
     c.see("n1", "what the file says runs again", 20, |v| v.running("a").len() == 1);
-    let answer = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json; rm /tmp/plans.json");
-    assert!(answer.contains("\"changed\": false"), "{answer}");
+    let output = c.ok("n1", "rhapsody apply /tmp/plans.json --output-format json; rm /tmp/plans.json");
+    assert!(output.contains("\"changed\": false"), "{output}");
 
-    // What is deleted is stopped first, and what only leaves its group is not.
-    let told = c.ok("n1", "printf 'resource ungroup g\\nresource delete b\\n' | rhapsody batch 2>&1");
-    assert!(told.contains("Stopping resource 'b' before deleting"), "{told}");
+    // A deleted resource is stopped first; one that only leaves its group is not.
+    let output = c.ok("n1", "printf 'resource ungroup g\\nresource delete b\\n' | rhapsody batch 2>&1");
+    assert!(output.contains("Stopping resource 'b' before deleting"), "{output}");
 }
 
 #[test]

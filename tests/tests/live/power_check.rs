@@ -20,9 +20,9 @@ fn a_power_cut_ends_the_wait_and_a_hung_query_yields_to_fencing() {
         c.ok(node, "chmod +x /usr/sbin/fence_hanging");
     }
     c.authenticate();
-    // Longer than any wait of this test.
+    // The token timeout is longer than any wait of this test.
     c.set_up("linuxha", &["totem token=100000 consensus=120000 --start --wait=60"]);
-    // Without a host list, the device must list the nodes before it is asked about them.
+    // Without a host list, the device must list its nodes before their power is queried.
     c.ok(
         "n1",
         "rhapsody stonith create power fence_hanging pcmk_reboot_action=off meta power-check=true --disabled",
@@ -33,7 +33,7 @@ fn a_power_cut_ends_the_wait_and_a_hung_query_yields_to_fencing() {
     c.must(&["crash", "n3"]);
     c.shows("n1", "rhapsody status failover", &["reports it as off", "the power is off", "fenced"]);
     c.shows("n2", "rhapsody log", &["n3 does not answer, and its power is off"]);
-    // A node asks only if it could fence without the silent one.
+    // A node queries the power only if it could fence without the silent node, so n3 must rejoin first.
     c.must(&["boot", "n3"]);
     c.ok("n3", "rhapsody cluster start --wait=60");
     c.shows("n1", "grep -c 'n3 as on' /var/log/rhapsody/journal.jsonl", &["2"]);

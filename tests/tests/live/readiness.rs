@@ -1,4 +1,4 @@
-//! `cluster check` with its probes, and the same answer in the status and in dry runs.
+//! Tests `cluster check` with its probes, and that the status and dry runs show the same result.
 
 use rhapsody_tests::{Cluster, can_run_live, until};
 use std::time::Duration;

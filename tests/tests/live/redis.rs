@@ -1,11 +1,11 @@
-//! The Redis pair: a real redis-server under `ocf:heartbeat:redis`, promotable with notify, a
-//! virtual IP with the promoted one; data written through the address survives the promoted node.
+//! Two nodes with a real redis-server under `ocf:heartbeat:redis`, as a promotable clone with notifications, and a
+//! virtual IP on the promoted node. Data written through the address survives the loss of that node.
 
 use rhapsody_tests::{Cluster, can_run_live, has};
 
 const VIP: &str = "10.77.0.100";
 
-/// The answers to these lines, which are said in one connection.
+/// Sends these commands over one connection, and returns the responses.
 fn cli(c: &Cluster, node: &str, lines: &str) -> String {
     c.shows(node, &format!("redis-cli -h {VIP} ping"), &["PONG"]);
     c.ok(node, &format!("printf '{lines}\\n' | redis-cli -h {VIP}")).trim().to_owned()
@@ -50,7 +50,7 @@ fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
         let info = c.on(&replica, "redis-cli info replication").stdout;
         if info.contains("role:slave") && info.contains("master_link_status:up") { Ok(()) } else { Err(info) }
     });
-    // `wait` is about the writes of its own connection.
+    // `wait` covers only the writes of its own connection.
     assert_eq!(cli(&c, &replica, "set song rhapsody\\nwait 1 20000"), "OK\n1");
 
     c.must(&["crash", &promoted]);
@@ -60,7 +60,7 @@ fn a_redis_pair_keeps_its_data_when_the_promoted_node_dies() {
     });
     assert_eq!(cli(&c, &replica, "get song"), "rhapsody");
 
-    // the old one comes back as a replica
+    // The former primary comes back as a replica.
     c.must(&["boot", &promoted]);
     c.ok(&promoted, "mkdir -p /run/redis && chown redis /run/redis && printf 'bind 0.0.0.0\\nprotected-mode no\\nport 6379\\ndaemonize yes\\nappendonly yes\\ndir /var/lib/redis\\n' > /run/redis/redis.conf");
     c.ok(&promoted, "rhapsody cluster start");

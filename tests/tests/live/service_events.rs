@@ -1,4 +1,4 @@
-//! Failures are found by their events. The monitors' interval is longer than any test.
+//! Failures are detected by events. The monitors' interval is longer than any test, so they cannot be the cause.
 
 use rhapsody_tests::{Cluster, can_run_live, has};
 
@@ -23,7 +23,7 @@ fn recovers(c: &Cluster, resource: &str, fault: &str, event: &str) {
 }
 
 fn recovers_from_a_kill(c: &Cluster, resource: &str, program: &str) {
-    // Longer than the pause between two searches for processes.
+    // Sleep longer than the interval between two scans for processes.
     let pid = c.ok("n1", &format!("sleep 0.3; pgrep -ox {program}"));
     let pid = pid.trim();
     recovers(c, resource, &format!("kill -KILL {pid} $(pgrep -P {pid})"), &format!("process {pid} "));
@@ -41,7 +41,7 @@ fn a_process_an_address_and_a_unit_are_watched() {
     recovers_from_a_kill(&c, "db", "redis-server");
     recovers(&c, "vip", "ip address del 10.77.0.100/24 dev eth0", "address 10.77.0.100 was removed");
     recovers(&c, "web", "systemctl kill -s KILL nginx", "nginx.service changed");
-    // No later transition may count as the recovery.
+    // A later, unrelated transition must not be logged as the recovery.
     c.ok("n1", "rhapsody property set maintenance-mode=true && rhapsody status wait 60");
     let log = c.ok("n1", "rhapsody log");
     assert!(!log.contains("Fail-over is complete"), "{log}");
@@ -63,7 +63,7 @@ fn watches_follow_probes_restarts_and_maintenance() {
     c.ok("n1", "kill -KILL $(pgrep -f 'rhapsody-core [n]ode')");
     c.shows("n1", "rhapsody log", &["ran early", "The cluster starts on this node", "is the DC"]);
     c.ok("n1", "rhapsody status wait 60");
-    // The new node process does not know of the restart in this interval.
+    // The new node process has no record of the earlier restart in this interval, so it runs the monitor early again.
     recovers_from_a_kill(&c, "web", "nginx");
     // The unit's name is an alias.
     recovers(&c, "db", "systemctl daemon-reexec && systemctl kill -s KILL redis", "redis.service changed");
@@ -89,7 +89,7 @@ fn a_clean_stop_is_left_alone_and_a_second_copy_is_stopped() {
     let c = Cluster::boot_with("events-stray", 2, &["--systemd", "--cluster"]);
     c.ok("n1", "rhapsody property set stonith-enabled=false");
     create(&c, "web systemd:nginx");
-    // After the check that follows each start.
+    // Wait until the check that follows each start is over.
     c.ok("n1", "sleep 3 && systemctl is-active nginx && systemctl stop nginx && sleep 1");
     c.ok("n1", "! systemctl is-active nginx && systemctl start nginx");
     let pid = c.ok("n1", "systemctl show -P MainPID nginx");

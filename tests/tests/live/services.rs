@@ -4,10 +4,10 @@ use rhapsody_tests::{Cluster, can_run_live, has};
 use std::time::Duration;
 
 pub const VIP: &str = "10.77.0.100";
-/// It listens only a while after its start, and ends a second after its start without its directory.
+/// A unit that listens only three seconds after its start. Without its directory, it exits after one second.
 const SHOP: &str = "[Service]\nExecStart=/bin/sh -c 'sleep 1; cd /srv/shop || { echo no shop, password=hunter2; sleep 0.2; exit 3; }; \
                     sleep 2; exec /usr/bin/python3 -m http.server 8080'\n";
-/// Its start fails unless the shop answers.
+/// A unit whose start fails unless the shop answers.
 const CUSTOMER: &str =
     "[Service]\nExecStartPre=/usr/bin/curl -fs http://127.0.0.1:8080/health\nExecStart=/bin/sleep infinity\n";
 const RECEIVER: &str = r#"
@@ -155,7 +155,7 @@ fn a_check_steers_an_address(engine: &str) {
 fn a_power_cut_is_one_message(engine: &str) {
     let Some(c) = cluster("webhook", engine) else { return };
     let r = |words: &str| c.ok("n1", &format!("rhapsody {words} 2>&1"));
-    // The client has the machine's files.
+    // The client shares the host's file system.
     let file = c.temp("messages").display().to_string();
     let (read, clear) = (format!("sort {file}"), format!(": > {file}"));
     c.ok("client", &format!("setsid timeout 600 /usr/bin/python3 -c '{RECEIVER}' {file} > /dev/null 2>&1 &"));
@@ -196,7 +196,7 @@ fn a_power_cut_is_one_message(engine: &str) {
         "Not ready",
     ];
     c.shows("client", &read, &parts);
-    // Long enough for a message about the readiness, if one were to come.
+    // Wait long enough for any message about readiness to arrive.
     std::thread::sleep(Duration::from_secs(40));
     let messages = c.ok("client", &read);
     assert_eq!(messages.lines().count(), 1, "{messages}");

@@ -1,4 +1,4 @@
-//! What the scheduler would do and why, asked of a running cluster, and its kept inputs replayed.
+//! Tests `simulate` and `resource why` on a running cluster, and the replay of its stored scheduler inputs.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -20,7 +20,7 @@ fn the_scheduler_answers_for_the_live_cluster_and_for_what_it_decided_before() {
     let why = c.ok("n1", "rhapsody resource why a n2");
     assert!(why.contains("location-a-n2-100"), "{why}");
 
-    // The newest kept input is read by our simulator and, where it is installed, by the peer's.
+    // Our simulator reads the newest stored input, and so does Pacemaker's if it is installed.
     let dc = c.ok("n1", r"rhapsody status | sed -n 's/.*Current DC: \([^ ]*\).*/\1/p'");
     let dc = dc.trim();
     let input = c.ok(dc, "ls -t /var/lib/rhapsody/*/pe-input-*.bz2 | head -1");

@@ -1,5 +1,5 @@
-//! Machines with a systemd: the core is a unit there, services are units, and a planned reboot costs
-//! their clients a moment and nobody its power.
+//! Tests on systemd machines, where the core and the services are units. A planned reboot causes only a short outage,
+//! and no fencing.
 
 use rhapsody_tests::{Cluster, can_run_live, has, until};
 use std::time::Duration;
@@ -23,7 +23,7 @@ fn a_planned_reboot_moves_services_first_and_fences_nobody() {
     }
     let c = boot("reboot");
     c.ok("n1", "systemctl is-active rhapsody-core && systemctl is-enabled rhapsody-core");
-    // It takes longer to stop than logind waits by itself.
+    // The service takes longer to stop than logind waits by default.
     for node in NODES {
         service(&c, node, "work", "ExecStart=/bin/sleep infinity\nExecStop=/bin/sleep 6\n");
     }
@@ -34,7 +34,7 @@ fn a_planned_reboot_moves_services_first_and_fences_nobody() {
     c.ok("n1", "rhapsody constraint location g prefers n2=10");
     c.ok("n1", "rhapsody resource enable vip");
     c.see("n1", "the group runs on n2", 30, |v| v.running("work") == ["n2"]);
-    // This machine's network does not wait for anybody at a shutdown.
+    // This unit takes the network down at shutdown, without waiting for any other unit.
     let cable =
         "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/sbin/ip link set eth0 down\n";
     service(&c, "n2", "cable", cable);
@@ -54,7 +54,7 @@ fn a_planned_reboot_moves_services_first_and_fences_nobody() {
     }
     c.ok("client", "ping -c1 -w30 10.77.0.100");
 
-    // Nobody is left there to stop a unit, and systemd would wait 90 s for the core.
+    // In a forced reboot systemd stops no units, and would wait 90 s for the core to exit.
     let holder = c.started_elsewhere("n2", "work", "n2");
     c.on(&holder, "systemctl reboot --force");
     c.see("n2", "it is taken over", 45, |v| v.running("work") == ["n2"]);
@@ -78,7 +78,7 @@ fn a_socket_is_stopped_at_a_shutdown_that_does_not_ask_logind() {
     c.started_elsewhere("n1", "door", "n2");
     c.shows("n1", "rhapsody log", &["Resource door stopped on n2"]);
 
-    // The same while the socket is still starting: the shutdown replaces its start job.
+    // The stop also works while the socket is still starting, when the shutdown replaces its start job.
     c.write(
         "n3",
         "/etc/systemd/system/gate.socket",
@@ -107,26 +107,26 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.ok("n1", "rhapsody resource create work systemd:work op monitor interval=1s timeout=5s --disabled");
     c.ok("n1", "rhapsody constraint location work prefers n2=10");
     c.ok("n1", "rhapsody resource enable work");
-    // What cannot live on n2 moves, and n2's systemd does not start it behind our back.
+    // The service cannot stay up on n2, so it moves, and n2's systemd must not restart it.
     let holder = c.started_elsewhere("n1", "work", "n2");
     let on_n2 = c.on("n2", "systemctl is-active work").stdout;
     assert!(matches!(on_n2.trim(), "inactive" | "failed"), "{on_n2}");
 
-    // Nobody answers for a moment, again and again: the service is as it was.
+    // systemd and D-Bus are briefly unavailable several times, which must not affect the service.
     let pid = c.ok(&holder, "systemctl show -P MainPID work");
     let failures = c.view("n1").expect("status").failed_actions;
     for _ in 0..6 {
         c.ok(&holder, "systemctl daemon-reexec; systemctl restart dbus; systemctl daemon-reload");
     }
-    // Nor is a reload a failure, be it longer than a monitor may take. It waits for its turn at first, so
-    // that a monitor meets it before it has begun.
+    // A reload is not a failure either, even if it outlasts the monitor's timeout. The reload job is queued at first,
+    // so that a monitor sees it before it has begun.
     service(&c, &holder, "gate", "Type=oneshot\nExecStart=/bin/sleep 2\n[Unit]\nBefore=work.service\n");
     c.ok(&holder, "systemctl start --no-block gate && systemctl reload work");
     assert_eq!(c.ok(&holder, "systemctl show -P MainPID work"), pid, "it was started again");
     let view = c.view("n1").expect("status");
     assert_eq!((view.running("work"), view.failed_actions), (vec![holder.clone()], failures));
 
-    // One that ran before it became a resource is the cluster's, too.
+    // The cluster also takes over a unit that was running before it became a resource.
     service(
         &c,
         "n1",
@@ -138,16 +138,17 @@ fn units_are_the_clusters_while_it_runs_them() {
         "systemctl start early && rhapsody resource create early systemd:early meta resource-stickiness=100",
     );
     c.shows("n1", "systemctl show -p Restart -p ActiveState early", &["Restart=no", "=active"]);
-    // It is ordered before the core now; were the core before that target, a shutdown would have a cycle.
+    // The unit is now ordered before the core. If the core were ordered before that target, a shutdown would have a
+    // cycle.
     c.ok("n1", "! systemctl show -P After multi-user.target | grep rhapsody-core");
-    // And systemd's again when it is given up while it runs.
+    // systemd's own restart policy returns if the resource is deleted while the unit runs.
     c.ok("n1", "rhapsody status wait 30 && rhapsody property set maintenance-mode=true");
     c.ok("n1", "rhapsody resource delete early --force && rhapsody tools crm_resource --refresh -r early");
     c.ok("n1", "rhapsody property set maintenance-mode=false");
     c.shows("n1", "systemctl show -p Restart -p ActiveState early", &["Restart=always", "=active"]);
     c.ok("n1", "systemctl stop early");
 
-    // One that ends soon without an error has not started either, from the second time on.
+    // A unit that exits cleanly soon after its start also fails the start, from the second attempt on.
     service(&c, "n1", "brief", "ExecStart=/bin/sleep 0.5\n");
     c.ok("n1", "rhapsody-core unit start brief 9000");
     c.ok("n1", "timeout 20 sh -c 'while rhapsody-core unit monitor brief 9000; do sleep 0.1; done'");
@@ -155,13 +156,13 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.refused("n1", "rhapsody-core unit start brief 9000", &["did not start"]);
     c.ok("n1", "rhapsody-core unit stop brief 9000");
 
-    // One that is started while it stops is stopped once more.
+    // A unit that is started while it is stopping is stopped again.
     service(&c, "n1", "slow", "ExecStart=/bin/sleep infinity\nExecStop=/bin/sleep 1\n");
     let stops = "timeout 20 sh -c 'while systemctl is-active slow; do sleep 0.05; done'";
     c.ok("n1", "systemctl start slow");
     c.ok("n1", &format!("({stops}; systemctl start slow) & rhapsody-core unit stop slow 20000"));
 
-    // One on which systemd gives up has not stopped.
+    // A unit whose process survives systemd's stop does not count as stopped.
     service(
         &c,
         "n1",
@@ -173,7 +174,8 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.ok("n1", "! timeout 2 rhapsody-core unit stop stuck 5000");
     c.ok("n1", "kill -9 $(systemctl show -P ExecMainPID stuck) && rhapsody-core unit stop stuck 5000");
 
-    // Nor has one that only its ExecStop could have undone. One whose processes are gone has, however they went.
+    // A failed ExecStop fails the stop if only ExecStop could have undone the unit. A unit whose processes are gone
+    // counts as stopped, however they ended.
     let oneshot = "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n";
     let forking = "Type=forking\nExecStart=/bin/sh -c 'sleep 60 & sleep 60 &'\n";
     for (name, lines, stops) in [
@@ -189,7 +191,7 @@ fn units_are_the_clusters_while_it_runs_them() {
         if !stops {
             c.refused("n1", &stop, &["ExecStop"]);
         }
-        // After a failed one: as by a cleanup, with which the operator says that he has looked after it.
+        // A repeated stop succeeds, as after a cleanup, by which the operator confirms that the failure is dealt with.
         c.ok("n1", &stop);
     }
 
@@ -209,13 +211,13 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.ok("n1", "systemctl start whole && rhapsody-core unit stop whole 9000");
     c.ok("n1", "test $(systemctl show -P ActiveState part) = inactive");
 
-    // Systemd starts nothing again, whatever else the unit says.
+    // systemd does not restart the unit, even with `RestartForceExitStatus`.
     service(&c, "n1", "forced", "ExecStart=/bin/sleep infinity\nRestartForceExitStatus=SIGKILL\n");
     c.ok("n1", "rhapsody-core unit start forced 9000 && systemctl daemon-reload");
     c.ok("n1", "systemctl kill --signal=KILL forced");
     c.shows("n1", "systemctl show -p ActiveState -p NRestarts forced", &["NRestarts=0", "=failed"]);
 
-    // One that is killed comes back by the cluster; one whose core is stopped goes with it.
+    // The cluster restarts a killed service, and stopping the core stops the service too.
     c.ok(&holder, "systemctl kill --signal=KILL work");
     until("another process of the service", Duration::from_secs(20), || {
         let now = c.ok(&holder, "systemctl show -P MainPID work");
@@ -236,7 +238,7 @@ fn units_are_the_clusters_while_it_runs_them() {
     c.ok(&holder, "timeout 30 rhapsody cluster start --wait=30");
     c.ok(&holder, "timeout 30 rhapsody cluster disable && ! systemctl is-enabled rhapsody-core");
 
-    // What outlives the cluster is systemd's again.
+    // A unit that outlives the cluster gets its own restart policy back.
     let holder = c.started_elsewhere("n1", "work", "n2");
     c.ok(&holder, "rhapsody status wait 30 && rhapsody property set maintenance-mode=true");
     c.ok(&holder, "rhapsody cluster destroy --all --yes");
@@ -255,17 +257,17 @@ fn a_core_that_is_killed_does_not_wait_for_the_units_that_it_started() {
     }
     c.ok("n1", "rhapsody resource create slow systemd:slow op start timeout=60s");
     let holder = until("the unit is on its way", Duration::from_secs(20), || {
-        let is_on_its_way = |n: &&str| c.on(n, "systemctl is-active slow").stdout.trim() == "activating";
-        NODES.into_iter().find(is_on_its_way).ok_or_else(|| "nowhere".to_owned())
+        let is_activating = |n: &&str| c.on(n, "systemctl is-active slow").stdout.trim() == "activating";
+        NODES.into_iter().find(is_activating).ok_or_else(|| "nowhere".to_owned())
     });
-    let life = c.ok(holder, "cat /proc/1/stat | cut -d' ' -f22");
+    let boot_time = c.ok(holder, "cat /proc/1/stat | cut -d' ' -f22");
     c.ok(holder, "systemctl kill --signal=KILL rhapsody-core");
     until("the core is back before the unit is up", Duration::from_secs(15), || {
         let status = c.on(holder, "rhapsody-core status && systemctl is-active slow || true");
         if status.stdout.ends_with("activating\n") { Ok(()) } else { Err(status.all()) }
     });
     c.see("n1", "it runs where it was begun", 60, |v| v.all_online(3) && v.running("slow") == [holder]);
-    assert_eq!(c.ok(holder, "cat /proc/1/stat | cut -d' ' -f22"), life, "the node was fenced");
+    assert_eq!(c.ok(holder, "cat /proc/1/stat | cut -d' ' -f22"), boot_time, "the node was fenced");
 }
 
 #[test]
@@ -280,28 +282,28 @@ fn an_upgrade_leaves_services_running_and_starts_none_elsewhere() {
     }
     c.ok("n1", "rhapsody resource create work systemd:work op monitor interval=1s");
     let holder = c.started_elsewhere("n1", "work", "");
-    let witness = c.other_than(&[&holder]);
+    let observer = c.other_than(&[&holder]);
     let pid = c.ok(&holder, "systemctl show -P MainPID work");
     c.ok(&holder, "rhapsody-core detach && ! rhapsody-core status");
     c.ok(&holder, "ss -Hlunp 'sport = :5405' | grep rhapsody-core");
     until("the others go on without it", Duration::from_secs(20), || {
         let last = "grep -o '\"members\":[^]]*' /var/log/rhapsody/journal.jsonl | tail -n 1";
-        let journal = c.ok(&witness, last);
+        let journal = c.ok(&observer, last);
         if journal.contains(&format!("\"{holder}\"")) { Err(journal) } else { Ok(()) }
     });
-    c.ok(&witness, "rhapsody status wait 30");
-    let status = c.ok(&witness, "rhapsody status");
+    c.ok(&observer, "rhapsody status wait 30");
+    let status = c.ok(&observer, "rhapsody status");
     assert!(status.contains(&format!("Node {holder}: maintenance")), "{status}");
     for node in NODES.iter().filter(|node| **node != holder) {
         assert_ne!(c.on(node, "systemctl is-active work").code, 0, "it runs on {node} as well");
     }
     c.ok(&holder, "systemctl start rhapsody-core");
     until("it is back", Duration::from_secs(20), || {
-        let status = c.ok(&witness, "rhapsody status");
+        let status = c.ok(&observer, "rhapsody status");
         if status.contains("maintenance") { Err(status) } else { Ok(()) }
     });
-    c.ok(&witness, "rhapsody status wait 30");
-    assert_eq!(c.view(&witness).expect("status").running("work"), std::slice::from_ref(&holder));
+    c.ok(&observer, "rhapsody status wait 30");
+    assert_eq!(c.view(&observer).expect("status").running("work"), std::slice::from_ref(&holder));
     assert_eq!(c.ok(&holder, "systemctl show -P MainPID work"), pid, "it was started again");
 }
 

@@ -40,20 +40,21 @@ fn a_virtual_ip_survives_the_loss_of_its_node() {
     let holder = c.started_elsewhere("n1", "vip", "");
     assert_eq!(holders(&c, &["n1", "n2", "n3"]), std::slice::from_ref(&holder));
 
-    // the cluster interface of the holder goes down: the others go on, the holder stops for want of quorum
+    // The holder's link goes down. The other nodes take over, and the holder stops the address because it has lost
+    // quorum.
     c.must(&["link", &holder, "down"]);
-    let witness = c.other_than(&[&holder]);
-    let next = c.started_elsewhere(&witness, "vip", &holder);
-    let seen = c.view(&witness).expect("the majority answers");
+    let observer = c.other_than(&[&holder]);
+    let next = c.started_elsewhere(&observer, "vip", &holder);
+    let seen = c.view(&observer).expect("the majority answers");
     assert_eq!(seen.offline, std::slice::from_ref(&holder));
     rhapsody_tests::until("the address is there", std::time::Duration::from_secs(10), || {
         let shown = c.ok(&next, "ip -o address show");
         if shown.contains(VIP) { Ok(()) } else { Err(shown) }
     });
 
-    // it comes back: one DC, no address twice
+    // After the link returns, there is one DC and one holder of the address.
     c.must(&["link", &holder, "up"]);
-    c.see(&witness, "all three again", 30, |v| v.all_online(3) && v.running("vip").len() == 1);
+    c.see(&observer, "all three again", 30, |v| v.all_online(3) && v.running("vip").len() == 1);
     let dcs: std::collections::BTreeSet<_> = ["n1", "n2", "n3"]
         .iter()
         .map(|n| c.see(n, "a DC", 30, |v| v.all_online(3)).dc.expect("all_online has a DC"))
@@ -61,11 +62,11 @@ fn a_virtual_ip_survives_the_loss_of_its_node() {
     assert_eq!(dcs.len(), 1, "{dcs:?}");
     assert_eq!(holders(&c, &["n1", "n2", "n3"]).len(), 1);
 
-    // power cut; an enabled node comes back by itself after power on
+    // After a power cut, an enabled node rejoins by itself when it boots.
     let holder = c.started_elsewhere("n1", "vip", "");
-    let witness = c.other_than(&[&holder]);
+    let observer = c.other_than(&[&holder]);
     c.must(&["crash", &holder]);
-    c.started_elsewhere(&witness, "vip", &holder);
+    c.started_elsewhere(&observer, "vip", &holder);
     c.must(&["boot", &holder]);
-    c.see(&witness, "the crashed node is back", 60, |v| v.all_online(3) && v.running("vip").len() == 1);
+    c.see(&observer, "the crashed node is back", 60, |v| v.all_online(3) && v.running("vip").len() == 1);
 }

@@ -1,5 +1,5 @@
-//! Two clusters on one segment ignore each other, also when one of them has the addresses of the
-//! other in its configuration: its packets carry the wrong key, are dropped and counted.
+//! Two clusters on one segment ignore each other, even if one has the other's addresses in its configuration. Its
+//! packets have the wrong key, and are dropped and counted.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
@@ -20,7 +20,7 @@ fn strangers_on_the_segment_are_dropped_and_counted() {
         assert_eq!(view.online, others);
     }
 
-    // n3 is told that n1 belongs to it; it still has its own key
+    // Point n3 at n1's address, while it keeps its own key.
     c.ok("n3", "rhapsody cluster stop --force");
     c.ok("n3", &format!("sed -i 's/{}/{}/' /etc/corosync/corosync.conf", c.address("n4"), c.address("n1")));
     c.ok("n3", "rhapsody cluster start");
@@ -32,7 +32,7 @@ fn strangers_on_the_segment_are_dropped_and_counted() {
         });
         if dropped { Ok(()) } else { Err(links) }
     });
-    // what is not a packet at all
+    // Datagrams that are not valid packets have no effect either.
     c.ok(
         "n3",
         &format!(

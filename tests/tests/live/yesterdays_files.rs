@@ -1,15 +1,16 @@
-//! A corosync.conf without a nodelist, as articles from the days of Corosync 1 and 2 show it: the nodes
-//! that have the same file and the same authkey find each other.
+//! Tests a corosync.conf without a nodelist, as in articles about Corosync 1 and 2. Nodes with the same file and
+//! authkey discover each other.
 
 use rhapsody_tests::{Cluster, can_run_live};
 
-/// On one line, as it comes out of a web page.
+/// A configuration on one line, as if pasted from a web page.
 pub const TWO_NODES: &str = "totem { version: 2 crypto_cipher: none crypto_hash: none interface { ringnumber: 0 \
     bindnetaddr: 10.77.0.0 mcastaddr: 239.255.1.1 mcastport: 5405 ttl: 1 } } logging { to_syslog: yes \
     logger_subsys { subsys: QUORUM debug: off } } quorum { provider: corosync_votequorum expected_votes: 2 \
     two_node: 1 }";
 
-/// One vote is enough, and other programs are to be started.
+/// A configuration from the time of Corosync's plugins. It expects one vote, and has sections that start other
+/// programs.
 pub const PLUGIN: &str = "totem {
     version: 2
     token: 1000
@@ -35,7 +36,7 @@ service {
 }
 ";
 
-fn give(c: &Cluster, node: &str, conf: &str, key: u8) {
+fn install_config(c: &Cluster, node: &str, conf: &str, key: u8) {
     c.ok(node, "mkdir -p /etc/corosync");
     c.write(node, "/etc/corosync/corosync.conf", conf);
     c.write(node, "/etc/corosync/authkey", [key; 256]);
@@ -49,7 +50,7 @@ fn nodes_that_no_file_lists_find_each_other() {
     }
     let c = Cluster::boot("yesterday", 3);
     for (node, key) in [("n1", 1), ("n2", 1), ("n3", 3)] {
-        give(&c, node, TWO_NODES, key);
+        install_config(&c, node, TWO_NODES, key);
         c.refused(node, "rhapsody cluster config write", &["no nodes were found yet"]);
         c.ok(node, "rhapsody cluster start");
     }
@@ -57,7 +58,7 @@ fn nodes_that_no_file_lists_find_each_other() {
     c.ok("n1", "rhapsody property set stonith-enabled=false");
     c.ok("n1", "rhapsody resource create r ocf:heartbeat:Dummy --wait=30");
 
-    // Wherever nodes are listed.
+    // Every command that lists nodes shows the discovered ones.
     for command in [
         "rhapsody status",
         "rhapsody cluster config",
@@ -69,14 +70,14 @@ fn nodes_that_no_file_lists_find_each_other() {
         assert!(text.contains("n1") && text.contains("n2"), "{command}: {text}");
         assert!(!text.contains("n3"), "a stranger is in {command}: {text}");
     }
-    assert!(c.ok("n1", "crm_node -l").contains("172818443 n1"), "the number is the address, as ever");
+    assert!(c.ok("n1", "crm_node -l").contains("172818443 n1"), "the node id is derived from the address");
     let log = c.ok("n3", "cat /var/log/rhapsody/core.log");
     assert!(log.contains("with another key"), "{log}");
 
     for node in ["n1", "n2"] {
         c.ok(node, "rhapsody cluster stop --force");
     }
-    // Who is alone now knows of the other, and waits for it.
+    // After a restart, a lone node remembers its peer and waits for it.
     c.ok("n2", "rhapsody cluster start");
     c.see("n2", "n1 is missed", 30, |view| view.offline == ["n1"] && !view.quorate);
     c.ok("n1", "rhapsody cluster start");
@@ -84,9 +85,9 @@ fn nodes_that_no_file_lists_find_each_other() {
         view.all_online(2) && view.quorate && view.running("r").len() == 1
     });
 
-    // With the key it is no stranger.
+    // With the right key, n3 joins.
     c.ok("n3", "rhapsody cluster stop --force");
-    give(&c, "n3", TWO_NODES, 1);
+    install_config(&c, "n3", TWO_NODES, 1);
     c.ok("n3", "rhapsody cluster start");
     c.see("n1", "three nodes", 30, |view| view.all_online(3) && view.quorate);
 
@@ -108,7 +109,7 @@ fn a_node_whose_own_vote_is_enough_looks_for_others_first() {
     }
     let c = Cluster::boot("plugin", 2);
     for node in ["n1", "n2"] {
-        give(&c, node, PLUGIN, 7);
+        install_config(&c, node, PLUGIN, 7);
     }
     c.ok("n1", "rhapsody cluster start");
     c.see("n1", "n1 goes on alone", 30, |view| view.online == ["n1"] && view.quorate);

@@ -1,4 +1,4 @@
-//! The API beside the real pcsd. wrk loads n1 of a three-node cluster from the lab's client, over TLS.
+//! Compares the API with the original pcsd. wrk loads n1 of a three-node cluster from the lab's client, over TLS.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has, tree};
@@ -8,7 +8,7 @@ use std::process::Command;
 const URL: &str = "https://10.77.0.11:2224";
 const LISTENERS: usize = 1000;
 /// One curl makes at most 300 transfers at once.
-const LISTENERS_OF_CURL: usize = 250;
+const LISTENERS_PER_CURL: usize = 250;
 const REQUESTS: f64 = 100_000.0;
 
 struct Load {
@@ -80,13 +80,14 @@ impl Server {
         let expect_listeners = |count: usize| {
             lab.shows("n1", &format!("{curl} {URL}/metrics"), &[&format!("event_listeners {count}")])
         };
-        let urls = format!(" {URL}/v1/events").repeat(LISTENERS_OF_CURL);
-        for started in 1..=LISTENERS / LISTENERS_OF_CURL {
-            // pcsd limits the handshakes of one address, hence the retries. These end with the lab.
+        let urls = format!(" {URL}/v1/events").repeat(LISTENERS_PER_CURL);
+        for started in 1..=LISTENERS / LISTENERS_PER_CURL {
+            // pcsd limits concurrent handshakes from one address, hence the retries. The curl processes end with the
+            // lab.
             let parallel =
                 "-Z --parallel-immediate --parallel-max 300 --retry 9 --retry-delay 1 --retry-all-errors";
             lab.ok("client", &format!("setsid -f {curl} {parallel}{urls} >/dev/null 2>&1"));
-            expect_listeners(started * LISTENERS_OF_CURL);
+            expect_listeners(started * LISTENERS_PER_CURL);
         }
         lab.ok("n1", "rhapsody resource restart r1");
         let mut requests = 0.0;
@@ -111,7 +112,7 @@ pub fn measure(table: &mut Table, runs: usize) {
         return;
     }
     let peer = Path::new("/usr/sbin/pcsd").exists().then(Server::peer);
-    // Its status takes long, so few connections and a long run keep unfinished requests from counting against it.
+    // The peer's status is slow. Few connections and a long run keep unfinished requests from lowering its rate.
     let (reads, status) = peer
         .map(|peer| {
             (

@@ -1,4 +1,4 @@
-//! `cluster check` beside one run of `crm_simulate`, and beside `pcs status`. Both sides read the same file.
+//! Compares `cluster check` with one run of `crm_simulate`, and with `pcs status`. Both sides read the same file.
 
 use crate::clusters::{Size, cib};
 use crate::scheduler::processor_ms;
@@ -8,7 +8,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// The DC makes its first round two minutes after its pcsd has started. By this time all nodes have predicted from it.
+/// The DC runs its first round two minutes after its pcsd starts. By this time, all nodes have finished their
+/// predictions.
 const FIRST_ROUND_OVER: Duration = Duration::from_secs(170);
 
 /// Wall time, because pcs does its work in child processes.
@@ -35,7 +36,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     let file = std::env::temp_dir().join(format!("rhapsody-bench-check-{}.xml", std::process::id()));
     let path: &str = &file.to_string_lossy();
     let start = |size| {
-        std::fs::write(&file, cib(size, true)).expect("the temporary folder can be written");
+        std::fs::write(&file, cib(size, true)).expect("the temporary directory can be written");
         wall_ms(&ours, &["simulate", "-x", path, "--in-place"]).expect("the resources start");
     };
     let check = ["-f", path, "cluster", "check"];
@@ -51,7 +52,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     // pcs refuses a CIB file without a corosync.conf.
     let conf = file.with_extension("conf");
     std::fs::write(&conf, "totem {\n  cluster_name: bench\n}\n")
-        .expect("the temporary folder can be written");
+        .expect("the temporary directory can be written");
     let status = ["-f", path, "--corosync_conf", &conf.to_string_lossy(), "status"];
     let peer = (0..runs).filter_map(|_| wall_ms(Path::new("/usr/sbin/pcs"), &status)).collect();
     let _ = std::fs::remove_file(&conf);
@@ -64,21 +65,21 @@ pub fn measure(table: &mut Table, runs: usize) {
     );
 
     let [few, many] = [30, 300].map(|count| {
-        std::fs::write(&file, unrelated(count)).expect("the temporary folder can be written");
+        std::fs::write(&file, unrelated(count)).expect("the temporary directory can be written");
         (0..runs).filter_map(|_| processor_ms(&ours, &check)).collect()
     });
     table.add("cluster check, 300 unrelated resources on 3 nodes; 30 of them", "ms", "ratio 15", many, few);
     let _ = std::fs::remove_file(&file);
 }
 
-/// The processor time of a node's pcsd so far, with that of the programs which it has run.
+/// The processor time that a node's pcsd and its children have used so far.
 fn pcsd_ms(cluster: &Cluster, node: &str) -> f64 {
     let script = "awk -v hz=$(getconf CLK_TCK) '{ print ($14 + $15 + $16 + $17) * 1000 / hz }' \
                   /proc/$(pidof -s rhapsody-pcsd)/stat";
     cluster.ok(node, script).trim().parse().expect("awk prints a number")
 }
 
-/// One round of probes, comparisons and predictions, as pcsd runs it unasked. Each resource has a process.
+/// Measures one of pcsd's background rounds of probes, comparisons and predictions. Each resource has a process.
 pub fn measure_round(table: &mut Table) {
     let began = Instant::now();
     let c = Cluster::start("round", 3, &[]);

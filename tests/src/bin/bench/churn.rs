@@ -1,22 +1,22 @@
-//! The memory of the daemons while resources with ever new names are created and deleted, and users log in.
+//! Measures the daemons' memory while resources with unique names are created and deleted, and users log in.
 
 use crate::table::Table;
 use rhapsody_tests::Cluster;
 
-/// `CHANGES` overrides it, for a quick look.
+/// The number of configuration changes. The environment variable `CHANGES` overrides it for a short run.
 const CHANGES: usize = 50_000;
-/// So many resources exist at once, so that most of them start before they are deleted.
-const AT_ONCE: usize = 10;
-const CHANGES_OF_CURL: usize = 1000;
+/// Resources are created and deleted in batches of this size, so that most of them start before they are deleted.
+const BATCH_SIZE: usize = 10;
+const CHANGES_PER_CURL: usize = 1000;
 const PROCESSES: [(&str, &str); 2] =
     [("node process", "$(grep -o '^[0-9]*' /run/rhapsody/node.pid)"), ("pcsd", "$(pidof -s rhapsody-pcsd)")];
 
-/// The requests of one curl, which keeps its connection.
+/// Builds the configuration for one curl, which sends all its requests over one connection.
 fn requests(token: &str, first: usize) -> String {
     let mut all = Vec::new();
-    for batch in (first..first + CHANGES_OF_CURL / 2).step_by(AT_ONCE) {
+    for batch in (first..first + CHANGES_PER_CURL / 2).step_by(BATCH_SIZE) {
         for options in ["request = PUT\njson = {\"agent\":\"ocf:rhapsody:Dummy\"}", "request = DELETE"] {
-            all.extend((batch..batch + AT_ONCE).map(|number| {
+            all.extend((batch..batch + BATCH_SIZE).map(|number| {
                 format!(
                     "url = https://localhost:2224/v1/resources/resource-{number}\n{options}\n\
                      oauth2-bearer = {token}\ninsecure\nfail\noutput = /dev/null\n"
@@ -40,7 +40,7 @@ pub fn measure(table: &mut Table) {
     let changes = std::env::var("CHANGES").ok().and_then(|text| text.parse().ok()).unwrap_or(CHANGES);
     let lab = Cluster::boot("churn", 2);
     for node in lab.nodes() {
-        // The disk is not what is measured, and would take most of the time.
+        // Use a tmpfs: the disk is not being measured, and would take most of the time.
         lab.ok(
             node,
             "mkdir -p /var/lib/rhapsody/cib && mount -t tmpfs -o mode=700 cib /var/lib/rhapsody/cib",
@@ -52,7 +52,7 @@ pub fn measure(table: &mut Table) {
     lab.ok("n1", "rhapsody property set stonith-enabled=false");
     let token = lab.ok("n1", "rhapsody token create bench scope=write").trim().to_owned();
     let mut earlier = None;
-    for done in (0..changes).step_by(CHANGES_OF_CURL) {
+    for done in (0..changes).step_by(CHANGES_PER_CURL) {
         if earlier.is_none() && done >= changes / 5 {
             earlier = Some(memory(&lab));
         }

@@ -1,6 +1,5 @@
-//! CIBs of any size for measuring the scheduler, the same for the same numbers: half of the
-//! primitives in groups of five, for every ten primitives a colocation with an order and a location
-//! preference, all nodes online.
+//! Generates deterministic CIBs of any size for measuring the scheduler. Half of the primitives are in groups of five.
+//! For every ten primitives there is a colocation with an order, and a location preference. All nodes are online.
 
 use std::fmt::Write;
 
@@ -10,20 +9,20 @@ pub struct Size {
     pub primitives: usize,
 }
 
-/// A small generator of numbers that looks random enough.
-struct Dice(u64);
+/// A linear congruential generator.
+struct Lcg(u64);
 
-impl Dice {
+impl Lcg {
     fn below(&mut self, n: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % n.max(1)
     }
 }
 
-/// With `probed`, every resource was looked for on every node and found stopped; else nothing is known.
+/// With `probed`, every resource has been probed on every node and found stopped. Otherwise there is no history.
 pub fn cib(size: Size, probed: bool) -> String {
     let Size { nodes, primitives } = size;
-    let mut dice = Dice((nodes * 1009 + primitives) as u64);
+    let mut random = Lcg((nodes * 1009 + primitives) as u64);
     let mut out = String::from(
         "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" \
          admin_epoch=\"0\" have-quorum=\"1\" dc-uuid=\"1\"><configuration><crm_config>\
@@ -47,16 +46,16 @@ pub fn cib(size: Size, probed: bool) -> String {
         tops.push(format!("p{p}"));
     }
     out += "</resources><constraints>";
-    // What follows another stands later in the list, so that there is no circle; each follows one.
+    // Each dependent follows one resource that comes earlier in the list, so there are no cycles.
     let count = (primitives / 10).max(1).min(tops.len().saturating_sub(1));
     for k in 0..count {
         let at = 1 + k * (tops.len() - 1) / count;
-        let (then, first) = (&tops[at], &tops[at - 1 - dice.below(at.min(10))]);
+        let (then, first) = (&tops[at], &tops[at - 1 - random.below(at.min(10))]);
         let score =
-            if dice.below(2) == 0 { "INFINITY".to_owned() } else { (100 + dice.below(900)).to_string() };
-        let kind = if dice.below(10) < 7 { "Mandatory" } else { "Optional" };
-        let (liked, node) = (&tops[dice.below(tops.len())], 1 + dice.below(nodes));
-        let weight = ["-1000", "50", "100", "500"][dice.below(4)];
+            if random.below(2) == 0 { "INFINITY".to_owned() } else { (100 + random.below(900)).to_string() };
+        let kind = if random.below(10) < 7 { "Mandatory" } else { "Optional" };
+        let (liked, node) = (&tops[random.below(tops.len())], 1 + random.below(nodes));
+        let weight = ["-1000", "50", "100", "500"][random.below(4)];
         let _ = write!(
             out,
             "<rsc_colocation id=\"c{k}\" rsc=\"{then}\" with-rsc=\"{first}\" score=\"{score}\"/>\

@@ -1,4 +1,4 @@
-//! Commands on a file with 300 resources: the whole process, from exec to exit, beside pcs.
+//! Compares commands on a file with 300 resources with pcs. Each time covers the whole process, from exec to exit.
 
 use crate::table::Table;
 use rhapsody_tests::bin_dir;
@@ -9,7 +9,7 @@ use std::time::Instant;
 
 const RESOURCES: usize = 300;
 
-/// What is measured; pcs of this machine may not know all of it.
+/// The commands to measure. The installed pcs may not support all of them.
 const COMMANDS: &[&str] = &[
     "resource create new ocf:heartbeat:Dummy op monitor interval=10s",
     "resource update r150 fake=2",
@@ -33,7 +33,8 @@ const COMMANDS: &[&str] = &[
     "status query resource r10 exists",
 ];
 
-/// Groups of ten, every fifth one a clone; options, operations, and a constraint for each group.
+/// Generates resources in blocks of ten, with options and operations. Half of the blocks are groups, every fifth is
+/// cloned, and each has a location and an order.
 fn cib() -> String {
     let (mut resources, mut constraints) = (String::new(), String::new());
     for group in 0..RESOURCES / 10 {
@@ -79,12 +80,12 @@ fn cib() -> String {
     )
 }
 
-/// Milliseconds of each run on a fresh file; none when the program does not do it.
+/// Returns the milliseconds of each run on a fresh file, or an empty list if the command fails.
 fn time(program: &Path, file: &Path, cib: &str, words: &[&str], runs: usize) -> Vec<f64> {
     let mut times = Vec::new();
     // The first run fills caches and is not counted.
     for run in 0..=runs {
-        std::fs::write(file, cib).expect("the temporary folder can be written");
+        std::fs::write(file, cib).expect("the temporary directory can be written");
         let begin = Instant::now();
         let mut command = Command::new(program);
         command

@@ -42,7 +42,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     }
 }
 
-/// Each primitive was probed everywhere and runs on one node, five in a row on the same one.
+/// Generates a CIB in which each primitive was probed everywhere and runs on one node, in blocks of five.
 fn running_cluster() -> String {
     let start = |(index, history): (usize, &str)| match index % LARGE.primitives / 5 % LARGE.nodes
         == index / LARGE.primitives
@@ -60,7 +60,7 @@ struct NoHistory;
 
 impl Backend for NoHistory {
     fn run(&self, command: &'static str, _: Value, _: Mode) -> Result<Outcome, Error> {
-        // The page leaves the prediction out then; `--only check` measures it.
+        // After this error the page omits the prediction, which `--only check` measures.
         assert_eq!(command, "rhapsody.cluster.check", "this benchmark would not measure that command");
         Err(Error { status: 403, reports: Vec::new() })
     }

@@ -1,4 +1,4 @@
-//! `crm` beside crmsh: the whole process, from exec to exit, both on the same file (`CIB_file`).
+//! Compares `crm` with crmsh on the same file (`CIB_file`). Each time covers the whole process, from exec to exit.
 
 use crate::clusters::{self, Size};
 use crate::table::Table;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-/// Milliseconds of each run; none when the program does not show the cluster.
+/// Returns the milliseconds of each run, or an empty list if the program does not show the cluster.
 fn time(mut command: Command, file: &Path, runs: usize) -> Vec<f64> {
     command.env("CIB_file", file);
     let once = |_| {
@@ -28,7 +28,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     }
     for primitives in [10, 300] {
         let cib = clusters::cib(Size { nodes: 3, primitives }, true);
-        std::fs::write(&file, cib).expect("the temporary folder can be written");
+        std::fs::write(&file, cib).expect("the temporary directory can be written");
         for line in ["status", "configure show"] {
             let (mut ours, mut theirs) = (Command::new(bin_dir().join("rhapsody")), Command::new(&crmsh));
             ours.arg("crm").args(line.split(' '));

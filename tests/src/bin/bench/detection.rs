@@ -1,4 +1,4 @@
-//! A node that loses power, hangs or pauses, under both engines, with fencing and the defaults of each.
+//! Measures how both engines, with fencing and their default settings, handle a node that loses power, hangs or pauses.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
@@ -9,16 +9,16 @@ use std::time::{Duration, SystemTime};
 const PAUSE_MS_MAX: u64 = 12_000;
 /// Dummy creates this file when it starts.
 const STATE: &str = "/run/service.state";
-/// The search for the longest pause halves that time this often, down to 188 ms.
+/// The number of bisection steps in the search for the longest pause, which gives a resolution of 188 ms.
 const BISECTIONS: usize = 6;
 
 pub fn measure_failovers(table: &mut Table, runs: usize) {
     let series = |lab: &Lab, fault| (0..runs).map(|_| lab.failover_ms(fault)).collect::<Vec<_>>();
     let (ours, peer) = both(|lab| [series(lab, "crash"), series(lab, "pause")]);
     let ([our_cut, our_hang], [peer_cut, peer_hang]) = (ours, peer);
-    let patient = series(&Lab::start("embedded", "totem token=30000"), "crash");
+    let long_token = series(&Lab::start("embedded", "totem token=30000"), "crash");
     table.add("power cut that the device can see: failover", "ms", "0.1", our_cut.clone(), peer_cut);
-    table.add("the same with token 30000, beside our default", "ms", "1", patient, our_cut);
+    table.add("the same with token 30000, beside our default", "ms", "1", long_token, our_cut);
     table.add("hung node: failover", "ms", "at most 0.75", our_hang, peer_hang);
 }
 
@@ -52,14 +52,14 @@ impl Lab {
         Lab(lab)
     }
 
-    /// Brings n3 and its service back.
+    /// Boots n3 if necessary, and waits until the service runs there again.
     fn restore(&self) {
         if !self.has_power("n3") {
             self.0.must(&["boot", "n3"]);
         }
         self.await_service("n3");
         self.0.ok("n1", "rhapsody status wait 120");
-        // The fault should hit a cluster at rest.
+        // Let the cluster become idle before the next fault.
         sleep(Duration::from_secs(3));
     }
 
@@ -67,7 +67,7 @@ impl Lab {
         self.0.on(node, "true").code == 0
     }
 
-    /// When the service started there, in seconds since 1970.
+    /// Waits until the service runs on `node`, and returns its start time in seconds since 1970.
     fn await_service(&self, node: &str) -> f64 {
         let wait =
             format!("timeout 120 sh -c 'until test -e {STATE}; do sleep 0.2; done' && stat -c %.3Y {STATE}");

@@ -1,4 +1,4 @@
-//! Our commands beside the real pcs, on one live Pacemaker cluster.
+//! Compares our commands with pcs, on one live Pacemaker cluster.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};

@@ -1,4 +1,4 @@
-//! One monitor of an HTTP check, beside an agent in shell that calls curl. Both ask a server on loopback.
+//! Compares one monitor of an HTTP check with a shell agent that calls curl. Both query a server on loopback.
 
 use crate::table::Table;
 use rhapsody_tests::bin_dir;
@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// The least that such an agent can do. Real ones also load the shell library of resource-agents.
+/// A minimal shell agent. Real ones also load the shell library of resource-agents.
 const SHELL_AGENT: &str = r#"case $1 in monitor) exec curl -fsS -m 5 -o /dev/null "$OCF_RESKEY_url" ;; esac"#;
 /// Processor time is counted in ticks of 10 ms, so each figure is the mean of this many monitors.
 const MONITORS: u32 = 300;

@@ -1,4 +1,4 @@
-//! Three live nodes: outages of an address, start-up, status, memory.
+//! Measures three live nodes: the outages of an address, start-up time, the status command, and memory.
 
 use crate::{peer, table::Table};
 use rhapsody_tests::Cluster;
@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 const VIP: &str = "10.77.0.100";
 
-/// What a stack must be able to do to be measured; both stacks answer alike.
+/// The operations that the benchmark needs from a cluster stack. Both stacks implement them with the same meaning.
 pub trait Stack {
     /// Starts every node of a cluster that is set up.
     fn start(&self);
-    /// Waits until all nodes are there and nothing is under way.
+    /// Waits until all nodes are online and the cluster is idle.
     fn settle(&self);
     fn create_address(&self);
     fn stop(&self);
@@ -34,7 +34,7 @@ impl Ours {
     fn new() -> Ours {
         let c = Cluster::boot("bench", 3);
         c.authenticate();
-        // The default of `cluster setup`, which the tests shorten.
+        // Use the default `consensus` of `cluster setup`, which `set_up` would otherwise shorten.
         c.set_up("bench", &["totem consensus=1200"]);
         Ours(c)
     }
@@ -60,9 +60,9 @@ impl Stack for Ours {
     }
 
     fn holder(&self) -> String {
-        let witness =
+        let observer =
             self.0.nodes().iter().find(|n| self.0.view(n).is_ok()).cloned().unwrap_or_else(|| "n1".into());
-        self.0.started_elsewhere(&witness, "vip", "")
+        self.0.started_elsewhere(&observer, "vip", "")
     }
 
     fn standby(&self, node: &str, on: bool) {
@@ -104,20 +104,20 @@ fn figures(stack: &dyn Stack, runs: usize) -> Figures {
     stack.settle();
     stack.create_address();
     for _ in 0..runs {
-        // a planned move: the holder goes to standby
+        // A planned move: the holder goes into standby.
         stack.settle();
         let holder = stack.holder();
         let probe = lab.probe(VIP, 4);
         stack.standby(&holder, true);
         f.move_ms.extend(longest_outage(&probe.finish().stdout));
         stack.standby(&holder, false);
-        // a power cut of the holder
+        // A power cut of the holder.
         stack.settle();
         let holder = stack.holder();
         let cut = lab.must(&["probe", VIP, "--duration", "8", "--crash", &holder]);
         f.crash_ms.extend(longest_outage(&cut.stdout));
         stack.boot(&holder);
-        // the whole cluster from cold
+        // A cold start of the whole cluster.
         stack.settle();
         stack.stop();
         f.start_ms.push(start_ms(stack));
@@ -130,23 +130,24 @@ fn figures(stack: &dyn Stack, runs: usize) -> Figures {
     f
 }
 
-/// Until the kernel of a node has the address. Nobody asks meanwhile: that would take processors from the agents.
+/// Measures from the start of the cluster until a node's kernel has the address. It waits for netlink events, because
+/// polling would take processor time from the agents.
 fn start_ms(stack: &dyn Stack) -> f64 {
     let lab = stack.lab();
-    let (tell, told) = channel();
+    let (sender, receiver) = channel();
     let mut watchers = Vec::new();
     for node in lab.nodes() {
         let mut watcher = lab.spawn(node, "echo $$; exec timeout 120 ip monitor address");
         let mut lines = watcher.stdout.take().map(BufReader::new).expect("its output is piped").lines();
         watchers.push((node, lines.next().and_then(Result::ok).unwrap_or_default(), watcher));
-        let tell = tell.clone();
+        let sender = sender.clone();
         thread::spawn(move || {
-            lines.map_while(Result::ok).find(|l| l.contains(VIP)).map(|_| tell.send(Instant::now()))
+            lines.map_while(Result::ok).find(|l| l.contains(VIP)).map(|_| sender.send(Instant::now()))
         });
     }
     let begin = Instant::now();
     stack.start();
-    let up = told.recv_timeout(Duration::from_secs(120)).expect("the address comes up");
+    let up = receiver.recv_timeout(Duration::from_secs(120)).expect("the address comes up");
     for (node, pid, mut watcher) in watchers {
         lab.ok(node, &format!("kill {pid}"));
         let _ = watcher.wait();
@@ -154,7 +155,7 @@ fn start_ms(stack: &dyn Stack) -> f64 {
     (up - begin).as_secs_f64() * 1000.0
 }
 
-/// Planned moves of an address that is kept by our own agent.
+/// Measures planned moves of an address that `ocf:rhapsody:IPaddr2` manages.
 fn native_moves(stack: &Ours, runs: usize) -> Vec<f64> {
     let (lab, address) = (stack.lab(), "10.77.0.101");
     lab.ok("n1", &format!("rhapsody resource create fast ocf:rhapsody:IPaddr2 ip={address} cidr_netmask=24 op monitor interval=30s"));
@@ -170,14 +171,13 @@ fn native_moves(stack: &Ours, runs: usize) -> Vec<f64> {
     times
 }
 
-/// `longest outage N ms` of what a probe printed; 0 where no gap was longer than the 25 ms from
-/// which it speaks of an outage.
+/// Parses `longest outage N ms` from a probe's output. N is 0 if no gap exceeded the probe's threshold of 25 ms.
 fn longest_outage(text: &str) -> Option<f64> {
     let line = text.lines().rev().find(|l| l.starts_with("longest outage"))?;
     line.split_whitespace().nth(2)?.parse().ok()
 }
 
-/// A command inside a node, timed there, so that entering the node does not count.
+/// Times a command from inside a node, so that entering the node does not count.
 fn time_inside(lab: &Cluster, node: &str, command: &str) -> Option<f64> {
     let script = format!("s=$(date +%s%N); {command} >/dev/null 2>&1; e=$(date +%s%N); echo $((e-s))");
     let ns: f64 = lab.ok(node, &script).trim().parse().ok()?;

@@ -1,5 +1,5 @@
-//! Three machines with a systemd: what a reboot, an upgrade and a power cut cost the clients of nginx.
-//! First the real stack by its own units, then our packages in its place on the same machines.
+//! Measures the outage of nginx during a reboot, an upgrade and a power cut, on three systemd machines. The original
+//! stack runs first, with its own units. Our packages then replace it on the same machines.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, LENT_PROGRAMS, Outage, Site, has};
@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 const TOKEN_MS: u32 = 1000;
 
-/// What dpkg runs for an upgrade of both packages, in its order: Pacemaker is stopped before its files are
-/// unpacked, Corosync is restarted after. The files stay, for a lab has no other version; the service is
-/// elsewhere while they would be written.
+/// The maintainer scripts that dpkg runs for an upgrade of both packages, in dpkg's order. Pacemaker is stopped before
+/// its files are unpacked, and Corosync is restarted afterwards. No files are replaced, because the lab has no other
+/// version; the service would be on another node during that time anyway.
 const PEER_UPGRADE: &str = r#"set -e
 run() {
   script=/var/lib/dpkg/info/$1.$2 version=$(dpkg-query -W -f '${Version}' $1)
@@ -29,10 +29,10 @@ struct Figures {
     power_cuts: Vec<Outage>,
 }
 
-/// Every step, ours beside the real stack.
+/// Measures all three scenarios on both stacks.
 pub fn measure(table: &mut Table, runs: usize) {
     let Some(lab) = boot() else { return };
-    // The real stack waits 20 s for a coordinator that might be there: time to build packages.
+    // Pacemaker waits 20 s for an existing DC, so the packages are built in the meantime.
     let site = start_peer(&lab);
     lab.give_packages(1);
     lab.give_packages(2);
@@ -42,7 +42,7 @@ pub fn measure(table: &mut Table, runs: usize) {
         lab.on_each(|node| drop(lab.ok(node, "systemctl disable --now pacemaker corosync")));
         figures
     });
-    // Up and down by turns, which is the same work.
+    // Alternate between upgrade and downgrade, which do the same work.
     let ours = figures("ours", &start_ours(&lab), runs, |node, run| lab.upgrade(node, 2 - run % 2));
     rows(table, "planned reboot of the holder", "nobody fenced", &ours.reboots, &peer.reboots);
     rows(table, "upgrade of all three in turn", "0 ms", &ours.upgrades, &peer.upgrades);
@@ -50,7 +50,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     rows(table, &cut, "-", &ours.power_cuts, &peer.power_cuts);
 }
 
-/// Our planned reboots alone, for many of them.
+/// Measures only our planned reboots, to allow many runs.
 pub fn measure_reboots(table: &mut Table, runs: usize) {
     let Some(lab) = boot() else { return };
     lab.give_packages(1);
@@ -66,14 +66,14 @@ fn boot() -> Option<Cluster> {
 }
 
 fn start_peer(lab: &Cluster) -> Option<Site<'_>> {
-    // Our own packages have these names as links.
+    // Our own packages install these names as symlinks.
     let is_real = |path: &str| Path::new(path).symlink_metadata().is_ok_and(|file| file.is_file());
     if !["/usr/sbin/corosync", "/usr/sbin/pacemakerd"].into_iter().all(is_real) {
         println!("the real stack is not installed: its column stays empty");
         return None;
     }
-    let board = format!("ln -sf {LENT_PROGRAMS}/rhapsody-agent /usr/sbin/fence_rhapsody_lab");
-    lab.on_each(|node| drop(lab.ok(node, &board)));
+    let link_agent = format!("ln -sf {LENT_PROGRAMS}/rhapsody-agent /usr/sbin/fence_rhapsody_lab");
+    lab.on_each(|node| drop(lab.ok(node, &link_agent)));
     Some(Site::start(lab, TOKEN_MS))
 }
 
@@ -84,27 +84,27 @@ fn start_ours(lab: &Cluster) -> Site<'_> {
     site
 }
 
-/// Power cuts come last: until then any fencing in the history is one too many.
-fn figures(who: &str, site: &Site, runs: usize, upgrade: impl Fn(&str, usize)) -> Figures {
-    let reboots = reboots(who, site, runs);
-    let upgrades = repeat(&format!("{who}, upgrade"), runs, |run| {
+/// Power cuts come last, because the earlier steps assert that the fencing history is empty.
+fn figures(stack: &str, site: &Site, runs: usize, upgrade: impl Fn(&str, usize)) -> Figures {
+    let reboots = reboots(stack, site, runs);
+    let upgrades = repeat(&format!("{stack}, upgrade"), runs, |run| {
         let outage = site.in_turn(None, |node| upgrade(node, run));
-        assert!(!site.has_fenced(), "{who}: a node was fenced for an upgrade");
+        assert!(!site.has_fenced(), "{stack}: a node was fenced for an upgrade");
         outage
     });
-    let power_cuts = repeat(&format!("{who}, power cut"), runs, |_| site.cut_power(&site.settled()));
+    let power_cuts = repeat(&format!("{stack}, power cut"), runs, |_| site.cut_power(&site.settled()));
     Figures { reboots, upgrades, power_cuts }
 }
 
-fn reboots(who: &str, site: &Site, runs: usize) -> Vec<Outage> {
-    repeat(&format!("{who}, reboot"), runs, |_| {
+fn reboots(stack: &str, site: &Site, runs: usize) -> Vec<Outage> {
+    repeat(&format!("{stack}, reboot"), runs, |_| {
         let outage = site.reboot(&site.settled());
-        assert!(!site.has_fenced(), "{who}: a node was fenced for a planned reboot");
+        assert!(!site.has_fenced(), "{stack}: a node was fenced for a planned reboot");
         outage
     })
 }
 
-/// Tells each figure as it comes, for the table is minutes away.
+/// Runs `step` repeatedly and prints each result at once, because the table appears only minutes later.
 fn repeat(what: &str, runs: usize, step: impl Fn(usize) -> Outage) -> Vec<Outage> {
     let one = |run| {
         let begin = Instant::now();

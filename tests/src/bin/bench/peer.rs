@@ -1,5 +1,5 @@
-//! The real stack in the same lab: Corosync and Pacemaker of the distribution, without systemd.
-//! Its daemons are started as systemd would, by name; nothing of it is mocked.
+//! Runs the distribution's Corosync and Pacemaker in a lab without systemd. The real daemons are started directly, as
+//! their units would start them.
 
 use crate::live::Stack;
 use rhapsody_tests::{Cluster, View, until};
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 const VIP: &str = "10.77.0.100";
 
-/// Folders in which the daemons of the real stack keep what is theirs on each node.
+/// The directories of the stack's configuration, state and logs, which must be private to each node.
 const PRIVATE: [&str; 7] = [
     "/etc/corosync",
     "/etc/pacemaker",
@@ -28,8 +28,8 @@ impl Peer {
             return None;
         }
         let mut options = vec!["--bare"];
-        for folder in PRIVATE.iter().filter(|f| std::path::Path::new(f).exists()) {
-            options.extend(["--private", folder]);
+        for directory in PRIVATE.iter().filter(|f| std::path::Path::new(f).exists()) {
+            options.extend(["--private", directory]);
         }
         let c = Cluster::boot_with("bench-peer", 3, &options);
         let nodes: String = (1..=3)
@@ -50,7 +50,7 @@ impl Peer {
     }
 
     fn view(&self) -> Result<View, String> {
-        // any node that is up answers
+        // Use the first node that reports a DC.
         let mut last = "no node answers".to_owned();
         for node in self.0.nodes() {
             let out = self.0.on(node, "timeout 10 crm_mon -1 --output-as=xml");

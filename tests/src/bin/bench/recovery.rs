@@ -1,11 +1,11 @@
-//! A killed service under both engines, with the same agents and a monitor interval of 10 s.
+//! Measures the recovery of a killed service under both engines, with the same agents and a monitor interval of 10 s.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
 use std::hash::{BuildHasher, RandomState};
 
 const INTERVAL_MS: u64 = 10_000;
-/// Kills keep this distance from a regular monitor, which is itself that long.
+/// The minimum time between a kill and a regular monitor. A monitor itself takes about this long.
 const MARGIN_MS: u64 = 500;
 /// Agent, program and port.
 const SERVICES: [(&str, &str, u16); 2] = [("nginx", "nginx", 80), ("redis", "redis-server", 6379)];
@@ -47,7 +47,7 @@ fn figures(engine: &str, phases: &[u64]) -> [Figures; 2] {
             let times = lab.ok("n1", &format!("bash /tmp/kill-service {name} {program} {port} {phase} {INTERVAL_MS}"));
             times.split_whitespace().map(|us| us.parse::<f64>().expect("microseconds") / 1000.0).collect()
         };
-        // With its mirror image each phase averages to half an interval, so that few runs are fair too.
+        // Pair each phase with its mirror image. The two average to half an interval, so even a few runs are unbiased.
         let pairs = phases.iter().map(|phase| (kill(*phase), kill(INTERVAL_MS - phase)));
         pairs.map(|(a, b)| (a[0].midpoint(b[0]), a[1].midpoint(b[1]))).unzip()
     })

@@ -1,11 +1,11 @@
-//! What a rolling reboot of three nodes costs the clients of nginx, beside two planned moves in the same cluster.
+//! Compares the outage of nginx in a rolling reboot of three nodes with that of two planned moves in the same cluster.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, Visitor, has, until};
 use std::time::Duration;
 
 const ADDRESS: [u8; 4] = [10, 77, 0, 100];
-const PATIENCE: Duration = Duration::from_millis(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(5);
 
 pub fn measure(table: &mut Table, runs: usize) {
     if !has("systemctl") || !has("nginx") {
@@ -24,7 +24,7 @@ pub fn measure(table: &mut Table, runs: usize) {
         lab.ok("n1", &format!("rhapsody {command}"));
     }
     let outage = |work: &dyn Fn()| {
-        let visitor = Visitor::start(&lab, (ADDRESS, 80).into(), PATIENCE);
+        let visitor = Visitor::start(&lab, (ADDRESS, 80).into(), CONNECT_TIMEOUT);
         work();
         visitor.finish().page.as_secs_f64() * 1000.0
     };

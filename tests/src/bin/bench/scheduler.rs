@@ -1,5 +1,5 @@
-//! The scheduler as a whole process beside crm_simulate: processor time and peak memory on generated
-//! clusters, how the time grows, and the median over small cases.
+//! Compares the scheduler, as a whole process, with crm_simulate: processor time and peak memory on generated clusters,
+//! the growth of that time, and the median over small cases.
 
 use crate::clusters::{Size, cib};
 use crate::table::{Table, median};
@@ -17,26 +17,26 @@ const SIZES: [Size; 5] = [
     Size { nodes: 32, primitives: 3000 },
 ];
 
-/// Who needs longer is stopped, and is not shown the larger inputs of the same kind.
-const PATIENCE_MS: f64 = 60_000.0;
-/// Not even on a busy machine does a minute of work take that long.
-const HANGS: Duration = Duration::from_secs(20 * 60);
-/// A row is repeated as long as the peer has taken no longer than this.
-const REPEATED_MS: f64 = 2_000.0;
+/// A program that uses more processor time is killed. The peer is then not run on larger inputs of the same kind.
+const CPU_LIMIT_MS: f64 = 60_000.0;
+/// The limit on wall time. Even on a busy machine, a minute of processor time takes less than this.
+const WALL_LIMIT: Duration = Duration::from_secs(20 * 60);
+/// The peer's runs for a row are repeated until they have used this much time.
+const PEER_BUDGET_MS: f64 = 2_000.0;
 
 #[derive(Clone, Copy, Default)]
 struct Run {
-    /// Processor time: these programs wait for nothing, so on an idle machine it is what passes,
-    /// and on a busy one it is still true.
+    /// Processor time. These programs never wait, so it equals wall time on an idle machine and stays valid on a busy
+    /// one.
     ms: f64,
     peak_mib: f64,
-    /// It was stopped before its end.
+    /// Whether the program was killed at a limit.
     stopped: bool,
 }
 
 impl Run {
-    /// What the kernel knows of a process by now; of one that has ended the time alone.
-    fn look(&mut self, process: &str) {
+    /// Reads a process's time and peak memory from /proc. After it has exited, only the time is available.
+    fn sample(&mut self, process: &str) {
         let read = |file: &str| std::fs::read_to_string(format!("{process}/{file}")).unwrap_or_default();
         let ns: Option<f64> = read("schedstat").split(' ').next().and_then(|ns| ns.parse().ok());
         let status = read("status");
@@ -47,7 +47,7 @@ impl Run {
     }
 }
 
-/// Runs a program to its end, or to the end of patience. Peak memory is what was seen last.
+/// Runs a program until it exits or reaches a limit. The peak memory is that of the last sample.
 fn run(program: &Path, words: &[&str]) -> Option<Run> {
     let mut child =
         Command::new(program).args(words).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
@@ -55,20 +55,20 @@ fn run(program: &Path, words: &[&str]) -> Option<Run> {
     let process = format!("/proc/{}", child.id());
     let mut run = Run::default();
     loop {
-        // It is looked at once more between its end and its burial.
+        // `NOWAIT` leaves an exited process unreaped, so that its final time can be sampled.
         let ended =
             waitid(WaitId::Pid(pid), WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT)
                 .ok()?;
-        run.look(&process);
+        run.sample(&process);
         if ended.is_some() {
             return child.wait().ok()?.success().then_some(run);
         }
-        if run.ms >= PATIENCE_MS || begin.elapsed() > HANGS {
+        if run.ms >= CPU_LIMIT_MS || begin.elapsed() > WALL_LIMIT {
             let _ = child.kill();
             let _ = child.wait();
             return Some(Run { stopped: true, ..run });
         }
-        // Often enough to see the peak of a short run, seldom enough not to disturb a long one.
+        // Sample often enough to see the peak of a short run, and rarely enough not to disturb a long one.
         std::thread::sleep((begin.elapsed() / 200).max(Duration::from_micros(500)));
     }
 }
@@ -98,7 +98,7 @@ pub fn measure(table: &mut Table, runs: usize, shared: Option<&str>) {
     cases(table, &ours, peer.as_deref(), shared.map(Path::new));
 }
 
-/// `simulate -R` at two sizes, by turns with an older `rhapsody` and with crm_simulate.
+/// Measures `simulate -R` at two sizes, alternating with an older `rhapsody`, and compares it with crm_simulate.
 pub fn measure_beside_older(table: &mut Table, runs: usize, older: &Path) {
     let ours = bin_dir().join("rhapsody");
     let file = std::env::temp_dir().join(format!("rhapsody-bench-{}.xml", std::process::id()));
@@ -107,7 +107,7 @@ pub fn measure_beside_older(table: &mut Table, runs: usize, older: &Path) {
     let ms = |runs: &[Run]| runs.iter().map(|run| run.ms).collect::<Vec<f64>>();
     let mib = |runs: &[Run]| runs.iter().map(|run| run.peak_mib).filter(|mib| *mib > 0.0).collect();
     for (size, probed) in [SIZES[2], SIZES[4]].into_iter().flat_map(|size| [(size, false), (size, true)]) {
-        std::fs::write(&file, cib(size, probed)).expect("the temporary folder can be written");
+        std::fs::write(&file, cib(size, probed)).expect("the temporary directory can be written");
         let what = format!("{} {}x{}", if probed { "probed" } else { "fresh" }, size.nodes, size.primitives);
         let (mut mine, mut before) = (Vec::new(), Vec::new());
         for _ in 0..runs {
@@ -132,29 +132,29 @@ pub fn measure_beside_older(table: &mut Table, runs: usize, older: &Path) {
     let _ = std::fs::remove_file(file);
 }
 
-/// All sizes of one kind of input, and how the time grows with them.
+/// Measures all sizes of one kind of input, and how the time grows with the size.
 fn series(table: &mut Table, runs: usize, ours: &Path, peer: Option<&Path>, flag: &str, probed: bool) {
     let file = std::env::temp_dir().join(format!("rhapsody-bench-{}.xml", std::process::id()));
     let path = file.to_string_lossy().into_owned();
     let state = if probed { "probed" } else { "fresh" };
     let mut points = Vec::new();
-    let mut gave_up: Option<Run> = None;
+    let mut timed_out: Option<Run> = None;
     for size in SIZES {
-        std::fs::write(&file, cib(size, probed)).expect("the temporary folder can be written");
+        std::fs::write(&file, cib(size, probed)).expect("the temporary directory can be written");
         let what = format!("simulate {flag}, {state} {}x{}", size.nodes, size.primitives);
         eprintln!("{what}");
-        // What a smaller input took too long for, a larger one does too.
-        let (mut mine, mut theirs) = (Vec::new(), Vec::from_iter(gave_up));
+        // If the peer timed out on a smaller input, reuse that result instead of running it.
+        let (mut mine, mut theirs) = (Vec::new(), Vec::from_iter(timed_out));
         for _ in 0..runs {
             mine.extend(run(ours, &["simulate", flag, "-x", &path]));
             let spent_ms: f64 = theirs.iter().map(|run| run.ms).sum();
-            if let Some(peer) = peer.filter(|_| spent_ms < REPEATED_MS) {
+            if let Some(peer) = peer.filter(|_| spent_ms < PEER_BUDGET_MS) {
                 theirs.extend(run(peer, &[flag, "-x", &path]));
             }
         }
-        gave_up = theirs.iter().find(|r| r.stopped).copied();
+        timed_out = theirs.iter().find(|r| r.stopped).copied();
         let ms = |runs: &[Run]| runs.iter().map(|r| r.ms).collect::<Vec<f64>>();
-        // A run that ended before it was looked at says nothing.
+        // A run that ended before the first sample has no memory figure.
         let seen = |runs: &[Run]| runs.iter().map(|r| r.peak_mib).filter(|mib| *mib > 0.0).collect();
         if let Some(middle) = median(&ms(&mine)) {
             points.push((((size.nodes * size.primitives) as f64).ln(), middle.ln()));
@@ -165,7 +165,7 @@ fn series(table: &mut Table, runs: usize, ours: &Path, peer: Option<&Path>, flag
             (&memory, "MiB", "a tenth", seen(&mine), seen(&theirs)),
         ] {
             table.add(what, unit, wanted, ours, peer);
-            if gave_up.is_some() {
+            if timed_out.is_some() {
                 table.peer_was_stopped();
             }
         }
@@ -181,23 +181,23 @@ fn series(table: &mut Table, runs: usize, ours: &Path, peer: Option<&Path>, flag
     );
 }
 
-/// Of the straight line nearest to the points.
+/// The slope of the least-squares line through the points.
 fn slope(points: &[(f64, f64)]) -> Option<f64> {
     let n = points.len() as f64;
     let (mx, my) = (points.iter().map(|p| p.0).sum::<f64>() / n, points.iter().map(|p| p.1).sum::<f64>() / n);
-    let up: f64 = points.iter().map(|(x, y)| (x - mx) * (y - my)).sum();
-    let along: f64 = points.iter().map(|(x, _)| (x - mx).powi(2)).sum();
-    (points.len() > 1 && along > 0.0).then(|| up / along)
+    let covariance: f64 = points.iter().map(|(x, y)| (x - mx) * (y - my)).sum();
+    let variance: f64 = points.iter().map(|(x, _)| (x - mx).powi(2)).sum();
+    (points.len() > 1 && variance > 0.0).then(|| covariance / variance)
 }
 
-/// The project's own cases, and the recorded ones where they are.
+/// Measures the project's own cases, and the recorded ones if they are available.
 fn cases(table: &mut Table, ours: &Path, peer: Option<&Path>, shared: Option<&Path>) {
     let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-core/scheduler/testdata");
-    let recorded = shared.map(|folder| folder.join("conformance/scheduler/xml"));
-    for (what, folder) in [("the project's own cases", Some(own)), ("the recorded cases", recorded)] {
-        let Some(folder) = folder else { continue };
+    let recorded = shared.map(|directory| directory.join("conformance/scheduler/xml"));
+    for (what, directory) in [("the project's own cases", Some(own)), ("the recorded cases", recorded)] {
+        let Some(directory) = directory else { continue };
         let mut files = Vec::new();
-        collect(&folder, &mut files);
+        collect(&directory, &mut files);
         if files.is_empty() {
             continue;
         }
@@ -210,8 +210,8 @@ fn cases(table: &mut Table, ours: &Path, peer: Option<&Path>, shared: Option<&Pa
     }
 }
 
-fn collect(folder: &Path, files: &mut Vec<String>) {
-    for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+fn collect(directory: &Path, files: &mut Vec<String>) {
+    for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
         let path = entry.path();
         if path.is_dir() {
             collect(&path, files);

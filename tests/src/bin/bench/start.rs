@@ -1,5 +1,5 @@
-//! The start of many resources on a live cluster, beside an older version. The agent only touches a file, so the figures
-//! are the stack's own.
+//! Compares the start of many resources on a live cluster with an older version. The agent only touches a file, so the
+//! figures show the stack's own cost.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, bin_dir, until};
@@ -31,7 +31,7 @@ pub fn parse_sizes(text: &str) -> Option<Vec<(usize, usize)>> {
         .collect()
 }
 
-/// `older` is a `rhapsody` with its daemons beside it.
+/// `older` is the path of an older `rhapsody`, with its daemons in the same directory.
 pub fn measure(table: &mut Table, runs: usize, sizes: &[(usize, usize)], older: Option<&Path>) {
     for &(nodes, resources) in sizes {
         let (mut ours, mut theirs) = (Vec::new(), Vec::new());
@@ -71,7 +71,7 @@ fn run(program: &Path, nodes: usize, resources: usize) -> [f64; 4] {
     let began = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970");
     lab.ok("n1", "rhapsody batch < /tmp/commands");
     let ended = until("all resources are started", Duration::from_secs(900), || {
-        // Looking costs processor time, and the files have the exact times.
+        // Poll rarely: polling costs processor time, and the files record the exact start times.
         std::thread::sleep(Duration::from_secs(2));
         let times = of_all("find /run/touched -type f -printf '%T@ '");
         if times.len() == resources {

@@ -1,14 +1,14 @@
-//! Rows of figures: ours, the peer's, their ratio, what was wanted.
+//! The table of results: our figure, the peer's, their ratio, and the target.
 
 use std::fmt;
 
-/// One measured thing.
+/// The samples of one measurement.
 struct Row {
     what: String,
     unit: &'static str,
     ours: Vec<f64>,
     peer: Vec<f64>,
-    /// The peer was stopped: it needs more than `peer` says.
+    /// Whether the peer was killed at a limit, so that `peer` is only a lower bound.
     stopped: bool,
     wanted: &'static str,
 }
@@ -30,7 +30,7 @@ impl Table {
         self.rows.push(Row { what: what.to_owned(), unit, ours, peer, stopped: false, wanted });
     }
 
-    /// The peer of the last row did not come to its end.
+    /// Marks the peer's figure in the last row as a lower bound.
     pub fn peer_was_stopped(&mut self) {
         if let Some(row) = self.rows.last_mut() {
             row.stopped = true;

@@ -1,4 +1,5 @@
-//! Two nodes and a witness: our daemons beside Corosync, Pacemaker, qdevice, qnetd and sbd. Our commands set up both.
+//! Compares our daemons with Corosync, Pacemaker, qdevice, qnetd and sbd, on two nodes and a witness. Our commands set
+//! up both stacks.
 
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
@@ -56,7 +57,7 @@ pub fn measure_watchdog(table: &mut Table, runs: usize) {
         lab.ok("n3", "systemctl stop rhapsody-pcsd");
         let witness = memory_mib(&lab, "n3", stack, "Rss");
         let failover = failover_ms(&lab, "n1 / n2,n3", "n1", "n2");
-        // After the failover, so that no other cluster node shares the pages of its programs.
+        // Measured after the failover, so that no other cluster node shares the pages of the survivor's programs.
         [failover, memory_mib(&lab, "n2", stack, "Pss"), witness]
     });
     let rows = [
@@ -108,7 +109,7 @@ fn start(lab: &Cluster, fencing: &str, holder: &str) {
     std::thread::sleep(Duration::from_secs(3));
 }
 
-/// From the partition until the service has started on the survivor.
+/// Measures from the partition until the service has started on the survivor.
 fn failover_ms(lab: &Cluster, groups: &str, victim: &str, survivor: &str) -> f64 {
     let began = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970");
     lab.must(&["partition", groups]);

@@ -1,4 +1,4 @@
-//! A command on a file: the whole process, from exec to exit.
+//! Compares commands on an empty CIB file with pcs. Each time covers the whole process, from exec to exit.
 
 use crate::table::Table;
 use rhapsody_tests::bin_dir;
@@ -12,7 +12,7 @@ const EMPTY: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.
 fn time(program: &Path, file: &Path, words: &[&str], runs: usize) -> Vec<f64> {
     let mut times = Vec::new();
     for _ in 0..runs {
-        std::fs::write(file, EMPTY).expect("the temporary folder can be written");
+        std::fs::write(file, EMPTY).expect("the temporary directory can be written");
         let begin = Instant::now();
         let done = Command::new(program)
             .arg("-f")
