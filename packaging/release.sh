@@ -11,6 +11,7 @@ install_manual() {
   install -D -m 644 -t "$1" README.md
   install -D -m 644 -t "$1/docs" docs/*.md docs/*.svg
   install -D -m 644 -t "$1/docs/reference" docs/reference/*.md
+  install -D -m 644 -t "$1/docs/internals" docs/internals/*.md
   [ -z "${DEPENDENCIES:-}" ] || install -m 644 "$DEPENDENCIES" "$1/DEPENDENCIES.txt"
 }
 
