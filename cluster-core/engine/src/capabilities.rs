@@ -1,4 +1,4 @@
-//! Where the engines differ. Commands and the switch refuse by this table.
+//! The differences between the engines. Commands and the engine switch use this table to refuse unsupported features.
 
 use crate::{EngineError, EngineKind, Result};
 
@@ -6,10 +6,10 @@ use crate::{EngineError, EngineKind, Result};
 pub enum Feature {
     QuorumDevice,
     WatchdogFencing,
-    /// Guest nodes too.
+    /// Remote nodes and guest nodes.
     RemoteNodes,
     Bundles,
-    /// For programs that link Corosync's libraries, such as DLM.
+    /// Corosync's client libraries, which programs such as DLM link.
     CorosyncApi,
     /// A corosync.conf without a nodelist.
     NodeDiscovery,
@@ -32,7 +32,7 @@ impl Feature {
 
 #[derive(Debug)]
 pub struct Capabilities {
-    /// For display, and for choosing the engine of a new node. Decide nothing else by it.
+    /// Use this only for display and to choose the engine of a new node. Base other decisions on the other fields.
     pub engine: EngineKind,
     pub features: &'static [Feature],
     /// Quorum devices and watchdog fencing need the systemd units `corosync-qdevice` and `sbd`.
@@ -43,7 +43,8 @@ pub struct Capabilities {
     pub token_ring: bool,
     /// Tabs and line breaks in values are stored unchanged.
     pub keeps_whitespace: bool,
-    /// Otherwise the cluster may run without our pcsd, and root's commands start a private one.
+    /// Whether commands need a running pcsd. If not, the cluster may run without it, and root's commands start a
+    /// private one.
     pub needs_pcsd: bool,
     pub nodes_max: Option<usize>,
 }

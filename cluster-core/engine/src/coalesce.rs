@@ -17,7 +17,8 @@ impl<T> Default for Coalesced<T> {
 }
 
 impl<T: Clone> Coalesced<T> {
-    /// Callers that arrive during a read share the next one. If its caller is cancelled, another takes over.
+    /// Returns the result of a read that began after this call. Callers that arrive during a read share the next one.
+    /// If the caller that performs a read is cancelled, another caller takes over.
     pub async fn get(&self, read: impl Future<Output = T>) -> T {
         let before = self.begun.load(Ordering::SeqCst);
         let mut ended = self.ended.subscribe();

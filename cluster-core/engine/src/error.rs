@@ -1,4 +1,4 @@
-//! Why an engine did not do what it was asked.
+//! The errors of engine calls, and their messages for users.
 
 use crate::{EngineKind, Feature};
 use rhapsody_api::core::CoreError;
@@ -10,12 +10,12 @@ use std::time::Duration;
 pub enum EngineError {
     NotRunning,
     Core(CoreError),
-    /// It did not answer.
+    /// The engine did not respond within this time.
     Timeout(Duration),
-    /// The connection, and why.
+    /// The connection was lost, for the given reason.
     Lost(String),
     Failed(String),
-    /// This daemon or tool did not answer.
+    /// The named daemon or tool did not respond within this time.
     Unresponsive(String, Duration),
     Unsupported(EngineKind, Feature),
 }

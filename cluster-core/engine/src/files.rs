@@ -6,17 +6,17 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-/// Of each log at most so much, the end of it.
+/// The maximum number of bytes that are read from the end of a log.
 const LOG_BYTES_MAX: u64 = 4 << 20;
 
-/// Seconds since 1970.
+/// The file's modification time, in seconds since 1970.
 pub fn modified(path: &Path) -> Option<u64> {
     let time = path.metadata().ok()?.modified().ok()?;
     Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs())
 }
 
-pub fn names_in(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+pub fn names_in(directory: &Path) -> Vec<String> {
+    let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
 }
 
@@ -29,15 +29,15 @@ pub fn tail(path: &Path) -> std::io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-pub fn entries_of(folder: &Path) -> anyhow::Result<Vec<std::fs::DirEntry>> {
-    let read = || std::fs::read_dir(folder)?.collect::<std::io::Result<Vec<_>>>();
+pub fn entries_of(directory: &Path) -> anyhow::Result<Vec<std::fs::DirEntry>> {
+    let read = || std::fs::read_dir(directory)?.collect::<std::io::Result<Vec<_>>>();
     match read() {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
-        entries => entries.with_context(|| format!("cannot read {}", folder.display())),
+        entries => entries.with_context(|| format!("cannot read {}", directory.display())),
     }
 }
 
-/// A folder that somebody mounted there is emptied and stays.
+/// Removes a file or directory tree durably. A mount point is emptied but not removed.
 pub fn remove_tree(path: &Path) -> anyhow::Result<()> {
     if path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound) {
         return Ok(());

@@ -1,7 +1,10 @@
-//! What runs a cluster, behind one trait: our embedded core, or Corosync and Pacemaker.
+//! One interface to the two engines that can run a cluster: the embedded core, and Corosync with Pacemaker.
 //!
 //! Callers get an [`Engine`] from [`Engines`] and never ask which one it is. Where engines differ, they consult
-//! [`Capabilities`]. This crate acts on the local node only, and does not authenticate anybody.
+//! [`Capabilities`]. This crate acts on the local node only, and does no authentication.
+//!
+//! Start reading at the traits [`Engine`], [`Service`] and [`Storage`] in this file. The modules `embedded` and
+//! `pacemaker` implement them, and [`migration`] has the checks for a switch between engines.
 
 mod capabilities;
 mod coalesce;
@@ -50,24 +53,26 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn capabilities(&self) -> &'static Capabilities;
 
     fn snapshot(&self) -> Pending<'_, Snapshot>;
-    /// The key that a snapshot would have now; `None` where that is not cheap to know.
+    /// The cache key that a snapshot would have now; `None` if the engine cannot determine it cheaply.
     fn version(&self) -> Pending<'_, Option<VersionKey>>;
     /// Applies a change exactly once, or refuses it as `Stale` if the configuration is no longer its base.
     fn apply(&self, change: Change) -> Pending<'_, ConfigVersion>;
-    /// Upgrades the CIB to the engine's newest schema. False: it has no schemas of its own, and nothing was done.
+    /// Upgrades the CIB to the engine's newest schema. Returns false, and does nothing, if the engine has no schemas.
     fn upgrade_schema(&self, _user: String) -> Pending<'_, bool> {
         Box::pin(async { Ok(false) })
     }
-    /// Events numbered above `since` (0: from now on), as they happen.
+    /// Streams the events numbered above `since`. With 0, it streams only future events.
     fn subscribe(&self, since: u64) -> Pending<'_, Subscription>;
     /// Returns when the cluster has nothing left to do, or fails with `CoreError::Timeout`.
     fn wait_idle(&self, timeout: Duration) -> Pending<'_, ()>;
-    /// For the status: problems that the CIB does not show.
+    /// Problems that the CIB does not show, for display in the status.
     fn warnings(&self) -> Pending<'_, Vec<Warning>>;
 
-    /// What its scheduler would do, in the format of `crm_simulate`. The engine need not run.
+    /// Runs the engine's scheduler on `cib`, and returns the result in the format of `crm_simulate`. The engine need
+    /// not be running.
     fn simulate(&self, cib: Cib) -> Pending<'_, String>;
-    /// Why it could not run this CIB as `node` on this host, beyond its capabilities. It need not run.
+    /// The reasons, apart from its capabilities, why the engine could not run this CIB as `node` on this host. The
+    /// engine need not be running.
     fn obstacles(&self, cib: Cib, node: String) -> Pending<'_, Vec<String>>;
 
     fn local_node(&self) -> Pending<'_, String>;
@@ -76,28 +81,28 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn link_statistics(&self) -> Pending<'_, LinkStatistics>;
     /// All counters, under the engine's own names.
     fn statistics(&self) -> Pending<'_, serde_json::Value>;
-    /// Puts this node's corosync.conf in force on all members.
+    /// Makes all members load this node's corosync.conf.
     fn reload(&self, timeout: Duration) -> Pending<'_, ()>;
     fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()>;
     fn cancel_wait_for_all(&self) -> Pending<'_, ()>;
     /// Drops what the daemons cache about a node that was removed from the configuration.
     fn purge_node(&self, node: String) -> Pending<'_, ()>;
 
-    /// Forgets failures, of one operation if it is given.
+    /// Clears failures; only those of `operation`, if it is given.
     fn cleanup(&self, scope: Scope, operation: Option<String>, interval_ms: Option<u64>) -> Pending<'_, ()>;
-    /// Forgets the history and probes again.
+    /// Clears the operation history and probes again.
     fn refresh(&self, scope: Scope) -> Pending<'_, ()>;
-    /// Stops resources for at least `lease`. A lease of zero releases those of this `holder`.
+    /// Keeps resources stopped for at least `lease`. A lease of zero releases the resources of this `holder`.
     fn keep_stopped(&self, resources: Vec<String>, lease: Duration, holder: u64) -> Pending<'_, ()>;
     /// The values of a transient attribute, on one node or on all.
     fn attribute(&self, name: String, node: Option<String>) -> Pending<'_, Vec<AttributeValue>>;
     fn set_attribute(&self, update: AttributeUpdate) -> Pending<'_, ()>;
-    /// Without `values`, the ticket is forgotten.
+    /// Updates the attributes of a ticket. Without `values`, the ticket's state is removed.
     fn set_ticket(&self, ticket: String, values: Option<TicketValues>) -> Pending<'_, ()>;
 
     fn fence(&self, node: String, action: FenceAction) -> Pending<'_, ()>;
     fn confirm_fenced(&self, node: String) -> Pending<'_, ()>;
-    /// Pending operations first, then the newest.
+    /// Lists pending fencing operations first, then the completed ones, newest first.
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>>;
     fn clean_fence_history(&self, node: Option<String>) -> Pending<'_, ()>;
 
@@ -107,28 +112,29 @@ pub trait Engine: Service + Storage + Send + Sync {
 
 /// The engine's daemons on this node.
 pub trait Service {
-    /// Fails with the reason if they cannot run on this host.
+    /// Fails with the reason if the daemons cannot run on this host.
     fn check_installed(&self) -> Result<()>;
-    /// Returns when they answer.
+    /// Starts the daemons, and returns when they respond.
     fn start(&self) -> Pending<'_, ()>;
     /// Returns when all starts that were requested earlier have ended; they may be waiting for a stop.
     fn starts_ended(&self) -> Pending<'_, ()>;
     /// Stops or moves the resources, then stops the resource manager.
     fn stop(&self) -> Pending<'_, ()>;
-    /// Follows [`Service::stop`]. Nodes that stop together keep their votes until all have stopped their resources.
+    /// Stops the membership layer, after [`Service::stop`]. The steps are separate so that nodes which stop together
+    /// keep their votes until all have stopped their resources.
     fn stop_membership(&self) -> Pending<'_, ()>;
-    /// Kills them, without stopping any resource.
+    /// Kills the daemons without stopping any resource.
     fn kill(&self) -> Pending<'_, ()>;
     fn is_running(&self) -> bool;
     fn uptime(&self) -> Option<Duration>;
-    /// Whether they start at boot.
+    /// Whether the daemons start at boot.
     fn is_enabled(&self) -> bool;
     fn set_enabled(&self, enabled: bool) -> Pending<'_, ()>;
-    /// What a stopped engine is known to have left running.
+    /// Whether a stopped engine is known to have left resources running, and why.
     fn leftovers(&self) -> Leftovers;
     /// Forgets the resources that were left running, and gives their units back to systemd.
     fn release_units(&self) -> Pending<'_, ()>;
-    /// Takes over those of these systemd units that another engine has left running.
+    /// Takes over the listed systemd units that another engine has left running.
     fn adopt_units(&self, units: Vec<String>) -> Pending<'_, ()>;
 }
 
@@ -139,22 +145,23 @@ pub trait Storage {
     fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>>;
     /// The configuration that the next start would use.
     fn stored_cib(&self) -> anyhow::Result<Option<String>>;
-    /// Replaces it. The engine must be stopped.
+    /// Replaces the stored configuration. The engine must be stopped.
     fn store_cib(&self, xml: &str) -> anyhow::Result<()>;
-    /// Replaces it with an older copy, which keeps its version and so loses to a newer one on any other node.
+    /// Replaces the stored configuration with an older copy. The copy keeps its version, so a newer configuration on
+    /// any other node takes precedence.
     fn store_old_cib(&self, xml: &str) -> anyhow::Result<()> {
         self.store_cib(xml)
     }
     /// Removes the stored configurations and state. The engine must be stopped.
     fn erase(&self) -> anyhow::Result<()>;
-    /// Contains the scheduler inputs, as `pe-*.bz2`.
+    /// The directory that contains the scheduler inputs, as `pe-*.bz2`.
     fn transitions_directory(&self) -> PathBuf;
     fn log_directories(&self) -> Vec<PathBuf>;
     /// The logged events of a period (in seconds since 1970) that `filter` accepts, oldest first.
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event>;
 }
 
-/// Without the fencing operations that an administrator has hidden on this node.
+/// Removes the fencing operations that an administrator has hidden on this node.
 fn without_hidden(paths: &Paths, mut events: Vec<FenceEvent>) -> Vec<FenceEvent> {
     let marks = FenceMarks::read(paths);
     let ended_ms = |event: &FenceEvent| u64::try_from(event.completed?).ok()?.checked_mul(1000);

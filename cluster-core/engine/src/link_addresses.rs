@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 /// A name server that is slow or down must not hold up a command. Its names then go unchecked.
 const LOOKUP_TIME: Duration = Duration::from_secs(2);
 
-/// The addresses of each name that resolves in time, in the resolver's order. This blocks.
+/// The addresses of each name that resolves in time, in the resolver's order. This function blocks.
 fn resolve<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<String, Vec<IpAddr>> {
     let (sender, answers) = mpsc::channel();
     for name in names.map(str::to_owned).collect::<BTreeSet<_>>() {
@@ -30,8 +30,8 @@ fn resolve<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<String, Vec<IpA
         .collect()
 }
 
-/// Those of a cluster's link addresses that are names of a loopback address on this host, with that address. A cluster
-/// that is on loopback as a whole is left alone. This blocks.
+/// Returns the link addresses that are names which resolve to a loopback address on this host, each with that
+/// address. Returns nothing if the whole cluster is on loopback. This function blocks.
 pub fn names_on_loopback(addresses: &[String]) -> Vec<(String, IpAddr)> {
     let resolved = resolve(addresses.iter().map(String::as_str));
     let on_loopback = |name: &String| resolved.get(name)?.first().copied().filter(IpAddr::is_loopback);
@@ -42,7 +42,7 @@ pub fn names_on_loopback(addresses: &[String]) -> Vec<(String, IpAddr)> {
     names.filter_map(|name| Some((name.clone(), on_loopback(name)?))).collect()
 }
 
-/// Each resource that adds and removes an address, with that address.
+/// The ids and addresses of the resources that manage an IP address.
 fn service_addresses(cib: &Cib) -> BTreeSet<(&str, IpAddr)> {
     let address = |primitive| {
         let parameter = match cib.attr(primitive, "type")? {
@@ -61,7 +61,7 @@ fn service_addresses(cib: &Cib) -> BTreeSet<(&str, IpAddr)> {
 pub struct ServiceAddresses(Vec<(String, IpAddr)>);
 
 impl ServiceAddresses {
-    /// Those that `cib` has and `other` has not.
+    /// The service addresses that are in `cib` but not in `other`.
     pub fn only_in(cib: &Cib, other: &Cib) -> ServiceAddresses {
         let (own, others) = (service_addresses(cib), service_addresses(other));
         ServiceAddresses(own.difference(&others).map(|(id, address)| ((*id).to_owned(), *address)).collect())
@@ -71,7 +71,8 @@ impl ServiceAddresses {
         self.0.is_empty()
     }
 
-    /// A message for each that a link in this host's corosync.conf has. This blocks while names are looked up.
+    /// Returns a message for each address that a link in this host's corosync.conf also uses. Blocks while names are
+    /// resolved.
     pub fn conflicts(&self, paths: &Paths) -> Vec<Message> {
         if self.is_empty() {
             return Vec::new();
@@ -81,7 +82,7 @@ impl ServiceAddresses {
         self.among(&links, |link, address| resolved.get(link).is_some_and(|all| all.contains(address)))
     }
 
-    /// The same without a lookup, so only for links that are given as addresses.
+    /// Like [`Self::conflicts`], but without name resolution, so it checks only links that are given as IP addresses.
     pub fn literal_conflicts(&self, paths: &Paths) -> Vec<Message> {
         let links = if self.is_empty() { Vec::new() } else { links(paths) };
         self.among(&links, |link, address| link.parse().as_ref() == Ok(address))
@@ -112,7 +113,7 @@ mod tests {
 
     #[test]
     fn a_new_resource_with_a_links_address_is_found() {
-        let paths = Paths::below(crate::testing::folder("link-addresses"));
+        let paths = Paths::below(crate::testing::directory("link-addresses"));
         let conf = "nodelist {\n node {\n name: n2\n nodeid: 2\n ring0_addr: 192.0.2.2\n ring1_addr: localhost\n }\n}\n";
         rhapsody_host::files::write_volatile(&paths.corosync_conf(), conf.as_bytes(), 0o600).unwrap();
         for (address, expected) in [("192.0.2.2", (1, 1)), ("127.0.0.1", (1, 0)), ("192.0.2.3", (0, 0))] {

@@ -1,5 +1,5 @@
-//! What a move from one engine to another has to check and to carry over. These are functions of the CIB and
-//! corosync.conf; pcsd takes the steps.
+//! The checks before a switch between engines, and the state that the switch carries over. These are functions of the
+//! CIB and corosync.conf; pcsd performs the steps.
 
 pub mod guard;
 pub mod pending;
@@ -11,9 +11,10 @@ use rhapsody_status::Status;
 use std::collections::BTreeSet;
 
 pub const MAINTENANCE: &str = "maintenance-mode";
-/// Other names with `#` are private to an engine. Without these, unfencing would restart every resource.
+/// These attributes are carried over, because unfencing would otherwise restart every resource. Other attributes that
+/// begin with `#` are private to an engine.
 const UNFENCING: [&str; 3] = ["#node-unfenced", "#digests-all", "#digests-secure"];
-/// Corosync's default.
+/// Corosync's default token timeout.
 const TOKEN_RING_MS: u64 = 3000;
 
 #[derive(Debug, Default, PartialEq)]
@@ -22,7 +23,7 @@ pub struct Findings {
     pub warnings: Vec<String>,
 }
 
-/// What the target cannot run, or would ignore. `conf` is the file as written.
+/// Finds the settings that the target engine cannot run or would ignore. `conf` is the file as written.
 pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
     let settings = conf.settings();
     let mut needs: Vec<(String, Feature)> =
@@ -93,7 +94,8 @@ pub fn unsupported_resources(engine: &Capabilities, cib: &Cib) -> Vec<(String, F
         .collect()
 }
 
-/// Pacemaker 2 runs one instance of these clones on a node; Pacemaker 3 and the embedded core run several.
+/// The clones with `clone-node-max` above 1 and no `globally-unique`. Pacemaker 2 runs one instance of them on a
+/// node; Pacemaker 3 and the embedded core run several.
 fn implicitly_unique(cib: &Cib) -> impl Iterator<Item = &str> {
     let meta = |clone, name| nvpair::value(cib, clone, "meta_attributes", name);
     resource_elements(cib)
@@ -137,7 +139,7 @@ fn feature_of(cib: &Cib, element: Element) -> Option<(String, Feature)> {
     Some((format!("resource '{}'", attribute("id")), feature))
 }
 
-/// Sets the property wherever it occurs, or removes it.
+/// Sets `maintenance-mode` in every property set that has it, or removes it if `value` is `None`.
 pub fn set_maintenance(cib: &mut Cib, value: Option<&str>) {
     let section = cib.crm_config_mut();
     let mut sets: Vec<Element> =
@@ -165,7 +167,7 @@ pub fn without_status(mut cib: Cib) -> Cib {
     cib
 }
 
-/// The CIB as if every node had been told to stop, to see that maintenance protects every resource.
+/// The CIB as if every node had been asked to shut down. It is used to check that maintenance protects every resource.
 pub fn shutting_down(mut cib: Cib) -> Cib {
     for node in node_state::all(&cib).map(|(node, _)| node.to_owned()).collect::<Vec<_>>() {
         set_attribute(&mut cib, &node, "shutdown", "1");
@@ -206,7 +208,7 @@ pub fn forget_status(cib: &mut Cib, node: &str) {
     attributes.into_iter().chain(tickets).for_each(|element| cib.remove(element));
 }
 
-/// Replaces the configuration of a saved CIB, and keeps its status.
+/// Replaces the configuration of a saved CIB with `stored` if that is newer. The saved status is kept.
 pub fn adopt_if_newer(saved: &mut Cib, mut stored: Cib) {
     if stored.version().base() <= saved.version().base() {
         return;
@@ -220,7 +222,8 @@ pub fn adopt_if_newer(saved: &mut Cib, mut stored: Cib) {
     *saved = stored;
 }
 
-/// A value that was set under the new engine is newer, unless it is one that the first probes leave.
+/// The saved transient attributes that must be set again. A value that was set under the new engine takes precedence,
+/// unless the initial probes may have written it.
 pub fn attributes_to_restore(saved: &Cib, current: &Cib) -> Vec<AttributeUpdate> {
     let is_from_probe =
         |name: &str| ["master-", "fail-count-", "#"].iter().any(|prefix| name.starts_with(prefix));
@@ -235,7 +238,7 @@ pub fn attributes_to_restore(saved: &Cib, current: &Cib) -> Vec<AttributeUpdate>
         .collect()
 }
 
-/// Fail counts and promotion scores are among them.
+/// The online nodes' transient attributes that are carried over, including fail counts and promotion scores.
 pub fn attributes(cib: &Cib) -> Vec<AttributeUpdate> {
     let online = node_state::all(cib).filter(|(_, state)| node_state::is_online(cib, *state));
     let all = online.flat_map(|(node, state)| {
@@ -330,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_target_cannot_run_is_named() {
+    fn unsupported_resources_are_obstacles() {
         for resource in [
             "<bundle id='x'><primitive id='p'/></bundle>",
             "<primitive id='x' class='ocf' provider='pacemaker' type='remote'/>",
@@ -356,7 +359,7 @@ mod tests {
     }
 
     #[test]
-    fn an_engines_own_attributes_stay_behind() {
+    fn an_engines_private_attributes_are_not_carried_over() {
         let pairs = ["fail-count-a#start_0", "shutdown", "#feature-set", "#node-unfenced"]
             .map(|name| format!("<nvpair name='{name}' value='1'/>"));
         let state = format!(

@@ -2,7 +2,7 @@
 
 use rhapsody_cib::{Cib, Element};
 
-/// With the names of their nodes.
+/// All `node_state` elements, each with its node's name.
 pub fn all(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
     states.filter_map(|state| Some((cib.attr(state, "uname")?, state)))
@@ -16,13 +16,13 @@ pub fn dc(cib: &Cib) -> Option<&str> {
 }
 
 pub fn is_online(cib: &Cib, state: Element) -> bool {
-    // Newer versions write the time since when it is true.
+    // Newer Pacemaker versions write a timestamp instead of a boolean.
     let is_true =
         |text: &str| matches!(text, "true" | "online") || text.parse::<u64>().is_ok_and(|time| time > 0);
     ["in_ccm", "crmd"].iter().all(|name| cib.attr(state, name).is_some_and(is_true))
 }
 
-/// The transient ones, as names and values.
+/// The node's transient attributes, as names and values.
 pub fn attributes(cib: &Cib, state: Element) -> impl Iterator<Item = (&str, &str)> {
     let pairs = cib.children_named(state, "transient_attributes").flat_map(|all| cib.descendants(all));
     pairs.filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))

@@ -1,4 +1,4 @@
-//! Our other programs: beside this one first, then where an installation puts them.
+//! Finds Rhapsody's other programs: first beside the running one, then in the installation directories.
 
 use anyhow::bail;
 use std::path::{Path, PathBuf};
@@ -11,10 +11,10 @@ pub fn find(name: &str) -> anyhow::Result<PathBuf> {
     // PREFIX/sbin/rhapsody-pcsd has its siblings in PREFIX/lib/rhapsody and PREFIX/bin.
     let prefix = beside.and_then(Path::parent).into_iter();
     let library = prefix.flat_map(|prefix| [prefix.join("lib/rhapsody"), prefix.join("bin")]);
-    let folders =
+    let directories =
         beside.map(Path::to_owned).into_iter().chain(library).chain(INSTALLED.iter().map(PathBuf::from));
-    for folder in folders {
-        let path = folder.join(name);
+    for directory in directories {
+        let path = directory.join(name);
         if path.is_file() {
             return Ok(path);
         }

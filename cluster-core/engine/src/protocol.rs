@@ -1,4 +1,4 @@
-//! The requests of the low-level tools, which are also those of `rhapsody.core.request`, on any engine.
+//! Runs requests of the core's protocol on any engine, for the low-level tools and `rhapsody.core.request`.
 
 use crate::{AttributeUpdate, Change, Engine, EngineError, Members, Result, Scope};
 use rhapsody_api::core::{CoreError, Request, Response};
@@ -48,7 +48,7 @@ pub async fn dispatch(engine: &dyn Engine, request: Request) -> Result<Response>
         Request::ExpectedVotes { votes } => engine.set_expected_votes(votes),
         Request::CancelWaitForAll => engine.cancel_wait_for_all(),
         Request::Note { user, text } => engine.audit(user, text),
-        // The rest concerns the embedded core's own process.
+        // The other requests concern the embedded core's own process.
         _ => return Err(unsupported),
     };
     action.await.map(|()| Response::Done)

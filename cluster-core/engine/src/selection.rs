@@ -1,4 +1,4 @@
-//! Which engine this host uses.
+//! Detects and records which engine this host uses.
 
 use crate::embedded::Embedded;
 use crate::pacemaker::{self, Pacemaker};
@@ -25,7 +25,7 @@ impl Engines {
         self.get(detect(&self.paths))
     }
 
-    /// For setting up a cluster, and for the switch.
+    /// Returns a specific engine, for setting up a cluster and for the engine switch.
     pub fn get(&self, engine: EngineKind) -> &dyn Engine {
         match engine {
             EngineKind::Embedded => &self.embedded,
@@ -33,14 +33,15 @@ impl Engines {
         }
     }
 
-    /// Makes it this host's engine.
+    /// Records `engine` as this host's engine.
     pub fn record(&self, engine: EngineKind) -> anyhow::Result<()> {
         let path = record_path(&self.paths);
         files::write_whole(&path, format!("{engine}\n").as_bytes(), 0o644)
             .with_context(|| format!("cannot write {}", path.display()))
     }
 
-    /// Before this host becomes a node: nothing that is installed later may change its engine.
+    /// Records the detected engine, unless one is recorded. It is called before this host becomes a node, so that
+    /// packages installed later cannot change its engine.
     pub fn record_current(&self) -> anyhow::Result<()> {
         match recorded(&self.paths)? {
             Some(_) => Ok(()),
@@ -48,27 +49,29 @@ impl Engines {
         }
     }
 
-    /// Where there is no systemd: starts an enabled engine at boot, and again after a crash.
+    /// Starts an enabled engine at boot and restarts it after a crash, on hosts without systemd.
     pub fn supervise(&self) -> impl Future<Output = ()> + use<> {
         self.embedded.core.clone().supervise()
     }
 }
 
-/// The engine that runs; else the recorded one; else the one whose files are here.
+/// Returns the running engine; otherwise the recorded one; otherwise the one whose files are on this host.
 pub fn detect(paths: &Paths) -> EngineKind {
     let is_installed = || pacemaker::check_installed(paths).is_ok();
     let is_pacemaker = match recorded(paths).ok().flatten() {
-        // Installing a package starts its daemons, also on a host where our core has the cluster.
+        // Installing the Pacemaker package starts its daemons, even on a host where the embedded core runs the
+        // cluster.
         _ if pacemaker::is_running() && is_installed() => !crate::embedded::is_running(paths),
         _ if pacemaker::is_remote_node(paths) && !paths.corosync_conf().exists() => true,
-        // Our replacement packages are a decision for the embedded core.
+        // Installing our replacement packages selects the embedded core.
         Some(engine) => engine == EngineKind::Pacemaker && !pacemaker::is_replaced(),
         None => has_foreign_cluster(paths) && is_installed(),
     };
     if is_pacemaker { EngineKind::Pacemaker } else { EngineKind::Embedded }
 }
 
-/// A cluster that our core has never run, and that Pacemaker has, or that pcs's own daemon has set up.
+/// Whether this host has a cluster that the embedded core has never run, and that Pacemaker has run or pcs's own
+/// daemon has set up.
 fn has_foreign_cluster(paths: &Paths) -> bool {
     let traces = [pacemaker::cib_path(paths), paths.at("/var/lib/pcsd/pcs_users.conf")];
     paths.corosync_conf().exists()
@@ -96,7 +99,7 @@ mod tests {
 
     #[test]
     fn a_stopped_pacemaker_cluster_is_known_by_its_files() {
-        let paths = Paths::below(crate::testing::folder("foreign"));
+        let paths = Paths::below(crate::testing::directory("foreign"));
         for (path, expected) in [
             (paths.corosync_conf(), false),
             (pacemaker::cib_path(&paths), true),
@@ -109,7 +112,7 @@ mod tests {
 
     #[test]
     fn an_unknown_engine_is_refused_by_name() {
-        let paths = Paths::below(crate::testing::folder("unknown"));
+        let paths = Paths::below(crate::testing::directory("unknown"));
         files::write_volatile(&record_path(&paths), b"steam\n", 0o600).unwrap();
         assert!(
             Engines::new(&paths).is_err_and(|error| error.to_string().contains("'steam' is not an engine"))

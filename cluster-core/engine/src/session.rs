@@ -28,7 +28,8 @@ struct Driver {
 }
 
 impl Session {
-    /// Only root may, and `hacluster` on the embedded engine. Other users get [`ClientError::Connect`], and have to go through pcsd.
+    /// Connects to this node's engine. Only root may connect, and on the embedded engine also `hacluster`. Other
+    /// users get [`ClientError::Connect`], and have to go through pcsd.
     pub fn connect(program: &str) -> Result<Session> {
         let paths = Paths::from_env();
         match Client::connect(program) {
@@ -71,7 +72,7 @@ impl Session {
         }
     }
 
-    /// The events after number `since` (0: from now on).
+    /// Streams the events after number `since`. With 0, it streams only future events.
     pub fn events(self, since: u64) -> Result<Events> {
         Ok(Events(match self.0 {
             Backend::Socket(client) => Source::Socket(client.events(since)?),
@@ -88,7 +89,7 @@ enum Source {
 }
 
 impl Events {
-    /// `None` if none came in time.
+    /// Returns `None` if no event arrived within `wait`.
     pub fn next(&mut self, wait: Duration) -> Result<Option<Event>> {
         match &mut self.0 {
             Source::Socket(events) => events.next(wait),

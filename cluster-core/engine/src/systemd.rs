@@ -1,4 +1,5 @@
-//! The systemd units of the engines. Questions are answered from files, because every request asks some.
+//! Queries and controls the engines' systemd units. State is read from files and not from `systemctl`, because every
+//! request needs some of it.
 
 use crate::{EngineError, Result, tool};
 use rhapsody_host::{Paths, files, system};
@@ -15,31 +16,31 @@ const UNIT_DIRECTORIES: [&str; 5] = [
 ];
 const ENGINE_UNITS: [&str; 4] =
     ["rhapsody-core.service", "corosync.service", "corosync-qdevice.service", "pacemaker.service"];
-/// For requests that start and stop nothing.
+/// The timeout of `systemctl` calls that start and stop nothing.
 pub const ANSWER_TIME: Duration = Duration::from_secs(20);
 
 /// A start waits for the units before it, such as an iSCSI login. systemd applies their own timeouts, so this only
 /// bounds a unit that has none.
 pub const START_TIME: Duration = Duration::from_secs(15 * 60);
 
-/// systemd runs and knows the unit, such as `corosync.service`.
+/// Whether systemd is running and has the unit, such as `corosync.service`.
 pub fn is_installed(paths: &Paths, unit: &str) -> bool {
     let exists = |directory: &&str| Path::new(directory).join(unit).exists();
     paths.is_system() && Path::new(system::RUNTIME_UNITS).is_dir() && UNIT_DIRECTORIES.iter().any(exists)
 }
 
-/// Also while it starts or stops.
+/// Whether the unit is running, starting or stopping.
 pub fn is_active(unit: &str) -> bool {
     uptime(unit).is_some()
 }
 
-/// systemd keeps a link with the invocation id of each unit that runs.
+/// The time since the unit started. It is the age of the invocation link that systemd keeps for each running unit.
 pub fn uptime(unit: &str) -> Option<Duration> {
     let link = std::fs::symlink_metadata(format!("/run/systemd/units/invocation:{unit}")).ok()?;
     Some(link.modified().ok()?.elapsed().unwrap_or_default())
 }
 
-/// For units that `multi-user.target` wants.
+/// Whether `multi-user.target` wants the unit.
 pub fn is_enabled(unit: &str) -> bool {
     std::fs::symlink_metadata(Path::new(system::ENABLED_UNITS).join(unit)).is_ok()
 }
@@ -64,7 +65,7 @@ pub(crate) async fn start(unit: &str) -> Result<()> {
         failed.join(", "),
         failed.join(" ")
     );
-    // Debian enables it on installation.
+    // Debian enables sbd.service when the package is installed.
     if failed.iter().any(|unit| unit == "sbd.service") {
         text += ". If sbd is not meant to run, use 'systemctl disable sbd'";
     }

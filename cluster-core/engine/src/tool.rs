@@ -8,7 +8,7 @@ use tokio::process::Command;
 
 pub struct Output {
     program: String,
-    /// `None`: a signal ended it.
+    /// The exit code; `None` if a signal killed the program.
     pub code: Option<i32>,
     pub stdout: String,
     pub stderr: String,
@@ -30,7 +30,7 @@ impl Output {
     }
 }
 
-/// The program is killed at the timeout, and when the caller goes away.
+/// Runs a command with `input` on its stdin. The program is killed at the timeout, or if the caller is cancelled.
 pub async fn run(command: &mut Command, input: &str, timeout: Duration) -> Result<Output> {
     let path = std::path::Path::new(command.as_std().get_program());
     let program = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -40,7 +40,7 @@ pub async fn run(command: &mut Command, input: &str, timeout: Duration) -> Resul
     let stdin = child.stdin.take();
     let write = async {
         if let Some(mut stdin) = stdin {
-            // If it does not read its input, its exit status says why.
+            // A write error is ignored: if the program does not read its input, its exit status gives the reason.
             let _ = stdin.write_all(input.as_bytes()).await;
         }
     };

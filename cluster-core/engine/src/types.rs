@@ -8,46 +8,47 @@ use std::sync::Arc;
 #[derive(Debug, Clone)]
 pub struct Snapshot {
     pub cib: Arc<str>,
-    /// `None`: the engine cannot tell cheaply whether it has changed.
+    /// `None` if the engine cannot determine cheaply whether the CIB has changed.
     pub key: Option<VersionKey>,
 }
 
-/// (admin_epoch, epoch, num_updates), and a number that moves with changes which these do not count.
+/// `(admin_epoch, epoch, num_updates)`, and a counter for changes that these three do not reflect.
 pub type VersionKey = (u64, u64, u64, u64);
 
 /// A change to the configuration, made from `base`.
 #[derive(Debug, Clone)]
 pub struct Change {
-    /// Patchset, format 2. An empty one only checks that `base` is current.
+    /// A patchset in format 2. An empty one only checks that `base` is current.
     pub patch: String,
     pub base: ConfigVersion,
-    /// Also without quorum.
+    /// Applies the change even without quorum.
     pub force: bool,
     pub user: String,
-    /// For ACLs that name them.
+    /// The user's groups, for ACLs that name groups.
     pub groups: Vec<String>,
 }
 
-/// Ends when the engine stops or the reader falls behind; subscribe again from the last number then.
+/// A stream of events. It ends when the engine stops or the reader falls behind; the reader should then subscribe
+/// again from the last event number.
 pub type Subscription = tokio::sync::mpsc::Receiver<Event>;
 
-/// What a cleanup or refresh applies to; `None` means all.
+/// The resource and node that a cleanup or refresh applies to; `None` means all.
 #[derive(Debug, Clone, Default)]
 pub struct Scope {
     pub resource: Option<String>,
     pub node: Option<String>,
-    /// Not also the group or clone that contains the resource.
+    /// Excludes the rest of the group or clone that contains the resource.
     pub strict: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AttributeUpdate {
-    /// `None`: this node.
+    /// `None` means the local node.
     pub node: Option<String>,
     pub name: String,
-    /// `None` deletes it.
+    /// `None` deletes the attribute.
     pub value: Option<String>,
-    /// [`rhapsody_api::core::PRIVATE`] keeps it out of the CIB.
+    /// The delay before the value is written to the CIB. [`rhapsody_api::core::PRIVATE`] keeps it out of the CIB.
     pub dampen_ms: Option<u64>,
 }
 
@@ -67,7 +68,7 @@ pub struct LinkStatistics {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LinkState {
     pub node: String,
-    /// Its number in corosync.conf.
+    /// The link's number in corosync.conf.
     pub link: u8,
     pub up: bool,
 }
@@ -87,8 +88,8 @@ impl LinkState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leftovers {
     None,
-    /// It stopped in order, and did not touch unmanaged resources.
+    /// The engine shut down cleanly, and left unmanaged resources running.
     Unmanaged,
-    /// It ended before it had stopped its resources.
+    /// The engine exited before it had stopped its resources.
     Interrupted,
 }

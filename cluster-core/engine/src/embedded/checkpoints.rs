@@ -1,4 +1,4 @@
-//! Earlier configurations of this node: the files that the core keeps in its store, by number.
+//! Checkpoints: the numbered configuration files that the core keeps in this node's store.
 
 use anyhow::{Context, bail};
 use rhapsody_api::engine::Checkpoint;
@@ -12,13 +12,13 @@ fn path(paths: &Paths, number: u64) -> PathBuf {
     paths.cib().join(format!("{number}.xml"))
 }
 
-/// Oldest first.
+/// Lists the checkpoints, oldest first.
 pub fn list(paths: &Paths) -> anyhow::Result<Vec<Checkpoint>> {
-    let folder = paths.cib();
-    let entries = match std::fs::read_dir(&folder) {
+    let directory = paths.cib();
+    let entries = match std::fs::read_dir(&directory) {
         Ok(entries) => entries,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(error).with_context(|| format!("cannot read {}", folder.display())),
+        Err(error) => return Err(error).with_context(|| format!("cannot read {}", directory.display())),
     };
     let mut found: Vec<Checkpoint> = entries
         .flatten()
@@ -46,12 +46,12 @@ fn stored(paths: &Paths, number: u64) -> anyhow::Result<Option<Stored>> {
     Stored::parse(&String::from_utf8_lossy(&bytes)).with_context(what).map(Some)
 }
 
-/// The newest that is readable.
+/// The CIB of the newest readable checkpoint.
 pub fn newest(paths: &Paths) -> anyhow::Result<Option<String>> {
     Ok(newest_stored(paths)?.map(|stored| stored.xml))
 }
 
-/// Skips damaged files, but not one of a newer format: the files before it are out of date.
+/// Skips damaged files. A file of a newer format is an error, because the files before it are out of date.
 fn newest_stored(paths: &Paths) -> anyhow::Result<Option<Stored>> {
     for checkpoint in list(paths)?.iter().rev() {
         match stored(paths, checkpoint.number) {
@@ -69,12 +69,14 @@ pub fn add(paths: &Paths, xml: &str) -> anyhow::Result<()> {
     add_after(paths, xml, newest_stored(paths)?)
 }
 
-/// The copy has no rank, and the node has no vote until it has caught up.
+/// Adds a configuration from a backup. It is marked as restored, so it never outranks another node's copy, and this
+/// node has no vote until it has caught up.
 pub(crate) fn add_restored(paths: &Paths, xml: &str) -> anyhow::Result<()> {
     add_after(paths, xml, Some(Stored { meta: RESTORED_META.into(), ..Stored::default() }))
 }
 
-/// It continues the version and the persistent state of `before`, and so outranks the copy of a node that was away.
+/// Writes the next checkpoint. It continues the version and the persistent state of `before`, so it outranks the copy
+/// of a node that was offline.
 fn add_after(paths: &Paths, xml: &str, before: Option<Stored>) -> anyhow::Result<()> {
     let mut cib = match Cib::parse(xml) {
         Ok(cib) => cib,
@@ -106,8 +108,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_readable_one_counts() {
-        let paths = Paths::below(crate::testing::folder("checkpoints"));
+    fn the_newest_readable_checkpoint_is_used() {
+        let paths = Paths::below(crate::testing::directory("checkpoints"));
         assert_eq!((list(&paths).unwrap(), newest(&paths).unwrap()), (vec![], None));
         for epoch in [7, 3] {
             let xml = format!("<cib epoch=\"{epoch}\" was=\"{epoch}\"><configuration/><status/></cib>");

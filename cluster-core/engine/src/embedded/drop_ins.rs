@@ -1,11 +1,11 @@
-//! Names the settings in a site's drop-ins for corosync.service and pacemaker.service that do not reach the core.
+//! Warns about settings in a site's drop-ins for corosync.service and pacemaker.service that do not affect the core.
 
 use crate::files::names_in;
 use rhapsody_host::{Paths, system, text_file};
 use rhapsody_status::Warning;
 
-/// The units of these names are placeholders, and the core starts after them. So these keys of `[Service]` work, as do
-/// all of `[Unit]`.
+/// corosync.service and pacemaker.service are placeholder units, and the core starts after them. So these keys of
+/// `[Service]` take effect, as do all keys of `[Unit]`.
 const EFFECTIVE: &[&str] = &[
     "ExecCondition",
     "ExecStartPre",
@@ -39,7 +39,7 @@ pub fn warnings(paths: &Paths) -> Vec<Warning> {
     warnings
 }
 
-/// Without the placeholder unit, nothing of a drop-in has an effect.
+/// The keys of a drop-in that have no effect. Without the placeholder unit, that is all of them.
 fn ignored(text: &str, is_placeholder: bool) -> Vec<&str> {
     let (mut section, mut is_continued, mut keys) = ("", false, Vec::new());
     for line in text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';'])) {

@@ -1,12 +1,12 @@
-//! Why this node has joined no cluster. Without a view there is no shared status that could carry the reason, so
-//! it is taken from the journal.
+//! Reports why this node could not join the cluster. A node without a view has no shared status that could carry the
+//! reason, so the reason is read from the journal.
 
 use super::{Embedded, storage};
 use crate::Engine;
 use rhapsody_api::core::{Event, EventData};
 use rhapsody_status::Warning;
 
-/// Empty once the node has a view.
+/// Returns no warnings once the node has a view.
 pub async fn warnings(engine: &Embedded) -> Vec<Warning> {
     if !engine.members().await.is_ok_and(|members| members.view == 0) {
         return Vec::new();

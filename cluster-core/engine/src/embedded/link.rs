@@ -13,9 +13,9 @@ use tokio::net::unix::OwnedReadHalf;
 use tokio::sync::{mpsc, oneshot};
 
 const HELLO_TIME: Duration = Duration::from_secs(3);
-/// Requests that may wait to be written.
+/// The maximum number of requests that wait to be written.
 const QUEUE_MAX: usize = 256;
-/// Events of a subscription that may wait to be taken.
+/// The maximum number of events that wait for a subscriber to receive them.
 const EVENTS_QUEUE_MAX: usize = 1024;
 
 pub struct Link {
@@ -41,7 +41,7 @@ impl Shared {
 
     fn close(&self) {
         self.closed.store(true, Ordering::SeqCst);
-        // Whoever waits hears of it by its dropped sender.
+        // Dropping the senders wakes every waiting caller with an error.
         self.waiting().clear();
     }
 }
@@ -90,22 +90,22 @@ impl Link {
             next_id: AtomicU64::new(1),
         });
         let (to_core, mut queue) = mpsc::channel::<Vec<u8>>(QUEUE_MAX);
-        let of_writer = shared.clone();
+        let writer_shared = shared.clone();
         tokio::spawn(async move {
             while let Some(frame) = queue.recv().await {
                 if writer.write_all(&frame).await.is_err() {
                     break;
                 }
             }
-            of_writer.close();
+            writer_shared.close();
         });
-        let of_reader = shared.clone();
+        let reader_shared = shared.clone();
         tokio::spawn(async move {
             while let Ok(frame) = read_frame(&mut from_core).await {
                 let Ok(ResponseFrame { id, response }) = decode(&frame) else { break };
-                deliver(&of_reader, id, response);
+                deliver(&reader_shared, id, response);
             }
-            of_reader.close();
+            reader_shared.close();
         });
         Ok((Link { to_core, shared }, hello))
     }
@@ -115,11 +115,11 @@ impl Link {
     }
 
     pub async fn call(&self, request: Request, time: Duration) -> Result<Response, EngineError> {
-        let (sender, answer) = oneshot::channel();
+        let (sender, response_receiver) = oneshot::channel();
         let id = self.send(request, Waiter::Once(sender)).await?;
-        // Also when the caller goes away, nothing is left behind.
-        let _forget = Forget { shared: &self.shared, id };
-        match tokio::time::timeout(time, answer).await {
+        // The guard removes the waiter even if the caller is cancelled.
+        let _guard = WaiterGuard { shared: &self.shared, id };
+        match tokio::time::timeout(time, response_receiver).await {
             Ok(Ok(Response::Error(error))) => Err(EngineError::Core(error)),
             Ok(Ok(response)) => Ok(response),
             Ok(Err(_)) => Err(EngineError::Lost("closed by the core".to_owned())),
@@ -127,11 +127,11 @@ impl Link {
         }
     }
 
-    /// All answers to one request, until either side goes away.
+    /// Streams all responses to one request, until either side closes.
     pub async fn stream(&self, request: Request) -> Result<mpsc::Receiver<Response>, EngineError> {
-        let (sender, answers) = mpsc::channel(EVENTS_QUEUE_MAX);
+        let (sender, responses) = mpsc::channel(EVENTS_QUEUE_MAX);
         self.send(request, Waiter::Stream(sender)).await?;
-        Ok(answers)
+        Ok(responses)
     }
 
     async fn send(&self, request: Request, waiter: Waiter) -> Result<u64, EngineError> {
@@ -148,12 +148,12 @@ impl Link {
     }
 }
 
-struct Forget<'a> {
+struct WaiterGuard<'a> {
     shared: &'a Shared,
     id: u64,
 }
 
-impl Drop for Forget<'_> {
+impl Drop for WaiterGuard<'_> {
     fn drop(&mut self) {
         self.shared.waiting().remove(&self.id);
     }
@@ -166,7 +166,7 @@ fn deliver(shared: &Shared, id: u64, response: Response) {
             let _ = sender.send(response);
             None
         }
-        // A reader that does not keep up loses its stream and asks again from its last number.
+        // A subscriber that falls behind loses its stream, and must subscribe again from its last event number.
         Some(Waiter::Stream(sender)) => sender.try_send(response).is_ok().then_some(sender),
         None => None,
     };
@@ -197,7 +197,7 @@ async fn read_frame(from: &mut OwnedReadHalf) -> std::io::Result<Vec<u8>> {
     if length > FRAME_BYTES_MAX {
         return Err(std::io::Error::other("a frame is longer than the protocol allows"));
     }
-    // Grows with what arrives, not with what was promised.
+    // The announced length is not trusted for the allocation; the buffer grows as data arrives.
     let mut frame = Vec::with_capacity(length.min(1 << 20));
     let mut rest = from.take(length as u64);
     rest.read_to_end(&mut frame).await?;

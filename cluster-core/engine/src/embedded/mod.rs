@@ -1,4 +1,4 @@
-//! Our own core, over its local socket.
+//! The embedded engine: implements [`Engine`] with requests to the local socket of `rhapsody-core`.
 
 mod checkpoints;
 mod drop_ins;
@@ -26,15 +26,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// For what the core answers from memory. It counts only while the core answers nothing at all.
+/// The timeout of requests that the core serves from memory. In `read` it applies only while the core responds to no
+/// request at all.
 const READ_TIME: Duration = Duration::from_secs(5);
-/// A change waits for disks of other nodes, and perhaps for a new DC.
+/// A change waits for the disks of other nodes, and possibly for the election of a new DC.
 const APPLY_TIME: Duration = Duration::from_secs(150);
 const APPLY_SILENCE: Duration = Duration::from_secs(30);
 const REQUEST_TIME: Duration = Duration::from_secs(60);
 /// A fence device may have to power-cycle a machine.
 const FENCE_TIME: Duration = Duration::from_secs(600);
-/// Auditing delays no command for longer.
+/// The longest time by which auditing may delay a command.
 const AUDIT_TIME: Duration = Duration::from_millis(500);
 
 pub struct Embedded {
@@ -43,11 +44,11 @@ pub struct Embedded {
     link: tokio::sync::Mutex<Option<Arc<Link>>>,
     pub core: Arc<CoreProcess>,
     version: crate::Coalesced<Result<Option<VersionKey>, EngineError>>,
-    /// The running core does not know `Request::Version`.
+    /// Set if the running core does not support `Request::Version`.
     without_version: AtomicBool,
-    /// Stops share it, a start has it alone: one that finds a core which has not heard of its stop yet would
-    /// take it for started.
-    turn: tokio::sync::RwLock<()>,
+    /// Stops take this lock shared, and a start takes it exclusively. Otherwise a start could find a core that has
+    /// not yet received its stop request, and report it as started.
+    lifecycle: tokio::sync::RwLock<()>,
 }
 
 impl Embedded {
@@ -59,7 +60,7 @@ impl Embedded {
             core: Arc::new(CoreProcess::new(paths.clone())),
             version: Default::default(),
             without_version: AtomicBool::new(false),
-            turn: tokio::sync::RwLock::default(),
+            lifecycle: tokio::sync::RwLock::default(),
         }
     }
 
@@ -94,7 +95,7 @@ impl Embedded {
         }
     }
 
-    /// A request whose answer carries nothing.
+    /// Sends a request whose response carries no data.
     fn perform(&self, request: Request, time: Duration) -> Pending<'_, ()> {
         Box::pin(async move { self.call(request, time).await.map(drop) })
     }
@@ -103,7 +104,8 @@ impl Embedded {
         self.link().await?.call(request, time).await
     }
 
-    /// Waits for up to `limit`, or the user's timeout, but only while the core answers other requests.
+    /// Waits up to `limit`, or the user's timeout, but gives up if the core responds to no other request for
+    /// `silence`.
     async fn call_while_alive(
         &self,
         request: Request,
@@ -149,7 +151,7 @@ impl Engine for Embedded {
 
     fn snapshot(&self) -> Pending<'_, Snapshot> {
         Box::pin(async move {
-            // Asked before: a change in between makes the key too old, never too new.
+            // The key is read first, so that a concurrent change makes it too old, never too new.
             let key = self.version().await?;
             match self.read(Request::Snapshot).await? {
                 Response::Snapshot { cib } => Ok(Snapshot { cib: cib.into(), key }),
@@ -172,7 +174,7 @@ impl Engine for Embedded {
                 Ok(Response::Done) | Err(EngineError::Core(CoreError::Invalid { .. })) if is_empty => {
                     Ok(base)
                 }
-                // The others may have it, or get it yet.
+                // The other nodes may have applied the change, or may still apply it.
                 Err(
                     error @ (EngineError::Lost(_)
                     | EngineError::Timeout(_)
@@ -188,11 +190,11 @@ impl Engine for Embedded {
 
     fn subscribe(&self, since: u64) -> Pending<'_, Subscription> {
         Box::pin(async move {
-            // A connection of its own: it ends with the subscription.
+            // A subscription has its own connection, which closes when the subscription ends.
             let (link, _) = Link::connect(&self.socket).await?;
-            let mut answers = link.stream(Request::Events { since }).await?;
-            // After the first answer no event can be missed.
-            let first = tokio::time::timeout(READ_TIME, answers.recv()).await;
+            let mut responses = link.stream(Request::Events { since }).await?;
+            // Once the first response has arrived, no event can be missed.
+            let first = tokio::time::timeout(READ_TIME, responses.recv()).await;
             let mut next = first.map_err(|_| EngineError::Timeout(READ_TIME))?;
             if let Some(Response::Error(error)) = next {
                 return Err(EngineError::Core(error));
@@ -206,7 +208,7 @@ impl Engine for Embedded {
                         break;
                     }
                     next = tokio::select! {
-                        response = answers.recv() => response,
+                        response = responses.recv() => response,
                         () = sender.closed() => None,
                     };
                 }
@@ -217,7 +219,7 @@ impl Engine for Embedded {
     }
 
     fn wait_idle(&self, timeout: Duration) -> Pending<'_, ()> {
-        // The core keeps the time; the extra is for its answer.
+        // The core enforces the timeout. The margin lets its response arrive.
         self.perform(Request::Wait { timeout_ms: timeout.as_millis() as u64 }, timeout + READ_TIME)
     }
 
@@ -225,7 +227,7 @@ impl Engine for Embedded {
         Box::pin(async move {
             match self.read(Request::FenceHistory).await {
                 Ok(Response::FenceHistory { events }) => Ok(crate::without_hidden(&self.paths, events)),
-                // While the machine is upgraded, an older core knows of none.
+                // During an upgrade, an older core that keeps no fencing history may still be running.
                 Err(EngineError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
                 other => Err(unexpected(&other?)),
             }

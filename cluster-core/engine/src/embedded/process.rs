@@ -1,5 +1,5 @@
-//! The core on this host: found by pid and start time; where no systemd does it ([`Unit`]), started
-//! detached, and brought back after a crash.
+//! Finds the core's processes on this host by pid and start time. On hosts without a systemd unit ([`Unit`]), this
+//! module also starts the core in the background and restarts it after a crash.
 
 use super::unit::Unit;
 use crate::programs;
@@ -12,27 +12,27 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// So long the surviving half of a core may take to replace the other.
+/// The time in which the core's surviving process (the executor or the node process) replaces the other one.
 const SUCCESSOR_TIME: Duration = Duration::from_millis(150);
-/// So long a core may take from its spawn until its pid file is there.
+/// The longest time from spawning a core until its pid file exists.
 const APPEAR_TIME: Duration = Duration::from_secs(5);
 const APPEAR_POLL: Duration = Duration::from_millis(5);
-/// A core that lived shorter than this is started again only after a while.
-const SHORT_LIFE: Duration = Duration::from_secs(10);
+/// A core that ran for less than this is restarted with a growing delay.
+const STABLE_UPTIME: Duration = Duration::from_secs(10);
 const RESTART_DELAY_MAX: Duration = Duration::from_secs(30);
-/// What of the log is shown when a start fails.
+/// The length of the log's tail that is read to explain a failed start.
 const LOG_TAIL_BYTES: u64 = 2000;
 
 pub struct CoreProcess {
     paths: Paths,
-    /// Exit of the core we started last, when it has ended.
+    /// How the most recently started core exited; `None` while it runs.
     ended: Arc<Mutex<Option<String>>>,
     starting: Mutex<()>,
-    /// Something was started: there is a core to look after.
+    /// Wakes the supervisor when the wanted state changes.
     changed: tokio::sync::Notify,
 }
 
-/// What this boot's last `start` or `stop` wanted; not kept over a power-off.
+/// The state that the last `start` or `stop` requested. A reboot resets it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Wanted {
     Undecided,
@@ -50,7 +50,7 @@ impl CoreProcess {
         }
     }
 
-    /// Who starts and stops the core, where that is not us.
+    /// The systemd unit that starts and stops the core, if there is one.
     pub fn unit(&self) -> Option<Unit> {
         Unit::find(&self.paths)
     }
@@ -63,30 +63,30 @@ impl CoreProcess {
         self.paths.core_lock()
     }
 
-    /// The pid of the running core.
+    /// The pid of the running core's executor.
     pub fn pid(&self) -> Option<u32> {
         pid_in(&self.lock_file())
     }
 
-    /// That of its other half, the node process.
+    /// The pid of the core's node process.
     pub fn node_pid(&self) -> Option<u32> {
         pid_in(&self.paths.run().join("node.pid"))
     }
 
-    /// How long it has been running.
+    /// The core's uptime.
     pub fn age(&self) -> Option<Duration> {
         Process::of(self.pid()?)?.age()
     }
 
-    /// SIGKILL for both halves of the core; nothing is stopped in order. Whether there was one.
+    /// Sends SIGKILL to both processes of the core, without stopping resources. Returns whether either was running.
     pub fn kill(&self) -> anyhow::Result<bool> {
         use rustix::process::{Pid, Signal, kill_process};
         self.set_wanted(Wanted::Stopped)?;
-        let half =
+        let process_in =
             |file: &str| pid_in(&self.paths.run().join(file)).and_then(|pid| Pid::from_raw(pid as i32));
-        let (node, executor) = (half("node.pid"), half("core.pid"));
-        // Each brings the other back, so the last must not see the end of the first. It is the executor that
-        // is stopped for that: the kernel wakes a stopped child when its parent ends.
+        let (node, executor) = (process_in("node.pid"), process_in("core.pid"));
+        // Each process restarts the other, so one is frozen before the other is killed. That must be the executor,
+        // because the kernel wakes a stopped child when its parent exits.
         for (process, signal) in [(executor, Signal::STOP), (node, Signal::KILL), (executor, Signal::KILL)] {
             match process.map(|process| kill_process(process, signal)) {
                 None | Some(Ok(()) | Err(rustix::io::Errno::SRCH)) => {}
@@ -100,17 +100,19 @@ impl CoreProcess {
         self.pid().is_some()
     }
 
-    /// It went away without stopping its resources: the executor's folder still has what they were started with.
-    pub fn has_left_something(&self) -> bool {
-        !self.is_running() && self.remembers("kept/started/")
+    /// Whether the core exited without stopping its resources. The executor's directory then still has their start
+    /// parameters.
+    pub fn has_leftovers(&self) -> bool {
+        !self.is_running() && self.has_persisted_key("kept/started/")
     }
 
-    /// And not because they are in maintenance: who leaves in order keeps no history.
-    pub fn was_cut_short(&self) -> bool {
-        self.has_left_something() && self.remembers("history/")
+    /// Whether resources were left running by a crash or kill, and not because they are in maintenance. A clean
+    /// shutdown removes the operation history.
+    pub fn was_interrupted(&self) -> bool {
+        self.has_leftovers() && self.has_persisted_key("history/")
     }
 
-    fn remembers(&self, prefix: &str) -> bool {
+    fn has_persisted_key(&self, prefix: &str) -> bool {
         let remembered = std::fs::read_dir(self.paths.run().join("executor/remember"));
         remembered.into_iter().flatten().flatten().any(|entry| {
             let key = BASE64_URL_SAFE_NO_PAD.decode(entry.file_name().as_encoded_bytes());
@@ -122,7 +124,7 @@ impl CoreProcess {
         self.unit().map_or_else(|| self.paths.enabled_flag().exists(), Unit::is_enabled)
     }
 
-    /// Not where there is a unit.
+    /// Sets the flag file that enables the core on hosts without a systemd unit.
     pub fn set_enabled(&self, enabled: bool) -> anyhow::Result<()> {
         let path = self.paths.enabled_flag();
         if enabled {
@@ -154,14 +156,14 @@ impl CoreProcess {
         Ok(())
     }
 
-    /// An orderly stop has been asked for: it is not a crash.
+    /// Records that a stop was requested, so that the supervisor does not treat the exit as a crash.
     pub fn stopping(&self) {
         if let Err(error) = self.set_wanted(Wanted::Stopped) {
             tracing::error!("{error:#}");
         }
     }
 
-    /// Whether there is a cluster that can be started.
+    /// Fails if no cluster is set up on this node.
     pub fn check_set_up(&self) -> anyhow::Result<()> {
         let conf = self.paths.corosync_conf();
         if !conf.exists() {
@@ -173,8 +175,8 @@ impl CoreProcess {
         Ok(())
     }
 
-    /// Starts the core unless it runs; back when it has said who it is, or has ended. Does not wait
-    /// for its socket. Blocks. Not where there is a unit.
+    /// Starts the core on a host without a systemd unit, unless it is running. Blocks until the core has written its
+    /// pid file or has exited, but does not wait for its socket.
     pub fn start(&self) -> anyhow::Result<()> {
         let _starting = self.starting.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         if self.is_running() {
@@ -192,7 +194,7 @@ impl CoreProcess {
             .open(&log)
             .with_context(|| format!("cannot write {}", log.display()))?;
         *self.ended.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = None;
-        // It makes a session of its own; nothing of ours is inherited but the environment.
+        // The core creates its own session, and inherits only the environment.
         let mut child = Command::new(&program)
             .stdin(Stdio::null())
             .stdout(out.try_clone()?)
@@ -202,7 +204,7 @@ impl CoreProcess {
             .with_context(|| format!("cannot run {}", program.display()))?;
         tracing::info!("started {} as process {}", program.display(), child.id());
         let ended = self.ended.clone();
-        // Waits for as long as the core lives; without it a core that ends would stay a zombie.
+        // This thread reaps the core, which would otherwise remain a zombie.
         std::thread::Builder::new().name("core-wait".to_owned()).spawn(move || {
             let text = match child.wait() {
                 Ok(status) => format!("the core ended: {status}"),
@@ -211,38 +213,38 @@ impl CoreProcess {
             tracing::warn!("{text}");
             *ended.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(text);
         })?;
-        // Until then a second start would not see it.
+        // Wait for the pid file, because a second start would not see the core before it exists.
         let deadline = Instant::now() + APPEAR_TIME;
-        while Instant::now() < deadline && !self.is_running() && self.why_ended().is_none() {
+        while Instant::now() < deadline && !self.is_running() && self.exit_reason().is_none() {
             std::thread::sleep(APPEAR_POLL);
         }
         Ok(())
     }
 
-    /// Why the core that was started last is not there, with the end of its log.
-    pub fn why_ended(&self) -> Option<String> {
+    /// If the most recently started core has exited, returns its exit status and the end of its log.
+    pub fn exit_reason(&self) -> Option<String> {
         let why = self.ended.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()?;
         if self.is_running() {
             return None;
         }
         let tail = tail(&self.log()).unwrap_or_default();
-        Some(format!("{why}: {}", last_words(&tail)))
+        Some(format!("{why}: {}", failure_reason(&tail)))
     }
 
-    /// Ends a core whose node process does not answer, so that nothing can be left in order.
-    pub fn give_up(&self) {
+    /// Sends SIGTERM to the executor. This is for a core whose node process does not respond, so that a clean
+    /// shutdown is impossible.
+    pub fn terminate(&self) {
         if let Some(pid) = self.pid().and_then(|pid| rustix::process::Pid::from_raw(pid as i32)) {
             let _ = rustix::process::kill_process(pid, rustix::process::Signal::TERM);
         }
     }
 
-    /// Starts an enabled core once a boot, and again after a crash. Does nothing where systemd
-    /// looks after it.
+    /// Starts an enabled core once per boot, and restarts it after a crash. Does nothing if systemd manages the core.
     pub async fn supervise(self: Arc<Self>) {
         if self.unit().is_some() {
             return;
         }
-        // Once a boot: `enable` by itself starts nothing.
+        // The flag is read once per boot, so that `enable` alone does not start the core.
         if self.wanted() == Wanted::Undecided {
             let wanted = if self.is_enabled() { Wanted::Running } else { Wanted::Stopped };
             if let Err(error) = self.set_wanted(wanted) {
@@ -258,16 +260,16 @@ impl CoreProcess {
             if let Some(pid) = self.pid() {
                 let since = Instant::now();
                 ended(pid).await;
-                if since.elapsed() >= SHORT_LIFE {
+                if since.elapsed() >= STABLE_UPTIME {
                     delay = Duration::ZERO;
                 }
-                // Its own other half may bring it back.
+                // The surviving process of the core may restart the one that exited.
                 tokio::time::sleep(SUCCESSOR_TIME).await;
                 continue;
             }
             tokio::time::sleep(delay).await;
             delay = (delay * 2).clamp(Duration::from_millis(250), RESTART_DELAY_MAX);
-            // It may have been stopped on purpose meanwhile.
+            // A stop may have been requested during the delay.
             if self.wanted() != Wanted::Running {
                 continue;
             }
@@ -279,8 +281,8 @@ impl CoreProcess {
     }
 }
 
-/// What a core that could not start has said: its error, else the last lines of its log.
-pub fn last_words(log: &str) -> String {
+/// Extracts the reason for a failed start from a log: the last error, or else the last lines.
+pub fn failure_reason(log: &str) -> String {
     if let Some(error) = log.lines().rev().find_map(|line| line.strip_prefix("Error: ")) {
         return error.to_owned();
     }
@@ -288,22 +290,22 @@ pub fn last_words(log: &str) -> String {
     last.into_iter().rev().collect::<Vec<_>>().join(" / ")
 }
 
-/// The process that a file names by its pid and start time, if it lives.
+/// The pid from a file that holds a pid and a start time, if that process is alive.
 fn pid_in(file: &Path) -> Option<u32> {
     let process: Process = std::fs::read_to_string(file).ok()?.parse().ok()?;
     process.is_alive().then_some(process.pid)
 }
 
-/// Returns when this process is gone.
+/// Returns when the process has exited.
 async fn ended(pid: u32) {
-    // A thread that sleeps in poll: an event, and no wakeups.
+    // Blocking on a pidfd avoids periodic wakeups.
     let waiting = tokio::task::spawn_blocking(move || {
         use rustix::event::{PollFd, PollFlags, poll};
         let fd = Process::of(pid)?.watch()?;
         poll(&mut [PollFd::new(&fd, PollFlags::IN)], None).ok()
     });
     if !matches!(waiting.await, Ok(Some(_))) {
-        // Gone already, or a kernel without pidfds.
+        // The process has exited already, or the kernel has no pidfds.
         tokio::time::sleep(SUCCESSOR_TIME).await;
     }
 }
@@ -324,7 +326,7 @@ mod tests {
 
     #[test]
     fn a_core_is_known_by_pid_and_start_time() {
-        let paths = Paths::below(crate::testing::folder("core-process"));
+        let paths = Paths::below(crate::testing::directory("core-process"));
         let core = CoreProcess::new(paths.clone());
         assert!(!core.is_running());
         let own = Process::current();
@@ -338,15 +340,15 @@ mod tests {
     }
 
     #[test]
-    fn an_error_is_what_counts_of_a_log() {
+    fn the_failure_reason_is_the_last_error_or_the_last_lines() {
         let log = "a\nError: the port is in use\nexecutor: ended\n";
-        assert_eq!(last_words(log), "the port is in use");
-        assert_eq!(last_words("a\nb\nc\nd\n"), "b / c / d");
+        assert_eq!(failure_reason(log), "the port is in use");
+        assert_eq!(failure_reason("a\nb\nc\nd\n"), "b / c / d");
     }
 
     #[test]
     fn enabled_is_a_durable_flag() {
-        let core = CoreProcess::new(Paths::below(crate::testing::folder("enabled")));
+        let core = CoreProcess::new(Paths::below(crate::testing::directory("enabled")));
         assert!(!core.is_enabled());
         core.set_enabled(true).unwrap();
         core.set_enabled(true).unwrap();

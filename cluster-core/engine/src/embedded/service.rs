@@ -7,13 +7,13 @@ use rhapsody_host::system;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// From the spawn of a core until its socket answers.
+/// The longest time from spawning a core until its socket responds.
 const START_TIME: Duration = Duration::from_secs(120);
 const START_POLL: Duration = Duration::from_millis(20);
-/// Resources may take their time; the client's own limit is usually shorter.
+/// Resources may be slow to stop. The client's own timeout is usually shorter.
 const STOP_TIME: Duration = Duration::from_secs(3600);
-/// So often the core is told to leave until it has.
-const STOP_AGAIN: Duration = Duration::from_secs(1);
+/// The interval at which the stop request is repeated until the core has exited.
+const STOP_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 const KILL_TIME: Duration = Duration::from_secs(120);
 
 impl Service for Embedded {
@@ -23,7 +23,7 @@ impl Service for Embedded {
 
     fn start(&self) -> Pending<'_, ()> {
         Box::pin(async move {
-            let _turn = self.turn.write().await;
+            let _lifecycle = self.lifecycle.write().await;
             let started = self.try_start().await;
             // A core that has failed is not restarted. One that is only slow is left to finish its start.
             if started.as_ref().is_err_and(|error| !matches!(error, EngineError::Unresponsive(..))) {
@@ -38,7 +38,7 @@ impl Service for Embedded {
 
     fn starts_ended(&self) -> Pending<'_, ()> {
         Box::pin(async move {
-            drop(self.turn.read().await);
+            drop(self.lifecycle.read().await);
             Ok(())
         })
     }
@@ -49,9 +49,9 @@ impl Service for Embedded {
             if let Some(unit) = self.core.unit().filter(|_| !self.core.is_running()) {
                 unit.stop(STOP_TIME).await?;
             }
-            let _turn = self.turn.read().await;
+            let _lifecycle = self.lifecycle.read().await;
             self.core.stopping();
-            // Also one that systemd is about to start again after a crash.
+            // This also cancels a restart that systemd has scheduled after a crash.
             if let Some(unit) = self.core.unit() {
                 unit.stop(STOP_TIME).await?;
             }
@@ -59,33 +59,34 @@ impl Service for Embedded {
             if leaving.is_none() {
                 return Ok(());
             }
-            // Either half goes on with it when the other one dies.
+            // If one of the core's two processes dies, the other continues the shutdown.
             let node = self.core.node_pid();
-            let goes_on = || self.core.pid() == leaving || (node.is_some() && self.core.node_pid() == node);
+            let is_still_running =
+                || self.core.pid() == leaving || (node.is_some() && self.core.node_pid() == node);
             match self.call(Request::Stop, STOP_TIME).await {
                 Ok(_) | Err(EngineError::Lost(_)) => {}
-                Err(EngineError::NotRunning) => self.core.give_up(),
+                Err(EngineError::NotRunning) => self.core.terminate(),
                 Err(error) => return Err(error),
             }
             let deadline = Instant::now() + STOP_TIME;
-            let mut ask_at = Instant::now() + STOP_AGAIN;
-            // Another one was started since, and nobody has asked that to stop.
-            while goes_on() && Instant::now() < deadline {
+            let mut retry_at = Instant::now() + STOP_RETRY_INTERVAL;
+            // Only these processes are awaited. A core that was started since then was not asked to stop.
+            while is_still_running() && Instant::now() < deadline {
                 tokio::time::sleep(START_POLL).await;
-                if Instant::now() >= ask_at {
-                    // A node process that died meanwhile has a successor that nobody has asked yet.
+                if Instant::now() >= retry_at {
+                    // If the node process has died meanwhile, its replacement has not received the request.
                     let _ = self.call(Request::Stop, READ_TIME).await;
-                    ask_at = Instant::now() + STOP_AGAIN;
+                    retry_at = Instant::now() + STOP_RETRY_INTERVAL;
                 }
             }
-            if goes_on() {
+            if is_still_running() {
                 return Err(EngineError::Timeout(STOP_TIME));
             }
             Ok(())
         })
     }
 
-    /// One program does both, so a core that runs now was started after the stop.
+    /// Does nothing, because `stop` also ends the membership. A core that is running now was started after the stop.
     fn stop_membership(&self) -> Pending<'_, ()> {
         Box::pin(async { Ok(()) })
     }
@@ -93,7 +94,7 @@ impl Service for Embedded {
     fn kill(&self) -> Pending<'_, ()> {
         Box::pin(async move {
             self.core.kill()?;
-            // systemd would restart it as after any crash.
+            // Otherwise systemd would treat the kill as a crash and restart the core.
             if let Some(unit) = self.core.unit() {
                 let _ = unit.stop(KILL_TIME).await;
             }
@@ -123,9 +124,9 @@ impl Service for Embedded {
     }
 
     fn leftovers(&self) -> Leftovers {
-        if self.core.was_cut_short() {
+        if self.core.was_interrupted() {
             Leftovers::Interrupted
-        } else if self.core.has_left_something() {
+        } else if self.core.has_leftovers() {
             Leftovers::Unmanaged
         } else {
             Leftovers::None
@@ -134,7 +135,7 @@ impl Service for Embedded {
 
     fn release_units(&self) -> Pending<'_, ()> {
         Box::pin(async move {
-            // Otherwise they would count as leftovers that only a core can stop.
+            // Otherwise the resources would count as leftovers that only a core can stop.
             crate::files::remove_tree(&self.paths.run().join("executor"))?;
             match self.core.unit() {
                 Some(_) => systemd::remove_drop_ins(system::DROP_IN).await,
@@ -150,24 +151,24 @@ impl Service for Embedded {
 }
 
 impl Embedded {
-    /// A core that was asked to leave does so to its end, also when nobody waits for it any more: only
-    /// then another can start.
-    async fn await_leaving(&self) -> Result<(), EngineError> {
+    /// Waits for a shutdown that is in progress. A core completes its shutdown even if the requester has gone, and
+    /// another core can start only afterwards.
+    async fn await_shutdown(&self) -> Result<(), EngineError> {
         if !self.core.is_running() {
             return Ok(());
         }
         let Ok(Response::Members { local, .. }) = self.call(Request::Members, READ_TIME).await else {
             return Ok(());
         };
-        let question = Request::GetAttribute { name: "shutdown".to_owned(), node: Some(local) };
-        let leaves = match self.call(question, READ_TIME).await {
+        let request = Request::GetAttribute { name: "shutdown".to_owned(), node: Some(local) };
+        let is_shutting_down = match self.call(request, READ_TIME).await {
             Ok(Response::Attributes { values }) => {
                 values.iter().any(|found| found.value.as_deref().is_some_and(|value| value != "0"))
             }
             _ => false,
         };
         let deadline = Instant::now() + STOP_TIME;
-        while leaves && self.core.is_running() {
+        while is_shutting_down && self.core.is_running() {
             if Instant::now() >= deadline {
                 return Err(EngineError::Failed("the cluster is still stopping on this node".to_owned()));
             }
@@ -177,14 +178,14 @@ impl Embedded {
     }
 
     async fn try_start(&self) -> Result<(), EngineError> {
-        self.await_leaving().await?;
+        self.await_shutdown().await?;
         let unit = self.core.unit().filter(|_| !self.core.is_running());
         if let Some(unit) = unit {
             self.core.check_set_up()?;
             if let Err(error) = unit.start().await {
-                // systemctl only says where to look.
+                // systemctl's error only refers to the journal, so the reason is read from there.
                 let why =
-                    if error.to_string().contains("journalctl") { unit.why_ended().await } else { None };
+                    if error.to_string().contains("journalctl") { unit.exit_reason().await } else { None };
                 return Err(why.map_or(error, EngineError::Failed));
             }
         } else {
@@ -199,8 +200,8 @@ impl Embedded {
                 Ok(_) | Err(EngineError::Core(_)) => return Ok(()),
                 Err(error) => {
                     let ended = match unit {
-                        Some(unit) => unit.why_ended().await,
-                        None => self.core.why_ended(),
+                        Some(unit) => unit.exit_reason().await,
+                        None => self.core.exit_reason(),
                     };
                     if let Some(reason) = ended {
                         return Err(EngineError::Failed(reason));

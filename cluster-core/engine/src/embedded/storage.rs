@@ -1,4 +1,4 @@
-//! The core's files.
+//! Implements [`Storage`] for the embedded core: its checkpoints, state and journal.
 
 use super::{Embedded, checkpoints};
 use crate::files::{modified, names_in, remove_tree, tail};
@@ -54,13 +54,13 @@ impl Storage for Embedded {
     }
 }
 
-pub fn journal(folder: &Path, time: &RangeInclusive<u64>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
+pub fn journal(directory: &Path, time: &RangeInclusive<u64>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
     let mut names: Vec<String> =
-        names_in(folder).into_iter().filter(|name| name.starts_with("journal.jsonl")).collect();
-    // The newest has no number, the oldest the highest.
+        names_in(directory).into_iter().filter(|name| name.starts_with("journal.jsonl")).collect();
+    // Oldest first: the oldest file has the highest suffix, and the newest has none.
     names.sort_unstable_by(|a, b| b.cmp(a));
     let mut found = Vec::new();
-    for path in names.iter().map(|name| folder.join(name)) {
+    for path in names.iter().map(|name| directory.join(name)) {
         if modified(&path).is_some_and(|modified| modified >= *time.start()) {
             let bytes = tail(&path).unwrap_or_default();
             let events =
@@ -78,14 +78,14 @@ mod tests {
 
     #[test]
     fn rotated_journals_are_read_in_order() {
-        let folder = crate::testing::folder("journal");
+        let directory = crate::testing::directory("journal");
         let line = |second: u64| {
             format!(r#"{{"number":1,"wall_ms":{second}000,"mono_ms":0,"code":"dc","text":"t"}}"#) + "\n"
         };
-        std::fs::write(folder.join("journal.jsonl.2"), line(20)).unwrap();
-        std::fs::write(folder.join("journal.jsonl.1"), line(21) + &line(22)).unwrap();
-        std::fs::write(folder.join("journal.jsonl"), line(23)).unwrap();
-        let events = journal(&folder, &(21..=30), |_| true);
+        std::fs::write(directory.join("journal.jsonl.2"), line(20)).unwrap();
+        std::fs::write(directory.join("journal.jsonl.1"), line(21) + &line(22)).unwrap();
+        std::fs::write(directory.join("journal.jsonl"), line(23)).unwrap();
+        let events = journal(&directory, &(21..=30), |_| true);
         assert_eq!(events.iter().map(|event| event.wall_ms / 1000).collect::<Vec<_>>(), [21, 22, 23]);
     }
 }

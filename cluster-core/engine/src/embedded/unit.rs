@@ -1,5 +1,5 @@
-//! The core's own unit. Where systemd runs, the core is started, stopped and enabled by it: then it has
-//! a control group of its own, and at a shutdown systemd knows in which order to end what.
+//! Controls the core's systemd unit. Where systemd runs, it starts, stops and enables the core. The core then has its
+//! own control group, and systemd stops it in the right order at shutdown.
 
 use crate::Result;
 use crate::systemd::{self, ANSWER_TIME, systemctl};
@@ -12,7 +12,7 @@ const NAME: &str = "rhapsody-core.service";
 pub struct Unit;
 
 impl Unit {
-    /// Where systemd runs and knows the unit.
+    /// Returns `None` unless systemd is running and the unit is installed.
     pub fn find(paths: &Paths) -> Option<Unit> {
         systemd::is_installed(paths, NAME).then_some(Unit)
     }
@@ -21,7 +21,7 @@ impl Unit {
         systemd::start(NAME).await
     }
 
-    /// Done when the core has left in order.
+    /// Returns when the core has shut down cleanly.
     pub async fn stop(self, time: Duration) -> Result<()> {
         systemctl(&["stop", NAME], time).await.map(drop)
     }
@@ -34,20 +34,20 @@ impl Unit {
         systemd::set_enabled(&[NAME], enabled).await
     }
 
-    /// Why the core that was started is not there, if it is not, with the end of what it said.
-    pub async fn why_ended(self) -> Option<String> {
+    /// If the core has exited, returns the reason from the end of its journal.
+    pub async fn exit_reason(self) -> Option<String> {
         let state =
             systemctl(&["show", "-p", "ActiveState,SubState,Result", NAME], ANSWER_TIME).await.ok()?;
-        if !is_over(&state) {
+        if !has_exited(&state) {
             return None;
         }
-        let said = systemd::journal_tail(NAME).await;
-        Some(format!("the core ended: {}", super::process::last_words(&said)))
+        let log = systemd::journal_tail(NAME).await;
+        Some(format!("the core ended: {}", super::process::failure_reason(&log)))
     }
 }
 
-/// Of what `systemctl show` prints: it has ended, and may be about to be started again.
-fn is_over(state: &str) -> bool {
+/// Whether the output of `systemctl show` means that the core has exited, even if a restart is scheduled.
+fn has_exited(state: &str) -> bool {
     let has = |line: &str| state.lines().any(|l| l == line);
     has("ActiveState=failed") || has("ActiveState=inactive") || has("SubState=auto-restart")
 }
@@ -57,15 +57,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_core_that_comes_and_goes_has_ended() {
-        assert!(is_over("ActiveState=activating\nSubState=auto-restart\nResult=exit-code\n"));
-        assert!(is_over("ActiveState=failed\nSubState=failed\n"));
-        assert!(!is_over("ActiveState=active\nSubState=running\nResult=success\n"));
-        assert!(!is_over("ActiveState=activating\nSubState=start\n"));
+    fn a_core_that_awaits_a_restart_counts_as_exited() {
+        assert!(has_exited("ActiveState=activating\nSubState=auto-restart\nResult=exit-code\n"));
+        assert!(has_exited("ActiveState=failed\nSubState=failed\n"));
+        assert!(!has_exited("ActiveState=active\nSubState=running\nResult=success\n"));
+        assert!(!has_exited("ActiveState=activating\nSubState=start\n"));
     }
 
     #[test]
     fn a_tree_below_a_root_has_no_units() {
-        assert!(Unit::find(&Paths::below(crate::testing::folder("unit"))).is_none());
+        assert!(Unit::find(&Paths::below(crate::testing::directory("unit"))).is_none());
     }
 }

@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn each_guard_refuses_its_changes() {
-        let paths = Paths::below(crate::testing::folder("guard"));
+        let paths = Paths::below(crate::testing::directory("guard"));
         let (managed, mut frozen) = (Cib::empty(), Cib::empty());
         set_maintenance(&mut frozen, Some("true"));
         let mut edited = frozen.clone();

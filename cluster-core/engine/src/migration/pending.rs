@@ -4,7 +4,7 @@ use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_status::Status;
 use std::collections::BTreeSet;
 
-/// Settings that prevent a restart, or would hide it behind a stop or a move.
+/// These settings are ignored, because they prevent a restart or would hide it behind a stop or a move.
 const IGNORED: [&str; 10] = [
     super::MAINTENANCE,
     "maintenance",
@@ -31,7 +31,7 @@ pub fn isolate(cib: Cib) -> Cib {
             cib.attr(*pair, "name").is_some_and(|name| IGNORED.contains(&name)) && !is_parameter(*pair)
         })
         .collect();
-    // Renamed, because something may refer to their ids.
+    // They are renamed and not removed, because other elements may refer to their ids.
     ignored.into_iter().for_each(|pair| cib.set_attr(pair, "name", "ignored"));
     let constraints = cib.constraints_mut();
     cib.clear(constraints);
@@ -45,7 +45,8 @@ pub fn isolate(cib: Cib) -> Cib {
     cib
 }
 
-/// `planned` are the [actions](super::planned_actions) for the [isolated](isolate) CIB.
+/// The ids of the changed or removed resources. `planned` holds the [actions](super::planned_actions) for the
+/// [isolated](isolate) CIB.
 pub fn resources(cib: &Cib, planned: &[String]) -> BTreeSet<String> {
     let is_change = |action: &&String| {
         action.starts_with("Reload") || (action.starts_with("Restart") && !action.contains("due to required"))

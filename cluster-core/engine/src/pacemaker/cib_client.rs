@@ -26,7 +26,7 @@ const SYNCHRONOUS: u32 = 4096;
 
 const READ_TIME: Duration = Duration::from_secs(30);
 const APPLY_TIME: Duration = Duration::from_secs(60);
-/// With `cibadmin`, every status update in between costs an attempt.
+/// The limit is high because with `cibadmin` every concurrent status update forces another attempt.
 const ATTEMPTS_MAX: usize = 200;
 
 /// The root element of the CIB.
@@ -79,7 +79,7 @@ impl CibClient {
         Cib::try_from(self.query(0).await?.0).map_err(unreadable)
     }
 
-    /// One for each change of the CIB; `None` where there is no IPC.
+    /// Subscribes to a notification for each change of the CIB. Returns `None` if IPC is not available.
     pub async fn notifications(&self) -> Result<Option<mpsc::Receiver<Document>>> {
         if !tools::use_ipc() {
             return Ok(None);
@@ -151,7 +151,7 @@ impl CibClient {
                 Some(0) => Verdict::Applied,
                 Some(103) => Verdict::Outdated,
                 Some(4) => Verdict::Denied,
-                // Killed, or timed out by itself.
+                // `cibadmin` was killed, or reached its own timeout.
                 None | Some(124) => return Err(EngineError::Lost(output.reason())),
                 // Further lines may show the whole CIB, which this user may not be allowed to see.
                 Some(_) => Verdict::Invalid(output.stderr.lines().next().unwrap_or_default().to_owned()),
@@ -193,7 +193,7 @@ fn return_code(reply: &Document) -> &str {
     reply.attr(reply.root(), "cib_rc").unwrap_or("?")
 }
 
-/// The patch was sent, so the cluster may have it.
+/// Marks the outcome as uncertain if no reply arrived: the patch was sent, so the cluster may have applied it.
 fn uncertain(error: EngineError) -> EngineError {
     match error {
         EngineError::Lost(_) | EngineError::Unresponsive(..) => EngineError::Core(CoreError::Uncertain {

@@ -6,7 +6,7 @@ use rhapsody_api::core::{Member, Quorum, QuorumMember};
 use std::collections::BTreeMap;
 
 pub async fn quorum() -> Result<Quorum> {
-    // Its exit status also says whether there is quorum.
+    // The exit status is ignored, because it also encodes whether there is quorum.
     let output = Tool::new("corosync-quorumtool", &["-s", "-p"]).output().await?;
     parse_quorum(&output.stdout).ok_or_else(|| EngineError::Failed(output.reason()))
 }
@@ -15,7 +15,7 @@ fn parse_quorum(text: &str) -> Option<Quorum> {
     let value = |label: &str| text.lines().find_map(|line| line.strip_prefix(label)).map(str::trim);
     let number = |label: &str| value(label)?.split(' ').next()?.parse().ok();
     let member = |row: &str| {
-        // Nodeid, votes, the state of the quorum device, name. The device's own row has id 0.
+        // The columns are node id, votes, quorum device state and name. The device's own row has id 0.
         let words: Vec<&str> = row.split_whitespace().collect();
         let id = words.first()?.parse().ok().filter(|id| *id != 0)?;
         let name = (*words.get(3)?).to_owned();
@@ -52,7 +52,7 @@ impl Counters {
         Counters(text.lines().filter_map(entry).collect())
     }
 
-    /// Over all links.
+    /// Sums a counter over all links.
     pub fn total(&self, suffix: &str) -> u64 {
         self.0
             .iter()
@@ -66,7 +66,7 @@ impl Counters {
         let is_up = |link: &u8| match self.0.get(&format!("stats.knet.node{}.link{link}.connected", node.id))
         {
             Some(connected) => *connected == 1,
-            // Only knet watches links.
+            // Only the knet transport reports the state of links.
             None => present.is_some(),
         };
         let (link_numbers, addresses): (Vec<u8>, _) = node.addresses.into_iter().unzip();

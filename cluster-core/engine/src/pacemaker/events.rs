@@ -5,9 +5,9 @@ use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::{Cib, Document, Element, Version};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A description of a change names no more elements than this.
+/// The maximum number of elements that the description of a change names.
 const CHANGES_MAX: usize = 5;
-/// An `op-status`.
+/// The `op-status` of an operation that is still running.
 const PENDING: i64 = -1;
 
 pub struct State {
@@ -19,9 +19,9 @@ pub struct State {
     leaving: BTreeSet<String>,
     /// Nodes that are lost, and not yet known to be down.
     unclean: BTreeSet<String>,
-    /// By node and name.
+    /// The transient attributes, keyed by node and name.
     attributes: BTreeMap<(String, String), String>,
-    /// A set, because a failure is recorded twice.
+    /// This is a set because the CIB records a failed operation twice.
     operations: BTreeSet<Operation>,
 }
 
@@ -176,7 +176,7 @@ pub fn view(before: &BTreeSet<String>, members: &BTreeSet<String>) -> Event {
     )
 }
 
-/// Names the elements and leaves out their values, which may be secrets.
+/// The event for a configuration change. It names the elements but omits their values, which may be secrets.
 pub fn change(user: Option<&str>, diff: Option<&Document>) -> Event {
     let describe = |diff: &Document, change: Element| {
         let path = diff.attr(change, "path")?.strip_prefix("/cib/configuration")?;
@@ -195,12 +195,12 @@ pub fn change(user: Option<&str>, diff: Option<&Document>) -> Event {
     )
 }
 
-/// Of a path such as `/resources/primitive[@id='a']`; the path itself if it has none.
+/// The last id in a path such as `/resources/primitive[@id='a']`, or the path itself if it has no id.
 pub fn last_id(path: &str) -> &str {
     path.rsplit('\'').nth(1).unwrap_or(path.trim_start_matches('/'))
 }
 
-/// At least one, so that a subscriber hears of every change.
+/// The events that lead from `old` to `new`. There is always at least one, so that subscribers notice every change.
 pub fn between(old: &State, new: &State) -> Vec<Event> {
     let mut events = Vec::new();
     if old.online != new.online {
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_is_reported_once_and_a_probe_result_is_none() {
+    fn a_failure_is_reported_once_and_a_probe_result_is_not_a_failure() {
         for (interval, failed) in [(2000, true), (0, false)] {
             let entry = format!(
                 "<lrm_rsc_op operation='monitor' interval='{interval}' rc-code='7' transition-key='3:0:0:u'/>"

@@ -37,7 +37,7 @@ pub async fn fence(node: String, action: FenceAction) -> Result<()> {
 pub async fn history(fencer: &Client) -> Result<Vec<FenceEvent>> {
     let answer = match tools::use_ipc() {
         true => fencer.call(HISTORY.to_owned(), timeout::or(READ_TIME)).await?.document,
-        // Without --verbose it shows the last success only.
+        // Without --verbose, the tool shows only the last successful operation.
         false => Tool::new("stonith_admin", &["--history=*", "--verbose", "--output-as=xml"]).xml().await?,
     };
     Ok(events(&answer))

@@ -7,7 +7,7 @@ const HEADER_BYTES: usize = 40;
 const COMPRESSED: u32 = 0x1;
 const WANTS_REPLY: u32 = 0x200;
 const VERSION: u32 = 1;
-/// Fits into the smallest buffer that a daemon offers.
+/// Longer messages are compressed. This size fits into the smallest buffer that a daemon offers.
 const PLAIN_BYTES_MAX: usize = 120 << 10;
 
 pub fn encode(id: u32, xml: &str) -> io::Result<Vec<u8>> {
@@ -24,7 +24,7 @@ pub fn encode(id: u32, xml: &str) -> io::Result<Vec<u8>> {
     Ok(header.into_iter().flat_map(u32::to_ne_bytes).chain(body).collect())
 }
 
-/// The id and the XML.
+/// Returns the message's id and its XML.
 pub fn decode(message: &[u8]) -> io::Result<(u32, String)> {
     let malformed = || io::Error::new(io::ErrorKind::InvalidData, "malformed IPC message");
     let (header, body) = message.split_at_checked(HEADER_BYTES).ok_or_else(malformed)?;

@@ -4,10 +4,10 @@
 use rhapsody_cib::{Cib, Element, time};
 
 const PREFIX: &str = "rhapsody-hold-";
-/// Each renewal is a change of the configuration, so holds last this much longer than asked.
+/// Holds last this much longer than requested, because each renewal is a change of the configuration.
 const MARGIN_S: i64 = 60;
 
-/// Holds `resources` until `now + lease_s` at least, or releases them if that is 0. Also removes expired holds.
+/// Holds `resources` until `now + lease_s` at least, or releases them if `lease_s` is 0. Also removes expired holds.
 pub fn update(cib: &mut Cib, resources: &[String], lease_s: i64, holder: u64, now: i64) {
     let Some(section) = cib.resources() else { return };
     let elements: Vec<Element> = cib.descendants(section).collect();
@@ -33,7 +33,8 @@ pub fn update(cib: &mut Cib, resources: &[String], lease_s: i64, holder: u64, no
     }
 }
 
-/// Holds are not configuration: no command should edit, export or conflict with one.
+/// Removes the holds from a CIB. They are not the user's configuration, so no command should edit, export or conflict
+/// with one.
 pub fn hidden(mut cib: Cib) -> Cib {
     let elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
     let holds: Vec<Element> = elements.filter(|set| hold(&cib, *set).is_some()).collect();
@@ -41,7 +42,7 @@ pub fn hidden(mut cib: Cib) -> Cib {
     cib
 }
 
-/// The holder and the end, from the id.
+/// Parses the holder and the expiry time from the id of a hold; `None` if `set` is not a hold.
 fn hold(cib: &Cib, set: Element) -> Option<(u64, i64)> {
     let id = cib.attr(set, "id").filter(|_| cib.name(set) == "meta_attributes")?;
     let mut parts = id.strip_prefix(PREFIX)?.split('-');

@@ -9,17 +9,17 @@ use rhapsody_scheduler::{Options, schedule_document};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The DC's state is not in the CIB, so it is asked again after this long.
+/// The interval at which the DC's state is polled, because it is not in the CIB.
 const RECHECK: Duration = Duration::from_millis(250);
-/// A DC that stays idle this long has seen the CIB, whatever our scheduler would do with it.
+/// A DC that stays idle this long has processed the CIB, even if our scheduler still finds work in it.
 const SETTLE: Duration = Duration::from_secs(3);
 
-/// What is known about one version of the CIB. It outlives a call, because callers wait in short slices.
+/// The result of examining one version of the CIB. It is cached across calls, because callers wait in short slices.
 #[derive(Clone)]
 pub struct Observation {
     version: Version,
     dc: Option<String>,
-    /// From then on, an idle DC means an idle cluster. Before, it may not have noticed the last change.
+    /// From this time on, an idle DC means an idle cluster. Earlier, the DC may not have noticed the last change.
     conclusive_at: Instant,
 }
 
@@ -56,7 +56,7 @@ impl Pacemaker {
     }
 }
 
-/// By our scheduler.
+/// Whether our scheduler would run an action on any node.
 pub fn has_work(cib: &Cib) -> bool {
     let options = Options { now: rhapsody_host::unix_seconds() as i64, ..Options::default() };
     schedule_document(cib, &options).transition.actions.iter().any(|action| action.node.is_some())
@@ -72,7 +72,7 @@ fn observe(cib: &Cib) -> Observation {
     }
 }
 
-/// A DC that has just died does not answer, and is not idle.
+/// A DC that has just died does not respond, and does not count as idle.
 async fn is_idle(dc: &str) -> Result<bool> {
     let output = Tool::new("crmadmin", &["--timeout=3s"]).option("--status", Some(dc)).output().await?;
     Ok(output.stdout.contains(" S_IDLE"))

@@ -1,4 +1,4 @@
-//! A CIB that another engine has written, as the installed Pacemaker needs it.
+//! Adapts a CIB that another engine has written to the installed Pacemaker, and checks that Pacemaker can run it.
 
 use super::patch::former_name;
 use super::tools::{self, Tool};
@@ -6,8 +6,8 @@ use crate::{Result, node_state};
 use rhapsody_cib::{Cib, Element, nvpair};
 use std::collections::BTreeMap;
 
-/// Pacemaker refuses a feature set above its own, and ignores fail counts in a CIB without one. This is below that
-/// of every 2.1; the DC raises it.
+/// Pacemaker refuses a feature set above its own, and ignores fail counts in a CIB without one. This value is below
+/// that of every 2.1 release; the DC raises it.
 const FEATURE_SET: &str = "3.7.1";
 
 pub fn prepare(mut cib: Cib) -> Cib {
@@ -23,13 +23,14 @@ pub fn prepare(mut cib: Cib) -> Cib {
     cib
 }
 
-/// Every Pacemaker knows `stonith-enabled`, but only the newest knows `fencing-enabled`.
+/// Renames properties to their older names. Every Pacemaker knows `stonith-enabled`, but only the newest knows
+/// `fencing-enabled`.
 fn use_former_names(cib: &mut Cib) {
     let sets: Vec<Element> = cib.crm_config().into_iter().flat_map(|section| cib.children(section)).collect();
     let pairs = sets.iter().flat_map(|set| cib.children_named(*set, "nvpair"));
     let renamed: Vec<_> =
         pairs.filter_map(|pair| Some((pair, former_name(cib.attr(pair, "name")?)?))).collect();
-    // The newer name had precedence.
+    // If both names are set, the value under the newer name takes precedence.
     for (_, former) in &renamed {
         sets.iter().for_each(|set| _ = nvpair::remove(cib, *set, former));
     }
@@ -49,14 +50,15 @@ pub async fn obstacles(cib: Cib, node: &str) -> Result<Vec<String>> {
     let status = cib.status_mut();
     cib.clear(status);
     let verdict = Tool::new("crm_verify", &["--xml-pipe", "--verbose"]).input(cib.to_xml()).output().await?;
-    // Warnings give the same exit status.
+    // Warnings produce the same exit status as errors.
     if verdict.code != Some(0) && verdict.reason().to_lowercase().contains("error") {
         found.push(verdict.reason());
     }
     Ok(found)
 }
 
-/// The agents that have run on a node, each with one of its resources. The embedded core has some built in.
+/// The agents that have run on a node, each with one of its resources. The embedded core has some agents built in,
+/// which Pacemaker may not find.
 fn agents_in_use(cib: &Cib, node: &str) -> BTreeMap<String, String> {
     const NOT_INSTALLED: &str = "5";
     let states = node_state::all(cib).filter(|(name, _)| *name == node);

@@ -49,7 +49,7 @@ impl Session {
         self.receive(Queue::Replies, REPLY_SLICE_MS, is_cancelled)
     }
 
-    /// After an error the session is dropped, so a late reply cannot be taken for that of the next request.
+    /// After an error the session is dropped, so a late reply cannot be mistaken for the reply to the next request.
     fn receive(&mut self, queue: Queue, slice_ms: i32, is_cancelled: &dyn Fn() -> bool) -> Result<Document> {
         let lost =
             |error: &dyn std::fmt::Display| EngineError::Lost(format!("{}: {error}", self.daemon.name));
@@ -65,7 +65,7 @@ impl Session {
 
 pub struct Reply {
     pub document: Document,
-    /// Changes with each new connection, so also when the daemon has restarted.
+    /// Counts the connections to the daemon, so it changes when the daemon restarts.
     pub generation: u64,
 }
 
@@ -117,7 +117,7 @@ fn serve(daemon: &'static Daemon, mut queue: mpsc::Receiver<Job>) {
     }
 }
 
-/// The notifications that `request` asks for, until the daemon goes away.
+/// Streams the notifications that `request` subscribes to, until the daemon exits.
 pub async fn listen(
     daemon: &'static Daemon,
     request: &'static str,
@@ -138,7 +138,7 @@ pub async fn listen(
     within(daemon, timeout, confirmed).await.map(|()| notifications)
 }
 
-/// If there is no thread, the caller finds its channel closed.
+/// If the thread cannot be created, the caller finds its channel closed.
 fn spawn(work: impl FnOnce() + Send + 'static) {
     let _ = std::thread::Builder::new().name("pacemaker-ipc".to_owned()).spawn(work);
 }

@@ -1,6 +1,6 @@
-//! Reads events from Pacemaker's detail log, which is complete also when no pcsd of ours was running.
+//! Reads events from Pacemaker's detail log, which is complete even for times when pcsd was not running.
 //!
-//! Its messages are no stable interface. Errors are passed on as they are; other unknown lines are skipped.
+//! Its messages are not a stable interface. Errors are passed on as they are; other unknown lines are skipped.
 
 use super::events;
 use rhapsody_api::core::{Event, EventData};
@@ -15,15 +15,16 @@ pub struct Reader {
     members: BTreeSet<String>,
     /// When the running operation of each resource began.
     began_ms: BTreeMap<String, u64>,
-    /// A section was added. It has no id, so its first object, on the next line, is named instead.
+    /// The previous line added a section. A section has no id, so the event names its first object, on the next line.
     in_new_section: bool,
 }
 
 impl Reader {
-    /// `written`: when the file was last modified, in seconds since 1970. Its lines have no year.
+    /// `written` is the file's modification time in seconds since 1970. It supplies the year, which the lines lack.
     pub fn read(&mut self, text: &str, written: i64) -> Vec<Event> {
         let mut events: Vec<Event> = Vec::new();
-        // Where the events of the last difference begin. Pacemaker 3.0.0 logs it before it validates it.
+        // The index of the last diff's first event. Pacemaker 3.0.0 logs a diff before validating it, so the events
+        // of a rejected diff must be removed again.
         let mut difference = None;
         for line in text.lines() {
             if line.contains("\tinfo: Diff: --- ") {
@@ -57,7 +58,7 @@ impl Reader {
             return None;
         }
         let wall_ms = timestamp(head, written)?;
-        // What follows the bar is detail for developers.
+        // The text after the bar is detail for developers.
         let (message, detail) = message.split_once(" | ").unwrap_or((message, ""));
         let found = self
             .operation(message, detail, wall_ms)
@@ -107,14 +108,14 @@ impl Reader {
             self.members.clear();
             return Some(Event::new(message, EventData::Started { incarnation: None, epoch: None }));
         }
-        // Every daemon logs it.
+        // Every daemon logs this message, so only the controller's copy is used.
         let [node, state] =
             capture(message, "Node * state is now *").filter(|_| head.contains("pacemaker-controld"))?;
         let mut before = self.members.clone();
         if state == "member" {
             self.members.insert(node.to_owned());
         } else {
-            // It may have joined before this file begins.
+            // The node may have joined before the start of this file.
             before.insert(node.to_owned());
             self.members.remove(node);
         }
@@ -177,7 +178,7 @@ fn other(level: &str, message: &str) -> Option<Event> {
     }
 }
 
-/// What the stars of a pattern stand for, each as short as possible. The pattern ends with a star.
+/// Returns the shortest text that each `*` of `pattern` matches. The pattern must end with a `*`.
 fn capture<'a, const N: usize>(text: &'a str, pattern: &str) -> Option<[&'a str; N]> {
     let mut literals = pattern.split('*');
     let mut rest = text.strip_prefix(literals.next()?)?;
@@ -188,7 +189,7 @@ fn capture<'a, const N: usize>(text: &'a str, pattern: &str) -> Option<[&'a str;
     Some(found)
 }
 
-/// Of `Dec 28 03:38:03.094 ...`, in milliseconds since 1970.
+/// Parses a line's `Dec 28 03:38:03.094 ...` into milliseconds since 1970.
 fn timestamp(head: &str, written: i64) -> Option<u64> {
     let mut words = head.split_whitespace();
     let (month, day, clock) = (words.next()?, words.next()?, words.next()?);
@@ -252,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_costs_only_its_own_lines() {
+    fn a_damaged_byte_affects_only_its_own_lines() {
         let mut random = fastrand::Rng::with_seed(2);
         for _ in 0..500 {
             let mut bytes = log().into_bytes();

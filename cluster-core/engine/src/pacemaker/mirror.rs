@@ -13,14 +13,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
-/// Only where there is no IPC.
+/// The polling interval when IPC is not available.
 const POLL: Duration = Duration::from_secs(1);
-/// A notification is this far behind the version that a query shows, at most; else the query is cheaper.
+/// The longest wait for notifications to catch up with a queried version. Beyond it, querying the CIB is cheaper.
 const LAG_MAX: Duration = Duration::from_millis(100);
 /// Removed elements stay in a document's arena until it is copied.
 const PATCHES_BETWEEN_COPIES: u32 = 200;
 
-/// Lives as long as the connection to one pacemaker-based.
+/// The mirror lives as long as its connection to pacemaker-based.
 #[derive(Clone)]
 pub struct Mirror {
     cib: watch::Receiver<Cib>,
@@ -52,13 +52,13 @@ impl Mirror {
         let _ = self.cib.wait_for(|cib| cib.version() > version).await;
     }
 
-    /// The CIB that has this header, if that is the one here.
+    /// Returns the mirrored CIB if its version is that of `header`.
     pub async fn at(mut self, header: &Header) -> Option<Cib> {
         let version = header.version();
         let lag = if self.is_notified { LAG_MAX } else { Duration::ZERO };
         let reached = tokio::time::timeout(lag, self.cib.wait_for(|cib| cib.version() >= version));
         let mut cib = reached.await.ok()?.ok().filter(|cib| cib.version() == version)?.clone();
-        // Notifications do not say who made the last change.
+        // The root's attributes are copied from the header, because notifications omit the author of the last change.
         let root = cib.root();
         for (name, value) in header.root.attrs(header.root.root()) {
             cib.set_attr(root, name, value);
@@ -131,16 +131,17 @@ async fn follow(
     Ok(())
 }
 
-/// Refused changes are announced too.
+/// Extracts the diff of a successful change. Pacemaker also sends notifications for refused changes.
 fn diff_of(notification: &Document) -> Option<Document> {
     let root = notification.root();
     let diff = notification.child(notification.child(root, "cib_update_result")?, "diff")?;
     (notification.attr(root, "cib_rc") == Some("0")).then(|| notification.extract(diff))
 }
 
-/// False if the CIB has to be read again.
+/// Applies a diff to the mirror. Returns false if the CIB has to be read again.
 fn apply(diff: &Document, cib: &mut Cib) -> bool {
-    // Order is meaning in a group, and positions after several moves are too subtle to rely on.
+    // Diffs with moves are not applied: order matters in a group, and the positions after several moves are
+    // unreliable.
     let reorders = diff.children(diff.root()).any(|change| diff.attr(change, "operation") == Some("move"));
     let Ok(patch) = Patch::parse(&diff.compact(diff.root())) else { return false };
     !reorders && patch.source() == Some(cib.version()) && patch.apply(cib).is_ok()

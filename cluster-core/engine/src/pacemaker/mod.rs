@@ -1,4 +1,5 @@
-//! The distribution's Corosync and Pacemaker. Frequent requests use Pacemaker's IPC; the rest use its tools.
+//! The engine for the distribution's Corosync and Pacemaker. Frequent requests use Pacemaker's IPC; the rest use its
+//! tools.
 
 mod cib_client;
 mod corosync;
@@ -42,7 +43,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 use tools::Tool;
 
-/// Of a change that loses races against other administrators.
+/// The maximum number of attempts at a change that conflicts with concurrent changes.
 const ATTEMPTS_MAX: usize = 20;
 
 pub struct Pacemaker {
@@ -74,7 +75,7 @@ impl Pacemaker {
         Conf::parse(&text_file::read(&path).with_context(what)?).with_context(what)
     }
 
-    /// Starts it if necessary.
+    /// Returns the mirror, and starts it if necessary.
     async fn mirror(&self) -> Result<Mirror> {
         let mut slot = self.mirror.lock().await;
         match slot.clone().filter(Mirror::is_alive) {
@@ -83,7 +84,7 @@ impl Pacemaker {
         }
     }
 
-    /// At least as new as the header.
+    /// Returns a CIB that is at least as new as `header`.
     async fn cib_at(&self, header: &Header) -> Result<Cib> {
         let mirror = self.mirror.lock().await.clone().filter(Mirror::is_alive);
         if let Some(mirror) = mirror
@@ -98,7 +99,7 @@ impl Pacemaker {
         self.cib_at(&self.client.header().await?).await
     }
 
-    /// Some tools accept any name, and make Pacemaker remember it as a node.
+    /// Fails for an unknown node. Some tools accept any name, and make Pacemaker remember it as a node.
     async fn check_node(&self, node: Option<&str>) -> Result<()> {
         let Some(node) = node else { return Ok(()) };
         if self.conf()?.settings().nodes.iter().any(|listed| listed.name == node)
@@ -133,7 +134,7 @@ impl Engine for Pacemaker {
     fn snapshot(&self) -> Pending<'_, Snapshot> {
         Box::pin(async move {
             if !tools::use_ipc() {
-                // Asking for the version would cost as much.
+                // Without IPC, reading the version costs as much as reading the CIB, so nothing is cached.
                 return Ok(Snapshot {
                     cib: hold::hidden(self.client.cib().await?).to_xml().into(),
                     key: None,
@@ -144,7 +145,7 @@ impl Engine for Pacemaker {
             let mut last = self.last_snapshot.lock().await;
             match &*last {
                 Some(snapshot) if snapshot.key == key => return Ok(snapshot.clone()),
-                // A process that reads a second version will probably read more.
+                // A process that reads a second version will probably read more, so start the mirror.
                 Some(_) => drop(self.mirror().await?),
                 None => {}
             }

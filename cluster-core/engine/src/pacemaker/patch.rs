@@ -7,8 +7,8 @@ use rhapsody_xml::{Document, Element};
 /// Attributes of `/cib` that an administrator sets. Pacemaker maintains the others.
 const SETTABLE: [&str; 4] = ["admin_epoch", "validate-with", "remote-tls-port", "remote-clear-port"];
 
-/// The patch to send to a CIB with this header, and the version that it leads to. `None` if it changes nothing:
-/// Pacemaker would still raise the epoch.
+/// The patch to send to a CIB with this header, and the version that it leads to. `None` if the patch changes
+/// nothing, because Pacemaker would still raise the epoch.
 pub fn adapt(
     text: &str,
     header: &Header,
@@ -46,7 +46,7 @@ pub fn adapt(
         let element = patch.append(versions, name);
         patch.set_attr(element, "admin_epoch", &version.admin_epoch.to_string());
         patch.set_attr(element, "epoch", &version.epoch.to_string());
-        // Without this number a status update is no conflict, but Pacemaker 3.0.2 requires it.
+        // Without `num_updates`, a concurrent status update causes no conflict. But Pacemaker 3.0.2 requires it.
         if !is_version_2 {
             patch.set_attr(element, "num_updates", &num_updates.to_string());
         }
@@ -86,7 +86,7 @@ pub fn renamed_properties(text: &str) -> Vec<(String, &'static str)> {
     found
 }
 
-/// Pacemaker 2's name of a property, if it is not this one.
+/// Pacemaker 2's name of a property, if it differs from `name`.
 pub fn former_name(name: &str) -> Option<&'static str> {
     rhapsody_options::property(name)?.former_name.filter(|former| *former != name)
 }

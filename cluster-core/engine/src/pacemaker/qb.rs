@@ -1,6 +1,6 @@
 //! The client side of libqb's IPC, loaded at run time so that hosts without Pacemaker need no libqb.
 //!
-//! Unsafe because it is a C interface. The signatures are those of its manual pages.
+//! The module needs `unsafe` to call a C library. The signatures follow libqb's manual pages.
 #![allow(unsafe_code)]
 
 use libloading::Library;
@@ -50,7 +50,7 @@ pub enum Queue {
     Events,
 }
 
-/// All calls block. It stays on the thread that opened it.
+/// A connection to a daemon. All calls block, and the connection stays on the thread that opened it.
 pub struct Connection {
     functions: &'static Functions,
     handle: Handle,
@@ -60,7 +60,7 @@ pub struct Connection {
 impl Connection {
     pub fn open(server: &CStr, message_bytes: usize) -> io::Result<Connection> {
         let functions = FUNCTIONS.as_ref().ok_or_else(|| io::Error::other("libqb is not installed"))?;
-        // SAFETY: the name is terminated.
+        // SAFETY: the name is NUL-terminated.
         let handle = unsafe { (functions.connect)(server.as_ptr(), message_bytes) };
         let handle = handle.ok_or_else(io::Error::last_os_error)?;
         // SAFETY: the handle is open. The server may have chosen a larger size.
@@ -85,7 +85,7 @@ impl Connection {
         length(unsafe { (self.functions.send)(self.handle, message.as_ptr(), message.len()) }).map(drop)
     }
 
-    /// `None`: nothing came in time.
+    /// Returns `None` if no message arrived in time.
     pub fn receive(&mut self, queue: Queue, timeout_ms: i32) -> io::Result<Option<&[u8]>> {
         let receive = match queue {
             Queue::Replies => self.functions.reply,

@@ -12,12 +12,12 @@ use tokio::time::Instant;
 pub const COROSYNC: &str = "corosync.service";
 pub const PACEMAKER: &str = "pacemaker.service";
 const QDEVICE: &str = "corosync-qdevice.service";
-/// Pacemaker's own name for it, so that it removes the file when it stops the unit.
+/// Pacemaker's own name for the drop-in, so that Pacemaker removes the file when it stops the unit.
 const DROP_IN: &str = "50-pacemaker.conf";
 
 const START_TIME: Duration = Duration::from_secs(120);
 const START_POLL: Duration = Duration::from_millis(100);
-/// Resources may take their time.
+/// Resources may be slow to stop.
 const STOP_TIME: Duration = Duration::from_secs(3600);
 
 pub fn check_installed(paths: &Paths) -> Result<()> {
@@ -44,7 +44,7 @@ pub fn is_running() -> bool {
     systemd::is_active(COROSYNC) || systemd::is_active(PACEMAKER)
 }
 
-/// Its daemon passes requests on to the cluster, so the CIB is reached without Corosync.
+/// Whether this host is a remote node. pacemaker-remoted forwards requests, so the CIB is reachable without Corosync.
 pub fn is_remote_node(paths: &Paths) -> bool {
     paths.is_system() && systemd::is_active("pacemaker_remote.service") && tools::is_installed("cibadmin")
 }
@@ -78,7 +78,7 @@ impl Service for Pacemaker {
         })
     }
 
-    /// systemd orders the jobs of a unit.
+    /// There is nothing to wait for, because systemd orders the jobs of a unit.
     fn starts_ended(&self) -> Pending<'_, ()> {
         Box::pin(async { Ok(()) })
     }
@@ -98,11 +98,11 @@ impl Service for Pacemaker {
         Box::pin(async move {
             let daemons =
                 [daemons(PACEMAKER, "pacemaker").await?, daemons(COROSYNC, "corosync").await?].concat();
-            // Frozen first, so that none reacts to the end of another.
+            // All daemons are frozen first, so that none reacts to the death of another.
             for signal in [rustix::process::Signal::STOP, rustix::process::Signal::KILL] {
                 daemons.iter().for_each(|daemon| daemon.signal(signal));
             }
-            // systemd would restart them as after a crash.
+            // Otherwise systemd would treat the kill as a crash and restart them.
             systemctl(&["stop", PACEMAKER, COROSYNC], START_TIME).await.map(drop)
         })
     }
@@ -115,7 +115,7 @@ impl Service for Pacemaker {
         systemd::uptime(PACEMAKER)
     }
 
-    /// Its unit pulls in Corosync.
+    /// Only Pacemaker's unit is checked, because it pulls in Corosync.
     fn is_enabled(&self) -> bool {
         systemd::is_enabled(PACEMAKER)
     }
@@ -133,7 +133,7 @@ impl Service for Pacemaker {
         })
     }
 
-    /// Pacemaker keeps no record of them.
+    /// Pacemaker keeps no record of the resources that it left running.
     fn leftovers(&self) -> Leftovers {
         Leftovers::None
     }
@@ -161,7 +161,7 @@ impl Service for Pacemaker {
 }
 
 impl Pacemaker {
-    /// In the order of their start.
+    /// The units that this node needs, in start order.
     fn units(&self) -> Result<Vec<&'static str>> {
         let has_device = self.conf()?.settings().quorum.device.is_some();
         Ok([COROSYNC, QDEVICE, PACEMAKER].into_iter().filter(|unit| has_device || *unit != QDEVICE).collect())
@@ -184,7 +184,8 @@ async fn start_failure(unit: &str, error: &EngineError) -> EngineError {
     ))
 }
 
-/// The processes of a unit whose names begin so. What OCF agents have started is in Pacemaker's unit too.
+/// The processes of a unit whose names begin with `prefix`. The filter is needed because services that OCF agents
+/// have started are in Pacemaker's unit too.
 async fn daemons(unit: &str, prefix: &str) -> Result<Vec<Process>> {
     let group = systemctl(&["show", "--value", "-p", "ControlGroup", unit], ANSWER_TIME).await?;
     if group.trim().is_empty() {

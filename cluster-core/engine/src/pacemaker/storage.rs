@@ -1,4 +1,4 @@
-//! Pacemaker's files.
+//! Implements [`Storage`] for Pacemaker: its CIB files, scheduler inputs and logs.
 
 use super::{Pacemaker, import, log};
 use crate::files::{modified, names_in, remove_tree, tail};
@@ -26,7 +26,7 @@ impl Storage for Pacemaker {
             Some(Checkpoint { number, written: modified(&directory.join(name))? })
         };
         let mut found: Vec<Checkpoint> = names_in(&directory).into_iter().filter_map(checkpoint).collect();
-        // The numbers wrap around.
+        // Sort by time, because the numbers wrap around.
         found.sort_by_key(|checkpoint| (checkpoint.written, checkpoint.number));
         Ok(found)
     }
@@ -41,7 +41,7 @@ impl Storage for Pacemaker {
 
     fn store_cib(&self, xml: &str) -> anyhow::Result<()> {
         let mut cib = Cib::parse(xml).context("the CIB cannot be read")?;
-        // Otherwise the copy of a node that was away would win.
+        // Raise the epoch above the stored one; otherwise the copy of a node that was offline would win.
         if let Some(stored) = self.stored_cib()?.and_then(|xml| Cib::parse(&xml).ok())
             && stored.version().base() >= cib.version().base()
         {

@@ -8,13 +8,13 @@ use std::sync::LazyLock;
 use std::time::Duration;
 use tokio::process::Command;
 
-/// By full path, because our own tools of the same names may come first in `PATH`.
+/// Tools are run by their full path, because our own tools of the same names may come first in `PATH`.
 const DIRECTORY: &str = "/usr/sbin";
 const TOOL_TIME: Duration = Duration::from_secs(60);
 /// The exit status of Pacemaker's tools when its daemons do not run.
 const NOT_CONNECTED: i32 = 102;
 
-/// The real program, and not the link of one of our replacement packages.
+/// Whether the real program is installed, and not a symlink from one of our replacement packages.
 pub fn is_installed(program: &str) -> bool {
     Path::new(DIRECTORY).join(program).symlink_metadata().is_ok_and(|file| file.is_file())
 }
@@ -31,14 +31,15 @@ pub fn is_version_2() -> bool {
     has_schema("pacemaker-3.0") && !has_schema("pacemaker-4.0")
 }
 
-/// False also for a Pacemaker that is too old to list its properties.
+/// Whether the installed Pacemaker has this property. Returns false if it is too old to list its properties.
 pub async fn knows_property(name: &str) -> Result<bool> {
     let list =
         Tool::new("crm_attribute", &["--list-options=cluster", "--all", "--output-as=xml"]).output().await?;
     Ok(list.stdout.contains(&format!("<parameter name=\"{name}\"")))
 }
 
-/// The layout of IPC messages changes within Pacemaker 3 without a new version number, so its tools are used.
+/// Whether requests use IPC instead of the tools. With Pacemaker 3 they never do, because its message layout changes
+/// between releases without a new version number.
 pub fn use_ipc() -> bool {
     static ALLOWED: LazyLock<bool> =
         LazyLock::new(|| !std::env::var("RHAPSODY_PACEMAKER_IPC").is_ok_and(|value| value == "no"));
@@ -63,7 +64,7 @@ impl Tool {
         Tool { command, input: String::new(), timeout: TOOL_TIME }
     }
 
-    /// As one argument, so that a value cannot be read as an option.
+    /// Adds `name=value` as one argument, so that the value cannot be read as an option. Adds nothing for `None`.
     pub fn option(mut self, name: &str, value: Option<impl std::fmt::Display>) -> Tool {
         self.command.args(value.map(|value| format!("{name}={value}")));
         self
@@ -74,7 +75,7 @@ impl Tool {
         self
     }
 
-    /// Whose ACLs apply.
+    /// Sets the user whose ACLs apply.
     pub fn user(mut self, user: &str) -> Tool {
         self.command.env("CIB_user", user);
         self
@@ -108,7 +109,8 @@ impl Tool {
     }
 }
 
-/// Corosync's tools have no exit status for it, but all say that they cannot initialize one of its services.
+/// Whether a Corosync tool failed because Corosync is down. The tools have no exit status for that, but all report
+/// that they cannot initialize one of its services.
 fn lacks_corosync(stderr: &str) -> bool {
     stderr.contains("initialize") && !crate::systemd::is_active(super::service::COROSYNC)
 }
