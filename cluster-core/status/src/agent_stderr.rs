@@ -1,4 +1,4 @@
-//! What failed agents wrote to stderr, as the status section of a CIB records it.
+//! Reads the stderr of failed agents from the status section of a CIB.
 
 use crate::lines::Line;
 use crate::types::Failure;
@@ -26,7 +26,7 @@ impl AgentStderr {
     pub fn all(cib: &Cib) -> Vec<AgentStderr> {
         let read = |op: Element| {
             let text = |name| cib.attr(op, name).unwrap_or_default().to_owned();
-            // The same result is also in the entry of the last operation.
+            // Only the last-failure entry is read; the entry of the last operation repeats the same result.
             cib.attr(op, "id").filter(|id| id.ends_with("_last_failure_0"))?;
             let found = AgentStderr {
                 resource: cib.attr(cib.parent(op)?, "id")?.to_owned(),
@@ -71,7 +71,7 @@ pub(crate) fn below(failure: &Failure, all: &[AgentStderr]) -> Option<Line> {
     Some(Line::heading("", lines.collect()))
 }
 
-/// A CIB from a file may hold anything.
+/// Replaces control characters, which a CIB from a file may contain.
 fn printable(line: &str) -> String {
     line.replace(char::is_control, " ")
 }

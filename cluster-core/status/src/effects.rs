@@ -1,5 +1,5 @@
-//! What a CIB would make the cluster do, for commands that ask before they act: which resources
-//! would be touched, and where everything would run afterwards.
+//! Predicts the effects of a CIB, for commands that check before they act: which resources would be affected, and
+//! where everything would run afterwards.
 
 use crate::simulation::Text;
 use rhapsody_scheduler::simulate::{Request, simulate};
@@ -8,7 +8,7 @@ use rhapsody_transition::{ActionKind, Transition};
 use rhapsody_xml::Document;
 use std::collections::BTreeMap;
 
-/// How often something would be done to one resource.
+/// The number of planned actions of each kind on one resource.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Touch {
     pub starts: u32,
@@ -20,7 +20,7 @@ pub struct Touch {
 }
 
 impl Touch {
-    /// Afterwards there would be less of it than before.
+    /// Whether fewer instances would be running or promoted afterwards.
     pub fn loses(self) -> bool {
         self.stops > self.starts + self.moves || self.demotes > self.promotes + self.stops
     }
@@ -28,15 +28,15 @@ impl Touch {
 
 #[derive(Debug, Clone)]
 pub struct Effects {
-    /// By the resource's id, without an instance number.
+    /// Keyed by the resource's id, without an instance number.
     pub touched: BTreeMap<String, Touch>,
     /// Status before, actions, status after, as `simulate` prints them.
     pub text: String,
-    /// The CIB when all of it were done.
+    /// The CIB after all actions have completed.
     pub after: Document,
 }
 
-/// Plans for a CIB and carries the plan out on a copy. `now` is in seconds since 1970.
+/// Computes the transition for a CIB and simulates it on a copy. `now` is in seconds since 1970.
 pub fn of(cib: &Document, now: i64) -> Result<Effects, String> {
     let outcome = schedule_document(cib, &Options { now, ..Options::default() });
     let request = Request { now, plan: true, simulate: true, ..Request::default() };
@@ -64,7 +64,7 @@ fn touched(transition: &Transition) -> BTreeMap<String, Touch> {
     all
 }
 
-/// A copy in which nothing is held where it runs by stickiness.
+/// A copy of the CIB in which every `resource-stickiness` is 0.
 pub fn without_stickiness(cib: &Document) -> Document {
     let mut copy = cib.clone();
     let sticky: Vec<_> = copy
@@ -106,26 +106,26 @@ mod tests {
     }
 
     #[test]
-    fn a_move_takes_along_what_is_colocated() {
+    fn colocated_resources_move_together() {
         let ban = "<rsc_location id='l' rsc='a' node='n1' score='-INFINITY'/>";
         let moved = effects(ban, |doc| doc);
         let once = Touch { starts: 1, stops: 1, ..Touch::default() };
         assert_eq!(moved.touched, BTreeMap::from([("a".to_owned(), once), ("b".to_owned(), once)]));
         assert!(!once.loses());
-        // Carried out, nothing is left to do.
+        // After the transition, nothing is left to do.
         assert!(of(&moved.after, 0).unwrap().touched.is_empty());
         assert!(effects("", |doc| doc).touched.is_empty());
     }
 
     #[test]
-    fn stickiness_is_forgotten_on_request() {
-        let likes = "<rsc_location id='l' rsc='a' node='n2' score='10'/>";
-        assert!(effects(likes, |doc| doc).touched.is_empty());
-        assert_eq!(effects(likes, |doc| without_stickiness(&doc)).touched.len(), 2);
+    fn stickiness_can_be_ignored() {
+        let preference = "<rsc_location id='l' rsc='a' node='n2' score='10'/>";
+        assert!(effects(preference, |doc| doc).touched.is_empty());
+        assert_eq!(effects(preference, |doc| without_stickiness(&doc)).touched.len(), 2);
     }
 
     #[test]
-    fn what_is_only_stopped_is_lost() {
+    fn a_stop_without_a_start_counts_as_a_loss() {
         let disabled = |mut doc: Document| {
             let pair = doc.by_id("m1").unwrap();
             doc.set_attr(pair, "name", "target-role");

@@ -1,16 +1,16 @@
-//! A status reduced to some nodes or resources (`crm_mon --node`, `--resource`).
+//! Filters a status by node or resource (`crm_mon --node`, `--resource`).
 
 use crate::types::{Bundle, Clone_, Entry, Group, Instance, Resource, Status};
 
-/// Ids that were asked for.
-struct Asked(Vec<String>);
+/// The requested ids.
+struct Filter(Vec<String>);
 
-impl Asked {
+impl Filter {
     fn has(&self, id: &str) -> bool {
-        self.0.iter().any(|asked| asked == id)
+        self.0.iter().any(|requested| requested == id)
     }
 
-    /// By its own id, that of its instance, or the one all instances have in the configuration.
+    /// Matches the printed id, the instance's id, or the instance's id without its number.
     fn instance(&self, id: &str, instance: &str) -> bool {
         let number = instance.rsplit_once(':').filter(|(_, n)| n.bytes().all(|b| b.is_ascii_digit()));
         self.has(id) || self.has(instance) || number.is_some_and(|(base, _)| self.has(base))
@@ -22,7 +22,7 @@ impl Asked {
 }
 
 impl Status {
-    /// What concerns a node and a resource, or all that a tag stands for; everything else is left out.
+    /// A copy that has only the entries for this node and this resource. Either name may be a tag.
     pub fn part(&self, node: Option<&str>, resource: Option<&str>) -> Status {
         let mut part = self.clone();
         if node.is_none() && resource.is_none() {
@@ -30,19 +30,20 @@ impl Status {
         }
         part.is_part = true;
         part.all_nodes.clone_from(&self.nodes);
-        let asked = |name: &str| Asked(self.tags.get(name).cloned().unwrap_or_else(|| vec![name.to_owned()]));
-        if let Some(asked) = resource.map(asked) {
-            part.keep_resources(&asked);
+        let filter_for =
+            |name: &str| Filter(self.tags.get(name).cloned().unwrap_or_else(|| vec![name.to_owned()]));
+        if let Some(filter) = resource.map(filter_for) {
+            part.keep_resources(&filter);
         }
-        if let Some(asked) = node.map(asked) {
-            part.keep_nodes(&asked);
+        if let Some(filter) = node.map(filter_for) {
+            part.keep_nodes(&filter);
         }
         part
     }
 
-    fn keep_resources(&mut self, asked: &Asked) {
-        self.resources.retain_mut(|entry| keep(entry, asked));
-        // Of a clone or bundle the history tells all, whatever instance was asked for.
+    fn keep_resources(&mut self, filter: &Filter) {
+        self.resources.retain_mut(|entry| keep(entry, filter));
+        // The history of a clone or bundle is shown in full, whichever instance was requested.
         let mut known = Vec::new();
         for entry in &self.resources {
             match entry {
@@ -59,60 +60,60 @@ impl Status {
         for history in &mut self.node_history {
             history.resources.retain(|r| is_known(&r.id));
         }
-        // Failures are those of what was named itself.
+        // Failures are kept only for the resources that were named directly.
         self.failures.retain(|failure| {
             let end = format!("_{}_{}", failure.task, failure.interval_ms);
             let key = failure.op_key.as_deref().unwrap_or(&failure.id);
-            key.strip_suffix(&end).is_some_and(|id| asked.instance(id, id))
+            key.strip_suffix(&end).is_some_and(|id| filter.instance(id, id))
         });
-        self.bans.retain(|ban| asked.has(&ban.resource));
+        self.bans.retain(|ban| filter.has(&ban.resource));
     }
 
-    fn keep_nodes(&mut self, asked: &Asked) {
-        let ids = self.nodes.iter().filter(|n| asked.has(&n.name) || asked.has(&n.id));
+    fn keep_nodes(&mut self, filter: &Filter) {
+        let ids = self.nodes.iter().filter(|n| filter.has(&n.name) || filter.has(&n.id));
         let names: Vec<String> = ids.map(|n| n.name.clone()).collect();
-        let is_one = |name: &str| names.iter().any(|n| n == name);
-        self.nodes.retain(|n| is_one(&n.name));
-        self.node_attributes.retain(|n| is_one(&n.node));
-        self.node_history.retain(|n| is_one(&n.node));
-        self.failures.retain(|f| is_one(&f.node));
-        self.resources.retain_mut(|entry| keep_on(entry, &is_one));
+        let is_selected = |name: &str| names.iter().any(|n| n == name);
+        self.nodes.retain(|n| is_selected(&n.name));
+        self.node_attributes.retain(|n| is_selected(&n.node));
+        self.node_history.retain(|n| is_selected(&n.node));
+        self.failures.retain(|f| is_selected(&f.node));
+        self.resources.retain_mut(|entry| keep_on(entry, &is_selected));
     }
 }
 
-fn keep(entry: &mut Entry, asked: &Asked) -> bool {
+fn keep(entry: &mut Entry, filter: &Filter) -> bool {
     match entry {
-        Entry::Resource(rsc) => asked.resource(rsc),
-        Entry::Group(group) => keep_group(group, asked),
-        Entry::Clone(clone) => keep_clone(clone, asked),
-        Entry::Bundle(bundle) => keep_bundle(bundle, asked),
+        Entry::Resource(rsc) => filter.resource(rsc),
+        Entry::Group(group) => keep_group(group, filter),
+        Entry::Clone(clone) => keep_clone(clone, filter),
+        Entry::Bundle(bundle) => keep_bundle(bundle, filter),
     }
 }
 
-fn keep_group(group: &mut Group, asked: &Asked) -> bool {
-    if !asked.instance(&group.id, &group.id) {
-        group.members.retain(|member| asked.resource(member));
+fn keep_group(group: &mut Group, filter: &Filter) -> bool {
+    if !filter.instance(&group.id, &group.id) {
+        group.members.retain(|member| filter.resource(member));
     }
     !group.members.is_empty()
 }
 
-fn keep_clone(clone: &mut Clone_, asked: &Asked) -> bool {
-    if !asked.has(&clone.id) && !asked.has(&clone.child) {
+fn keep_clone(clone: &mut Clone_, filter: &Filter) -> bool {
+    if !filter.has(&clone.id) && !filter.has(&clone.child) {
         clone.instances.retain_mut(|instance| match instance {
-            Instance::Resource(rsc) => asked.resource(rsc),
-            Instance::Group(group) => keep_group(group, asked),
+            Instance::Resource(rsc) => filter.resource(rsc),
+            Instance::Group(group) => keep_group(group, filter),
         });
     }
     !clone.instances.is_empty()
 }
 
-fn keep_bundle(bundle: &mut Bundle, asked: &Asked) -> bool {
-    if !asked.has(&bundle.id) {
+fn keep_bundle(bundle: &mut Bundle, filter: &Filter) -> bool {
+    if !filter.has(&bundle.id) {
         bundle.is_part = true;
         for replica in &mut bundle.replicas {
             for part in [&mut replica.ip, &mut replica.child, &mut replica.container, &mut replica.connection]
             {
-                *part = part.take().filter(|part| asked.resource(part));
+                *part = part.take().filter(|part| filter.resource(part));
             }
         }
         bundle.replicas.retain(|replica| replica.parts().next().is_some());
@@ -120,32 +121,32 @@ fn keep_bundle(bundle: &mut Bundle, asked: &Asked) -> bool {
     !bundle.replicas.is_empty()
 }
 
-/// On such a node, or on none at all.
-fn concerns(rsc: &Resource, is_one: &impl Fn(&str) -> bool) -> bool {
-    rsc.nodes.is_empty() || rsc.nodes.iter().any(|n| is_one(&n.name))
+/// Whether the resource is active on a selected node, or is not active at all.
+fn is_relevant(rsc: &Resource, is_selected: &impl Fn(&str) -> bool) -> bool {
+    rsc.nodes.is_empty() || rsc.nodes.iter().any(|n| is_selected(&n.name))
 }
 
-fn group_concerns(group: &Group, is_one: &impl Fn(&str) -> bool) -> bool {
+fn is_group_relevant(group: &Group, is_selected: &impl Fn(&str) -> bool) -> bool {
     let mut nodes = group.members.iter().flat_map(|m| &m.nodes).peekable();
-    nodes.peek().is_none() || nodes.any(|n| is_one(&n.name))
+    nodes.peek().is_none() || nodes.any(|n| is_selected(&n.name))
 }
 
-fn keep_on(entry: &mut Entry, is_one: &impl Fn(&str) -> bool) -> bool {
+fn keep_on(entry: &mut Entry, is_selected: &impl Fn(&str) -> bool) -> bool {
     match entry {
-        Entry::Resource(rsc) => concerns(rsc, is_one),
-        Entry::Group(group) => group_concerns(group, is_one),
+        Entry::Resource(rsc) => is_relevant(rsc, is_selected),
+        Entry::Group(group) => is_group_relevant(group, is_selected),
         Entry::Clone(clone) => {
             clone.instances.retain(|instance| match instance {
-                Instance::Resource(rsc) => concerns(rsc, is_one),
-                Instance::Group(group) => group_concerns(group, is_one),
+                Instance::Resource(rsc) => is_relevant(rsc, is_selected),
+                Instance::Group(group) => is_group_relevant(group, is_selected),
             });
-            clone.stopped_on.retain(|(name, _)| is_one(name));
+            clone.stopped_on.retain(|(name, _)| is_selected(name));
             !clone.instances.is_empty()
         }
         Entry::Bundle(bundle) => {
             bundle
                 .replicas
-                .retain(|r| r.container.as_ref().is_none_or(|container| concerns(container, is_one)));
+                .retain(|r| r.container.as_ref().is_none_or(|container| is_relevant(container, is_selected)));
             !bundle.replicas.is_empty()
         }
     }

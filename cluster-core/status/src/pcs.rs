@@ -1,4 +1,4 @@
-//! `pcs status` and its sections.
+//! Formats the output of `pcs status` and its subcommands.
 
 use crate::show::{Section, Sections, Show};
 use crate::types::{Node, Status};
@@ -6,14 +6,14 @@ use rhapsody_text::printable;
 use serde::{Deserialize, Serialize};
 use std::fmt::Write;
 
-/// What the CIB does not know but the screen shows.
+/// The data in `pcs status` that does not come from the CIB.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Surroundings {
     pub cluster_name: Option<String>,
     pub local_node: Option<String>,
     /// In the order in which they are shown: corosync, pacemaker, pcsd.
     pub daemons: Vec<Daemon>,
-    /// Node and what its pcsd answers; shown with `--full`.
+    /// Each node's name and the state of its pcsd; shown with `--full`.
     pub pcsd: Vec<(String, String)>,
     pub quorum: Option<rhapsody_protocol::Quorum>,
     /// Shown with `--full`.
@@ -34,14 +34,14 @@ pub struct PcsOptions {
     pub hide_inactive: bool,
 }
 
-/// What stands after "Stack:" on a cluster of ours, whose CIB says `corosync` for the sake of tools.
+/// The "Stack:" value for the embedded engine. Its CIB has `corosync`, for compatibility with other tools.
 const STACK: &str = "rhapsody (embedded)";
 
 impl Status {
     /// The whole `pcs status`.
-    pub fn pcs_text(&self, around: &Surroundings, options: PcsOptions) -> String {
-        let mut text = format!("Cluster name: {}\n", around.cluster_name.as_deref().unwrap_or(""));
-        // "Fencing is off" is said in the summary: it is a choice, not a mistake.
+    pub fn pcs_text(&self, surroundings: &Surroundings, options: PcsOptions) -> String {
+        let mut text = format!("Cluster name: {}\n", surroundings.cluster_name.as_deref().unwrap_or(""));
+        // "Fencing is off" appears in the summary instead, because it is a choice and not a mistake.
         let warnings: Vec<&str> =
             self.warnings.iter().filter(|w| w.code != "FENCING_OFF").map(|w| w.text.as_str()).collect();
         if !warnings.is_empty() {
@@ -52,25 +52,25 @@ impl Status {
             sections: if options.full { Sections::DEFAULT.with(more) } else { Sections::DEFAULT },
             inactive: !options.hide_inactive,
             detail: options.full,
-            agent_stderr: if options.full { around.agent_stderr.clone() } else { Vec::new() },
+            agent_stderr: if options.full { surroundings.agent_stderr.clone() } else { Vec::new() },
             ..self.live_show()
         }));
         if options.full {
-            text.push_str(&crate::AgentStderr::failed_probes(&around.agent_stderr));
+            text.push_str(&crate::AgentStderr::failed_probes(&surroundings.agent_stderr));
             text.push_str("\nTickets:\n");
             for ticket in &self.tickets {
                 let _ = writeln!(text, "  {}", printable::line(&ticket.told()));
             }
         }
-        if options.full && !around.pcsd.is_empty() {
+        if options.full && !surroundings.pcsd.is_empty() {
             text.push_str("\nPCSD Status:\n");
-            for (node, state) in &around.pcsd {
+            for (node, state) in &surroundings.pcsd {
                 let _ = writeln!(text, "  {node}: {state}");
             }
         }
-        if !around.daemons.is_empty() {
+        if !surroundings.daemons.is_empty() {
             text.push_str("\nDaemon Status:\n");
-            for daemon in &around.daemons {
+            for daemon in &surroundings.daemons {
                 let active = if daemon.active { "active" } else { "inactive" };
                 let enabled = if daemon.enabled { "enabled" } else { "disabled" };
                 let _ = writeln!(text, "  {}: {active}/{enabled}", daemon.name);
@@ -94,16 +94,16 @@ impl Status {
     }
 
     /// `pcs status cluster`: without resources.
-    pub fn pcs_cluster_text(&self, around: &Surroundings) -> String {
+    pub fn pcs_cluster_text(&self, surroundings: &Surroundings) -> String {
         let mon = self.text(&Show { inactive: true, ..self.live_show() });
         let mut text = String::from("Cluster Status:\n");
-        // The summary and what comes next: the nodes, where there are any.
+        // Take the first two sections: the summary, and the node list if there is one.
         for line in mon.split("\n\n").take(2).flat_map(str::lines).filter(|line| !line.is_empty()) {
             let _ = writeln!(text, " {line}");
         }
-        if !around.pcsd.is_empty() {
+        if !surroundings.pcsd.is_empty() {
             text.push_str("\nPCSD Status:\n");
-            for (node, state) in &around.pcsd {
+            for (node, state) in &surroundings.pcsd {
                 let _ = writeln!(text, "  {node}: {state}");
             }
         }

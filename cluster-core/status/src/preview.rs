@@ -1,4 +1,4 @@
-//! What dry runs of the command line and of the API show of the scheduler's decisions.
+//! The scheduler's predictions for dry runs of the CLI and the API.
 
 use crate::Status;
 use crate::simulation::Text;

@@ -1,4 +1,4 @@
-//! The text of `corosync-quorumtool -s`, as scripts and people read it.
+//! Formats quorum information like `corosync-quorumtool -s`, whose output scripts parse.
 
 use crate::words;
 use rhapsody_protocol::Quorum;
@@ -63,7 +63,7 @@ fn members(quorum: &Quorum, device: bool) -> String {
     } else {
         "    Nodeid      Votes Name\n"
     });
-    // No quorum device is registered; it does not vote for this partition; it does.
+    // NR: no quorum device is registered. NV: it does not vote for this partition. V: it does.
     let state = device_votes.map_or("NR", |votes| if votes == 0 { "A,NV,NMW" } else { "A,V,NMW" });
     let column = if device { format!("{state:>11}") } else { String::new() };
     let mut members: Vec<_> = quorum.members.iter().collect();

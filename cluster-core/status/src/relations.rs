@@ -1,4 +1,4 @@
-//! Which constraints say where a resource runs, and together with what (`crm_resource --constraints`).
+//! Lists the location and colocation constraints of a resource (`crm_resource --constraints`).
 
 use crate::lines::Line;
 use crate::xml::add;
@@ -8,15 +8,15 @@ use rhapsody_scheduler::lower::{self, Affinity, AffinityIdx, Effect, Facts, Sour
 use rhapsody_scheduler::{Cluster, Input};
 use rhapsody_xml::{Document, Element};
 
-/// What is listed of one resource.
+/// The constraints of one resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Relations {
     resource: String,
     places: Vec<Place>,
-    /// Those that are placed by where it is.
-    dependents: Vec<Company>,
-    /// Those by which it is placed.
-    leaders: Vec<Company>,
+    /// The colocations in which this resource is the primary.
+    dependents: Vec<Colocated>,
+    /// The colocations in which this resource is the dependent.
+    primaries: Vec<Colocated>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,33 +27,33 @@ struct Place {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Company {
+struct Colocated {
     constraint: String,
     rsc: String,
     with: String,
     roles: [Option<&'static str>; 2],
     attribute: String,
     score: String,
-    /// The other resource, with what is said of it; nothing if that has been said further up.
+    /// The other resource. Its `relations` are `None` if it is already listed further up, which means a loop.
     other: String,
     relations: Option<Relations>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Direction {
     Both,
     Dependents,
-    Leaders,
+    Primaries,
 }
 
 impl Relations {
-    /// `None`: there is no such resource. With `all`, of the others everything is listed too, not only
-    /// where they run.
+    /// Returns `None` if there is no such resource. With `all`, colocations are followed recursively; otherwise only
+    /// the locations of the colocated resources are listed.
     pub fn of(cib: &Cib, now: i64, id: &str, all: bool) -> Option<Relations> {
         Self::from(cib, now, id, all, true)
     }
 
-    /// Of a member of a group: only what was said of it alone.
+    /// Lists only the constraints on the resource itself, and not those on the group or clone that contains it.
     pub fn of_itself(cib: &Cib, now: i64, id: &str) -> Option<Relations> {
         Self::from(cib, now, id, true, false)
     }
@@ -67,13 +67,13 @@ impl Relations {
         let top = if as_whole { cluster.config.outermost(rsc) } else { rsc };
         Some(Listing { config: &cluster.config, facts: &facts, all }.relations(
             top,
-            Way::Both,
+            Direction::Both,
             &mut vec![top],
         ))
     }
 
     pub fn text(&self) -> String {
-        // Titles and resources take turns; only titles end with a colon.
+        // Levels of titles and of resources alternate; only titles end with a colon.
         fn put(text: &mut String, lines: &[Line], depth: usize) {
             for line in lines {
                 let (sign, colon) = match depth {
@@ -97,7 +97,7 @@ impl Relations {
                 p.node, p.score, p.constraint, self.resource
             ))
         };
-        let company = |c: &Company, verb: &str| match &c.relations {
+        let colocated = |c: &Colocated, verb: &str| match &c.relations {
             None => Line::new(format!("{} (id={} - loop)", c.other, c.constraint)),
             Some(relations) => {
                 let role = c.roles[1].filter(|role| *role != Role::Started.as_str());
@@ -111,23 +111,23 @@ impl Relations {
             ("Locations".to_owned(), self.places.iter().map(place).collect::<Vec<_>>()),
             (
                 format!("Resources colocated with {}", self.resource),
-                self.dependents.iter().map(|c| company(c, "needs")).collect(),
+                self.dependents.iter().map(|c| colocated(c, "needs")).collect(),
             ),
             (
                 format!("Resources {} is colocated with", self.resource),
-                self.leaders.iter().map(|c| company(c, "with")).collect(),
+                self.primaries.iter().map(|c| colocated(c, "with")).collect(),
             ),
         ];
-        let there = sections.into_iter().filter(|(_, lines)| !lines.is_empty());
-        there.map(|(title, lines)| Line::heading(title, lines)).collect()
+        let non_empty = sections.into_iter().filter(|(_, lines)| !lines.is_empty());
+        non_empty.map(|(title, lines)| Line::heading(title, lines)).collect()
     }
 
-    /// The ids of all that are placed by where this one is, the nearest first.
+    /// The ids of all direct and indirect dependents, each before its own dependents.
     pub fn dependents(&self) -> Vec<String> {
         let mut all: Vec<String> = Vec::new();
-        for company in &self.dependents {
-            let Some(relations) = &company.relations else { continue };
-            all.push(company.other.clone());
+        for colocated in &self.dependents {
+            let Some(relations) = &colocated.relations else { continue };
+            all.push(colocated.other.clone());
             all.extend(relations.dependents());
         }
         let mut seen = Vec::new();
@@ -140,7 +140,7 @@ impl Relations {
         all
     }
 
-    /// The same as elements below `parent`, one after the other.
+    /// Appends the constraints to `parent` as a flat list of elements.
     pub fn xml(&self, doc: &mut Document, parent: Element) {
         for place in &self.places {
             let values = [
@@ -151,21 +151,21 @@ impl Relations {
             ];
             add(doc, parent, "rsc_location", &values);
         }
-        for company in self.dependents.iter().chain(&self.leaders) {
+        for colocated in self.dependents.iter().chain(&self.primaries) {
             let values = [
-                ("id", company.constraint.as_str()),
-                ("rsc", &company.rsc),
-                ("with-rsc", &company.with),
-                ("score", &company.score),
-                ("node-attribute", &company.attribute),
+                ("id", colocated.constraint.as_str()),
+                ("rsc", &colocated.rsc),
+                ("with-rsc", &colocated.with),
+                ("score", &colocated.score),
+                ("node-attribute", &colocated.attribute),
             ];
             let at = add(doc, parent, "rsc_colocation", &values);
-            for (name, role) in ["rsc-role", "with-rsc-role"].iter().zip(company.roles) {
+            for (name, role) in ["rsc-role", "with-rsc-role"].iter().zip(colocated.roles) {
                 if let Some(role) = role {
                     doc.set_attr(at, name, role);
                 }
             }
-            if let Some(relations) = &company.relations {
+            if let Some(relations) = &colocated.relations {
                 relations.xml(doc, parent);
             }
         }
@@ -179,19 +179,20 @@ struct Listing<'a> {
 }
 
 impl Listing<'_> {
-    fn relations(&self, rsc: ResourceIdx, way: Way, above: &mut Vec<ResourceIdx>) -> Relations {
-        let mut company = |of: &[AffinityIdx], next: Way| {
-            let wanted = way == Way::Both || (self.all && way == next);
+    fn relations(&self, rsc: ResourceIdx, direction: Direction, above: &mut Vec<ResourceIdx>) -> Relations {
+        let mut colocated = |of: &[AffinityIdx], next: Direction| {
+            let wanted = direction == Direction::Both || (self.all && direction == next);
             let affinities = of.iter().map(|&index| self.facts.affinity(index));
-            let own = affinities
-                .filter(|a| wanted && rsc == if next == Way::Dependents { a.primary } else { a.dependent });
-            own.filter_map(|affinity| self.together(affinity, next, above)).collect::<Vec<_>>()
+            let own = affinities.filter(|a| {
+                wanted && rsc == if next == Direction::Dependents { a.primary } else { a.dependent }
+            });
+            own.filter_map(|affinity| self.colocation(affinity, next, above)).collect::<Vec<_>>()
         };
         Relations {
             resource: self.config[rsc].id.to_string(),
             places: self.places(rsc),
-            dependents: company(&self.facts.item(rsc).dependents, Way::Dependents),
-            leaders: company(&self.facts.item(rsc).primaries, Way::Leaders),
+            dependents: colocated(&self.facts.item(rsc).dependents, Direction::Dependents),
+            primaries: colocated(&self.facts.item(rsc).primaries, Direction::Primaries),
         }
     }
 
@@ -206,7 +207,7 @@ impl Listing<'_> {
         {
             let Source::Location { id, rule } = &preference.source else { continue };
             places.extend(preference.scores.iter().map(|&(node, score)| Place {
-                // A score that comes from a rule is known by the rule.
+                // A score that comes from a rule is listed under the rule's id.
                 constraint: rule.as_ref().unwrap_or(id).to_string(),
                 node: self.config[node].name.to_string(),
                 score: Score(score).to_string(),
@@ -215,17 +216,22 @@ impl Listing<'_> {
         places
     }
 
-    /// `None` for what no constraint states.
-    fn together(&self, affinity: &Affinity, way: Way, above: &mut Vec<ResourceIdx>) -> Option<Company> {
+    /// Returns `None` for an implicit affinity that no colocation constraint states.
+    fn colocation(
+        &self,
+        affinity: &Affinity,
+        direction: Direction,
+        above: &mut Vec<ResourceIdx>,
+    ) -> Option<Colocated> {
         let Source::Colocation(id) = &affinity.source else { return None };
-        let other = if way == Way::Dependents { affinity.dependent } else { affinity.primary };
+        let other = if direction == Direction::Dependents { affinity.dependent } else { affinity.primary };
         let relations = (!above.contains(&other)).then(|| {
             above.push(other);
-            let found = self.relations(other, way, above);
+            let found = self.relations(other, direction, above);
             above.pop();
             found
         });
-        Some(Company {
+        Some(Colocated {
             constraint: id.to_string(),
             rsc: self.config[affinity.dependent].id.to_string(),
             with: self.config[affinity.primary].id.to_string(),

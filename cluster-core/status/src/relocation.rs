@@ -1,4 +1,4 @@
-//! Where resources would run if nothing kept them where they are.
+//! Finds where resources would run without stickiness.
 
 use crate::{Entry, Status, effects};
 use rhapsody_cib::Cib;
@@ -12,8 +12,8 @@ pub struct Relocation {
     pub to: BTreeSet<String>,
 }
 
-/// Outermost resources whose best nodes, stickiness left aside, are not the present ones.
-/// `ids`: only these (or what they are in); empty for all.
+/// The top-level resources that would run on other nodes without stickiness. `ids` limits the result to these
+/// resources or their parents; an empty list means all.
 pub fn plan(cib: &Cib, now: i64, ids: &[String]) -> Result<Vec<Relocation>, String> {
     let after = effects::of(&effects::without_stickiness(cib.document()), now)?.after;
     let after = Cib::parse(&after.to_xml()).map_err(|error| error.to_string())?;
@@ -26,7 +26,7 @@ pub fn plan(cib: &Cib, now: i64, ids: &[String]) -> Result<Vec<Relocation>, Stri
     for entry in before.resources.iter().filter(|entry| asked(entry)) {
         let from = nodes(entry);
         let to = after.resources.iter().find(|other| other.id() == entry.id()).map(nodes).unwrap_or_default();
-        // What does not run is started by the cluster itself, if it may.
+        // A stopped resource needs no relocation: the cluster starts it on the best node when it can.
         if !from.is_empty() && !to.is_empty() && from != to {
             plan.push(Relocation { resource: entry.id().to_owned(), from, to });
         }

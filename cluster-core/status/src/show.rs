@@ -1,6 +1,6 @@
-//! What of a status is shown, as crm_mon's options say it.
+//! The options that select what a status shows. They mirror those of crm_mon.
 
-/// A part that `--include` and `--exclude` know by name.
+/// A section that `--include` and `--exclude` can name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u32)]
 pub enum Section {
@@ -41,17 +41,17 @@ impl Sections {
     pub const ALL: Sections = Sections((1 << (Section::Bans as u32 + 1)) - 1);
     pub const SUMMARY: Sections =
         all_of(&[Section::Stack, Section::Dc, Section::Times, Section::Counts, Section::MaintenanceMode]);
-    /// The history of fencing that is worth a look at any time.
+    /// The fencing sections that are shown by default.
     pub const FENCING: Sections = all_of(&[Section::FencingFailed, Section::FencingPending]);
     pub const FENCING_ALL: Sections = Self::FENCING.with(Self::of(Section::FencingSucceeded));
-    /// Of text and HTML; XML shows all.
+    /// The default sections of text and HTML. XML shows all sections.
     pub const DEFAULT: Sections = Self::SUMMARY.with(Self::FENCING).with(all_of(&[
         Section::Nodes,
         Section::Resources,
         Section::Failures,
     ]));
 
-    /// The names of `--include` and `--exclude`, as they list them.
+    /// The names that `--include` and `--exclude` accept, as listed in their help.
     pub const NAMES: &str = "all, attributes, bans[:PREFIX], counts, dc, default, failcounts, failures, fencing, \
                              fencing-failed, fencing-pending, fencing-succeeded, maint-mode, nodes, none, operations, \
                              options, resources, stack, summary, tickets, times";
@@ -76,7 +76,7 @@ impl Sections {
         self.0 & other.0 != 0
     }
 
-    /// What one name stands for; `all`, `none` and `default` are sets of their own.
+    /// The sections that a name selects. The caller must handle `all`, `none` and `default`.
     pub fn named(name: &str) -> Option<Sections> {
         Some(Self::of(match name {
             "summary" => return Some(Self::SUMMARY),
@@ -103,7 +103,7 @@ impl Sections {
     }
 }
 
-/// The default is `crm_mon -1`.
+/// Display options. The default corresponds to `crm_mon -1`.
 #[derive(Debug, Clone)]
 pub struct Show {
     pub sections: Sections,
@@ -115,19 +115,19 @@ pub struct Show {
     pub description: bool,
     /// `-t`: operations with their times.
     pub timing: bool,
-    /// `-m 3`: not only the newest fencing of each kind.
+    /// `-m 3`: all fencing events, instead of only the newest of each kind.
     pub every_fencing: bool,
     /// `-n`
     pub by_node: bool,
-    /// `-b`: how many of each agent are active where.
+    /// `-b`: counts of active resources by agent and node.
     pub brief: bool,
-    /// Single resources are told without their nodes (`crm_resource --list`).
+    /// Omits the nodes from the lines of primitives (`crm_resource --list`).
     pub no_places: bool,
-    /// Of a terminal, for the text.
+    /// Uses terminal colours in the text.
     pub colours: bool,
-    /// What "Stack:" says instead of `cluster-infrastructure`.
+    /// Overrides `cluster-infrastructure` as the value of "Stack:".
     pub stack: Option<String>,
-    /// Another line of the summary.
+    /// An additional line for the summary.
     pub note: Option<String>,
     /// Shown below the failures that they belong to.
     pub agent_stderr: Vec<crate::AgentStderr>,

@@ -1,13 +1,11 @@
-//! Status as data: what `--output-format json`, the API and every text here are made from.
-//!
-//! Names follow crm_mon's XML where it has one for the same thing.
+//! The status as typed data. `--output-format json`, the API and all formats of this crate are made from it.
 
 use rhapsody_protocol::FenceEvent;
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-/// Everything there is to say about a cluster at one moment.
+/// The state of a cluster at one moment.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Status {
     pub summary: Summary,
@@ -18,18 +16,17 @@ pub struct Status {
     pub node_history: Vec<NodeHistory>,
     pub failures: Vec<Failure>,
     pub tickets: Vec<Ticket>,
-    /// Newest first. The CIB does not know it: who shows it asks for it.
-    /// What is under way first, then the newest. The CIB does not know it.
+    /// Pending operations first, then the newest. The fencing history comes from the engine, not from the CIB.
     pub fencing: Vec<FenceEvent>,
-    /// What an operator should know before anything else, in whole sentences.
+    /// Problems that an operator should see first, as whole sentences.
     pub warnings: Vec<Warning>,
-    /// Only a part of the cluster was asked for (see [`Status::part`]).
+    /// The status is filtered by node or resource (see [`Status::part`]).
     #[serde(skip)]
     pub is_part: bool,
-    /// Names by which several resources or nodes are asked for at once.
+    /// The ids that each tag stands for.
     #[serde(skip)]
     pub tags: BTreeMap<String, Vec<String>>,
-    /// Those that a part has left out, for their names.
+    /// The unfiltered node list, from which a filtered status takes display names.
     #[serde(skip)]
     pub all_nodes: Vec<Node>,
 }
@@ -62,7 +59,7 @@ pub struct Dc {
     pub name: String,
     pub id: String,
     pub version: Option<String>,
-    /// Not all online nodes speak the same feature set.
+    /// The online nodes have different feature sets.
     pub mixed_version: bool,
 }
 
@@ -137,7 +134,7 @@ pub struct Place {
     pub name: String,
     pub id: String,
     pub online: bool,
-    /// Nobody knows what runs there.
+    /// The node's state is unknown.
     pub unclean: bool,
 }
 
@@ -150,7 +147,7 @@ pub struct Resource {
     /// With the instance number, if it is an instance.
     pub instance: String,
     pub agent: String,
-    /// What its `description` says.
+    /// Its `description` attribute.
     pub description: Option<String>,
     pub role: &'static str,
     pub target_role: Option<String>,
@@ -173,20 +170,20 @@ pub struct Resource {
     /// Why the last probe says it cannot run, when it is stopped because of that.
     pub probe_failure: Option<String>,
     pub nodes: Vec<Place>,
-    /// Where it is about to be, or has to come back to, when it is active nowhere.
+    /// For an inactive resource, the node on which an operation is pending or to which it is locked.
     #[serde(skip)]
     pub expected_on: Option<Place>,
     /// Not configured by the user: the connection of a guest node, a part of a bundle.
     pub implicit: bool,
     /// The connection of a remote node, active on the node in `nodes`.
     pub connection: bool,
-    /// As an instance of a clone.
+    /// How it is listed if it is an instance of a clone.
     #[serde(skip)]
     pub told: Told,
 }
 
 impl Resource {
-    /// The one node that it is spoken of with.
+    /// The node that its line names; `None` if it is active on several.
     pub fn place(&self) -> Option<&Place> {
         match self.nodes.as_slice() {
             [] => self.expected_on.as_ref(),
@@ -195,21 +192,21 @@ impl Resource {
         }
     }
 
-    /// The connection of a guest node, which nobody has configured.
+    /// Whether this is the implicit connection resource of a guest node.
     pub fn is_guest_connection(&self) -> bool {
         self.implicit && self.connection
     }
 }
 
-/// How the list of a clone tells of one instance.
+/// How an instance appears in its clone's listing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Told {
-    /// By a line of its own.
+    /// It has its own line.
     #[default]
     InFull,
-    /// By its node, among those of the same role.
+    /// Its node is in the list of nodes for its role.
     On { node: String, promoted: bool },
-    /// Not at all: it runs nowhere.
+    /// It is inactive, and not listed.
     Not,
 }
 
@@ -218,7 +215,7 @@ pub enum Told {
 pub struct Group {
     /// With the instance number, if it is an instance.
     pub id: String,
-    /// What its `description` says.
+    /// Its `description` attribute.
     pub description: Option<String>,
     pub managed: bool,
     pub maintenance: bool,
@@ -229,7 +226,7 @@ pub struct Group {
     /// Every member is active / at least one is.
     pub all_active: bool,
     pub any_active: bool,
-    /// As an instance of a clone.
+    /// How it is listed if it is an instance of a clone.
     #[serde(skip)]
     pub told: Told,
 }
@@ -240,7 +237,7 @@ pub struct Clone_ {
     pub id: String,
     /// The id of what is cloned.
     pub child: String,
-    /// What its `description` says.
+    /// Its `description` attribute.
     pub description: Option<String>,
     pub promotable: bool,
     pub unique: bool,
@@ -261,7 +258,7 @@ pub struct Clone_ {
 }
 
 impl Clone_ {
-    /// Held back by a `target-role` of its own or of what is cloned.
+    /// Whether `target-role` on the clone or on its child limits it to Unpromoted.
     pub(crate) fn is_capped(&self) -> bool {
         let of_instance = || self.instances.first()?.members().first()?.target_role.as_deref();
         let role = self.target_role.as_deref().or_else(of_instance);
@@ -284,20 +281,20 @@ pub struct Bundle {
     /// `docker` or `podman`.
     pub kind: String,
     pub image: String,
-    /// What its `description` says.
+    /// Its `description` attribute.
     pub description: Option<String>,
     pub unique: bool,
     pub managed: bool,
     pub maintenance: bool,
     pub failed: bool,
     pub replicas: Vec<Replica>,
-    /// How many replicas there are, shown or not.
+    /// The number of replicas, including those that a filter has removed.
     #[serde(skip)]
     pub count: usize,
-    /// The ids of all their parts, shown or not.
+    /// The ids of all parts of its replicas, including those that a filter has removed.
     #[serde(skip)]
     pub parts: Vec<String>,
-    /// Single parts of it were asked for.
+    /// A filter has selected individual parts of the bundle.
     #[serde(skip)]
     pub is_part: bool,
     pub all_active: bool,
@@ -310,7 +307,7 @@ pub struct Replica {
     pub address: Option<String>,
     pub ip: Option<Resource>,
     pub child: Option<Resource>,
-    /// Always there, but for a status of which only a part was asked for.
+    /// Absent only if a filter has removed it.
     pub container: Option<Resource>,
     pub connection: Option<Resource>,
 }
@@ -340,9 +337,9 @@ pub struct NodeAttributes {
 pub struct Attribute {
     pub name: String,
     pub value: String,
-    /// What full connectivity would give, for an attribute of a ping resource.
+    /// For the attribute of a ping resource, its value at full connectivity.
     pub expected: Option<i64>,
-    /// It stands for a link that carries nothing, which is shown unasked.
+    /// The attribute represents a dead link, and is shown even if attributes were not requested.
     #[serde(skip)]
     pub is_dead_link: bool,
 }
@@ -384,7 +381,7 @@ pub struct Failure {
     pub rc: i32,
     pub rc_text: &'static str,
     pub exit_reason: String,
-    /// The agent gave a reason, if only an empty one.
+    /// The record has an `exit-reason`, which may be empty.
     #[serde(skip)]
     pub has_reason: bool,
     pub call: String,
@@ -415,7 +412,7 @@ pub struct Ticket {
     pub granted: bool,
     pub standby: bool,
     pub last_granted: Option<i64>,
-    /// All else that is known of it, as it was written.
+    /// The ticket's other attributes, as they were written.
     pub attributes: BTreeMap<String, String>,
 }
 
@@ -463,7 +460,7 @@ impl Entry {
         }
     }
 
-    /// Every part of it runs.
+    /// Whether all of its primitives are active.
     pub fn is_all_active(&self) -> bool {
         match self {
             Entry::Resource(rsc) => rsc.active,
@@ -493,8 +490,8 @@ impl Status {
 }
 
 impl Summary {
-    /// The options that say how the cluster acts, in words.
-    pub(crate) fn options_told(&self) -> impl Iterator<Item = &'static str> + use<> {
+    /// The lines that describe the fencing, symmetry and quorum options.
+    pub(crate) fn option_lines(&self) -> impl Iterator<Item = &'static str> + use<> {
         let fencing = match self.stonith_enabled {
             true => "Fencing of failed nodes enabled",
             false => "Fencing of failed nodes disabled",

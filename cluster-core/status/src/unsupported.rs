@@ -90,7 +90,7 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
     warnings
 }
 
-/// Names and `node_state` elements.
+/// The name and `node_state` element of each online node.
 pub(crate) fn online_nodes(cib: &Cib) -> Vec<(&str, Element)> {
     let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
     let online = states.filter(|state| cib.attr(*state, "crmd") == Some("online"));
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wait_and_an_armed_watchdog_need_each_other() {
+    fn a_watchdog_timeout_and_an_armed_watchdog_each_warn_without_the_other() {
         let wait = "<crm_config><cluster_property_set id='o'>\
             <nvpair id='w' name='stonith-watchdog-timeout' value='-1'/></cluster_property_set></crm_config>";
         let armed = [("#program", "1"), (rhapsody_watchdog::ATTRIBUTE, "timeout=5 disks=0 slot=n1")];

@@ -1,4 +1,4 @@
-//! The scheduler's reasons for a resource's placement, as the JSON of `resource why` and of the API.
+//! Converts the scheduler's reasons for a resource's placement to the JSON of `resource why` and of the API.
 
 use crate::{AgentStderr, words};
 use rhapsody_cib::{Cib, Score};

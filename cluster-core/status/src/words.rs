@@ -1,8 +1,8 @@
-//! Words for numbers: exit codes, execution states, times, intervals. They are those of Pacemaker 3.0.
+//! Formats exit codes, execution statuses, times and intervals, with the wording of Pacemaker 3.0.
 
 use jiff::Timestamp;
 
-/// Exit codes of agents and of Pacemaker's programs, which are one list: code, name, meaning.
+/// The exit codes that agents and Pacemaker's programs share, as (code, name, meaning).
 pub const EXITS: &[(i32, &str, &str)] = &[
     (0, "CRM_EX_OK", "OK"),
     (1, "CRM_EX_ERROR", "Error occurred"),
@@ -50,12 +50,12 @@ pub const EXITS: &[(i32, &str, &str)] = &[
     (193, "CRM_EX_NONE", "No exit status available"),
 ];
 
-/// What an exit code means.
+/// The meaning of an exit code.
 pub fn exit(rc: i32) -> &'static str {
     EXITS.iter().find(|(code, ..)| *code == rc).map_or("Unknown exit status", |(.., text)| text)
 }
 
-/// How far an execution came (`op-status` of the history).
+/// The name of an execution status (`op-status` in the history).
 pub fn execution(status: i32) -> &'static str {
     match status {
         -1 => "Pending",

@@ -1,4 +1,4 @@
-//! What a simulation says of the resources of a cluster, and what crm_mon says of them, is one text.
+//! Checks that a simulation and crm_mon print the same resource list for the same CIB.
 
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::simulate::{Request, read_cib, simulate};
@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 const NOW: i64 = 1_790_000_000;
 
-fn files(folder: &Path, found: &mut Vec<PathBuf>) {
-    for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+fn files(directory: &Path, found: &mut Vec<PathBuf>) {
+    for path in std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
         if path.is_dir() {
             files(&path, found);
         } else if path.extension().is_some_and(|extension| extension == "xml") {
@@ -29,11 +29,11 @@ fn resources(text: &str) -> Vec<&str> {
 }
 
 #[test]
-fn simulations_and_crm_mon_tell_resources_alike() {
+fn simulations_and_crm_mon_list_resources_identically() {
     let mut found = Vec::new();
     files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../scheduler/testdata"), &mut found);
-    assert!(found.len() > 100, "where are the cases?");
-    let mut told = 0;
+    assert!(found.len() > 100, "the scheduler's test cases were not found");
+    let mut compared = 0;
     for path in found {
         let source = std::fs::read_to_string(&path).unwrap();
         let mut simulated = Text::default();
@@ -42,8 +42,8 @@ fn simulations_and_crm_mon_tell_resources_alike() {
         let status = Status::new(&Cib::parse(&source).unwrap(), NOW);
         let mon = status.text(&Show { inactive: true, ..Show::default() });
         let (simulated, mon) = (resources(&simulated.text), resources(&mon));
-        told += mon.len();
+        compared += mon.len();
         assert_eq!(simulated, mon, "{}", path.display());
     }
-    assert!(told > 500, "only {told} lines were compared");
+    assert!(compared > 500, "only {compared} lines were compared");
 }

@@ -1,9 +1,9 @@
-//! What an operator reads, from CIBs small enough to read here.
+//! Checks the status output for small inline CIBs.
 
 use rhapsody_cib::Cib;
 use rhapsody_status::{Daemon, PcsOptions, Section, Sections, Show, Status, Surroundings};
 
-/// Two nodes (n2 as `state` says), `properties`, `resources` and what n1 has run.
+/// The status of a two-node cluster. `history` is n1's, and `n2` holds the attributes of n2's `node_state`.
 fn status(properties: &str, resources: &str, history: &str, n2: &str) -> Status {
     read(&cib(properties, resources, history, n2))
 }
@@ -40,7 +40,7 @@ fn started(id: &str, agent: &str) -> String {
     )
 }
 
-fn around() -> Surroundings {
+fn surroundings() -> Surroundings {
     let daemon = |name: &str, enabled| Daemon { name: name.into(), active: true, enabled };
     Surroundings {
         cluster_name: Some("linuxha".into()),
@@ -51,12 +51,12 @@ fn around() -> Surroundings {
 }
 
 fn text(status: &Status) -> String {
-    let text = status.pcs_text(&around(), PcsOptions::default());
+    let text = status.pcs_text(&surroundings(), PcsOptions::default());
     text.lines().filter(|line| !line.contains("Last updated:")).map(|line| format!("{line}\n")).collect()
 }
 
 #[test]
-fn a_cluster_at_work_reads_as_pcs_writes_it() {
+fn a_running_cluster_is_shown_as_in_pcs() {
     let status = status(OFF, VIP, &started("vip", "IPaddr2"), ONLINE);
     assert_eq!(
         text(&status),
@@ -108,7 +108,7 @@ fn a_node_that_must_be_fenced_first_is_named() {
 }
 
 #[test]
-fn nobody_waits_for_a_fencing_that_maintenance_forbids() {
+fn maintenance_mode_is_reported_instead_of_pending_fencing() {
     let maintenance = r#"<nvpair id="m" name="maintenance-mode" value="true"/>"#;
     let fence = r#"<primitive id="fence" class="stonith" type="fence_xvm"/>"#;
     let text = text(&status(maintenance, &format!("{fence}{VIP}"), "", LOST));
@@ -117,17 +117,17 @@ fn nobody_waits_for_a_fencing_that_maintenance_forbids() {
 }
 
 #[test]
-fn who_waits_for_all_nodes_is_told_how_it_ends() {
-    let told = |quorate: &str, n2: &str| {
+fn a_partition_that_waits_for_all_nodes_suggests_unblock() {
+    let suggests_unblock = |quorate: &str, n2: &str| {
         let cib = cib(OFF, VIP, "", n2).replace(r#"have-quorum="1""#, quorate);
         text(&read(&cib)).contains("run 'rhapsody quorum unblock'")
     };
-    assert!(told(r#"have-quorum="0""#, LOST));
-    assert!(!told(r#"have-quorum="1""#, LOST));
+    assert!(suggests_unblock(r#"have-quorum="0""#, LOST));
+    assert!(!suggests_unblock(r#"have-quorum="1""#, LOST));
 }
 
 #[test]
-fn a_configuration_that_lost_is_named_with_its_file() {
+fn a_lost_configuration_is_reported_with_its_file() {
     let lost = format!(
         r##"{ONLINE}><transient_attributes id="2"><instance_attributes id="t"><nvpair id="l" name="#lost-configuration"
            value="loser-3.xml"/></instance_attributes></transient_attributes></node_state><node_state id="9" uname="n9""##
@@ -138,7 +138,7 @@ fn a_configuration_that_lost_is_named_with_its_file() {
 }
 
 #[test]
-fn what_the_core_notes_of_a_node_is_told() {
+fn the_cores_node_attributes_become_warnings() {
     for (attribute, value, want) in [
         ("#other-corosync-conf", "1", "corosync.conf on n2 differs from the one in force"),
         ("#missed-configuration", "0.7", "The configuration 0.7 was damaged on n2"),
@@ -168,7 +168,7 @@ fn what_the_core_notes_of_a_node_is_told() {
 #[test]
 fn full_status_has_every_section() {
     let status = status(OFF, VIP, &started("vip", "IPaddr2"), ONLINE);
-    let text = status.pcs_text(&around(), PcsOptions { full: true, hide_inactive: false });
+    let text = status.pcs_text(&surroundings(), PcsOptions { full: true, hide_inactive: false });
     for part in [
         "Node n1 (1): online, feature set",
         "\nMigration Summary:\n",
@@ -183,13 +183,13 @@ fn full_status_has_every_section() {
 fn hidden_inactive_resources_are_not_shown() {
     let off = r#"<primitive id="idle" class="ocf" provider="pacemaker" type="Dummy"/>"#;
     let status = status(OFF, &format!("{VIP}{off}"), &started("vip", "IPaddr2"), ONLINE);
-    let text = status.pcs_text(&around(), PcsOptions { full: false, hide_inactive: true });
+    let text = status.pcs_text(&surroundings(), PcsOptions { full: false, hide_inactive: true });
     assert!(text.contains("Active Resources:\n  * vip") && !text.contains("idle"), "{text}");
     assert!(status.pcs_nodes_text().starts_with("Pacemaker Nodes:\n Online: n1 n2\n Standby:\n"));
 }
 
 #[test]
-fn an_empty_cib_is_a_status_too() {
+fn an_empty_cib_has_a_status() {
     let status = Status::new(&Cib::empty(), 0);
     assert!(status.text(&Show::default()).contains("  * Current DC: NONE\n"));
     assert!(status.xml("crm_mon", &Show::default()).contains("<current_dc present=\"false\"/>"));
@@ -197,7 +197,7 @@ fn an_empty_cib_is_a_status_too() {
 }
 
 #[test]
-fn xml_tells_what_is_asked_for() {
+fn xml_has_only_the_requested_sections() {
     let group = format!(r#"<group id="g">{VIP}</group>"#);
     let status = status(OFF, &group, &started("vip", "IPaddr2"), ONLINE);
     let only = Sections::of(Section::Resources).with(Sections::of(Section::Operations));
@@ -225,7 +225,7 @@ fn xml_tells_what_is_asked_for() {
 }
 
 #[test]
-fn options_are_told_by_their_names_of_today_and_of_yesterday() {
+fn xml_has_options_under_their_current_and_former_names() {
     let status = Status::new(&Cib::empty(), 0);
     let xml = status.xml("crm_mon", &Show::only(Sections::ALL));
     assert!(
@@ -236,12 +236,12 @@ fn options_are_told_by_their_names_of_today_and_of_yesterday() {
 }
 
 #[test]
-fn full_status_tells_descriptions() {
+fn full_status_shows_descriptions() {
     let resources = r#"<primitive id="a" class="ocf" provider="heartbeat" type="Dummy" description="first"/>
         <clone id="c" description="everywhere"><primitive id="b" class="ocf" provider="heartbeat" type="Dummy"/></clone>
         <group id="g" description="together"><primitive id="d" class="ocf" provider="heartbeat" type="Dummy"/></group>"#;
     let status = status(OFF, resources, "", ONLINE);
-    let full = status.pcs_text(&around(), PcsOptions { full: true, hide_inactive: false });
+    let full = status.pcs_text(&surroundings(), PcsOptions { full: true, hide_inactive: false });
     for line in [
         "  * a\t(ocf:heartbeat:Dummy):\t Stopped (first)\n",
         "  * Clone Set: c [b] (everywhere):\n",
@@ -259,16 +259,16 @@ const BUNDLE: &str = r#"<bundle id="web" description="site"><meta_attributes id=
     <primitive id="app" class="ocf" provider="heartbeat" type="Dummy"/></bundle>"#;
 
 #[test]
-fn a_bundle_tells_what_it_is_and_where_its_guest_is() {
-    // Where Pacemaker runs the cluster; Rhapsody speaks to no guests yet.
+fn a_bundle_shows_its_flags_and_its_guest_node() {
+    // The DC must be Pacemaker, because the embedded core does not support guest nodes.
     let status = read(&cib(OFF, BUNDLE, "", ONLINE).replace("0.1.0-rhapsody", "3.0.2"));
-    let full = status.pcs_text(&around(), PcsOptions { full: true, hide_inactive: false });
+    let full = status.pcs_text(&surroundings(), PcsOptions { full: true, hide_inactive: false });
     assert!(full.contains("  * Container bundle: web [img:1] (unique) (site) (unmanaged):\n"), "{full}");
     assert!(full.contains("  * GuestNode web-0@: OFFLINE"), "{full}");
 }
 
 #[test]
-fn of_a_bundle_only_the_part_that_is_asked_for_is_shown() {
+fn a_filtered_bundle_shows_only_the_requested_part() {
     let status = status(OFF, BUNDLE, "", ONLINE);
     assert_eq!(
         status.pcs_resources_text(false, Some("app"), None),
@@ -287,7 +287,7 @@ fn full_status_lists_tickets_as_crm_ticket_does() {
         <status><tickets><ticket_state id="T1" granted="true" standby="true"/>
         <ticket_state id="T3" granted="true" standby="false" last-granted="1345000000"/></tickets></status></cib>"#;
     let status = Status::new(&Cib::parse(cib).unwrap(), 1_763_600_000);
-    let full = status.pcs_text(&around(), PcsOptions { full: true, hide_inactive: false });
+    let full = status.pcs_text(&surroundings(), PcsOptions { full: true, hide_inactive: false });
     assert!(
         full.contains("\nTickets:\n  T1\tgranted [standby]\n  T2\trevoked\n  T3\tgranted           last-granted='Wed Aug 15"),
         "{full}"
@@ -297,7 +297,7 @@ fn full_status_lists_tickets_as_crm_ticket_does() {
 }
 
 #[test]
-fn links_are_attributes_and_a_dead_one_is_shown_unasked() {
+fn links_are_attributes_and_a_dead_one_is_shown_by_default() {
     let links = r##"<transient_attributes id="1"><instance_attributes id="t">
         <nvpair id="l" name="#links" value="n2/eth1/up n2/eth2/dead"/></instance_attributes></transient_attributes><lrm "##;
     let text = |n2, sections| {
@@ -340,8 +340,9 @@ fn full_status_shows_stderr_below_the_failure() {
         .replace(r#"rc-code="0""#, r#"rc-code="1" on_node="n1" rhapsody-stderr="one&#10;two""#)
         .replace("0:0;", "0:1;");
     let cib = Cib::parse(&cib(OFF, VIP, &history, ONLINE)).unwrap();
-    let around = Surroundings { agent_stderr: rhapsody_status::AgentStderr::all(&cib), ..around() };
-    let text = |full| Status::new(&cib, 0).pcs_text(&around, PcsOptions { full, hide_inactive: false });
+    let surroundings =
+        Surroundings { agent_stderr: rhapsody_status::AgentStderr::all(&cib), ..surroundings() };
+    let text = |full| Status::new(&cib, 0).pcs_text(&surroundings, PcsOptions { full, hide_inactive: false });
     let full = text(true);
     let lines: Vec<&str> = full.lines().skip_while(|line| !line.contains("* vip_start_0 on n1")).collect();
     assert_eq!(lines[1..3], ["    * stderr: one", "    * stderr: two"], "{full}");

@@ -1,16 +1,16 @@
-//! What counts as active in a status, and where a clone could be and is not.
+//! Determines which resources the status counts as active, and on which nodes a clone is allowed or stopped.
 
 use crate::words;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
 use rhapsody_scheduler::observe::{Verdict, rc};
 
-/// Are all of its primitives active, or (without `all`) is one?
+/// Whether all of the resource's primitives are active or, without `all`, at least one.
 pub fn is_active(cluster: &Cluster, rsc: ResourceIdx, all: bool) -> bool {
     let Cluster { config, observed, .. } = cluster;
     let runs = |unit: ResourceIdx| {
         let state = &observed[unit];
-        // What was left on a node that went down cleanly is gone, unless the cluster has no say over it.
+        // A managed resource is no longer active on a node that went down cleanly. An unmanaged one may still be.
         state
             .active
             .iter()
@@ -22,7 +22,8 @@ pub fn is_active(cluster: &Cluster, rsc: ResourceIdx, all: bool) -> bool {
 
 fn candidates(cluster: &Cluster, clone: ResourceIdx) -> impl Iterator<Item = NodeIdx> {
     let Cluster { config, observed, .. } = cluster;
-    // In an opt-in cluster the constraints would tell; the nodes that know the clone come near enough.
+    // In an opt-in cluster the constraints define the candidates. The nodes that have a history of the clone are a
+    // good enough approximation.
     let is_candidate = move |node: NodeIdx| {
         let is_known = || config.units_of(clone).any(|unit| observed[unit].is_known_on(node));
         let entry = &config[node];
@@ -32,13 +33,13 @@ fn candidates(cluster: &Cluster, clone: ResourceIdx) -> impl Iterator<Item = Nod
     config.node_indices().filter(move |&node| is_candidate(node))
 }
 
-/// The nodes where an instance could be, each with the result of a failed probe there.
+/// The nodes on which an instance may run, each with the result of a failed probe there.
 pub fn allowed_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<String>)> {
     let probe = |node| failed_probe(cluster, clone, Some(node)).map(str::to_owned);
     candidates(cluster, clone).map(|node| (cluster.config[node].name.to_string(), probe(node))).collect()
 }
 
-/// The nodes where an instance could be and none is, each with the reason if there is one.
+/// The nodes on which an instance may run but none does, each with the reason if it is known.
 pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<String>)> {
     let Cluster { config, observed, .. } = cluster;
     let first = config[clone].children.first().copied();
@@ -52,7 +53,7 @@ pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<
     .collect()
 }
 
-/// What a probe said that found the resource unable to run: on this node, or on any.
+/// The result of a probe that found the resource unable to run on `node`, or on any node if that is `None`.
 pub fn failed_probe(cluster: &Cluster, rsc: ResourceIdx, node: Option<NodeIdx>) -> Option<&'static str> {
     let Cluster { config, observed, .. } = cluster;
     // The history of an anonymous instance that is not active may have been credited to any other.

@@ -5,7 +5,7 @@ use crate::types::Told;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
 
-/// As much of a primitive's state as a list of node names can express.
+/// A primitive's state, reduced to what a list of node names can express.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Condition {
     Inactive,
@@ -23,7 +23,7 @@ fn condition(cluster: &Cluster, unit: ResourceIdx) -> Condition {
     }
 }
 
-/// An instance is folded into the lists only if that hides nothing.
+/// Chooses how an instance is listed. It is folded into a list of node names only if that loses no information.
 pub fn listing(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Told {
     let state = &cluster.observed[instance];
     let members = cluster.config.units_of(instance).map(|unit| condition(cluster, unit));

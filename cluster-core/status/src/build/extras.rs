@@ -1,4 +1,4 @@
-//! Bans, node attributes and tickets.
+//! Builds the bans, node attributes and tickets of a status.
 
 use crate::types::{Attribute, Ban, NodeAttributes, Ticket};
 use rhapsody_cib::{Cib, Element, RuleContext, Score, rules};
@@ -31,12 +31,12 @@ pub fn bans(cib: &Cib, cluster: &Cluster) -> Vec<Ban> {
             });
         }
     }
-    // Newest first, as crm_mon has them.
+    // Newest first, as in crm_mon.
     bans.reverse();
     bans
 }
 
-/// The nodes that a constraint is about.
+/// The nodes that a location constraint applies to.
 fn banned(cib: &Cib, cluster: &Cluster, location: Element, rule: Element) -> Vec<NodeIdx> {
     if rule == location {
         let named = cib.attr(location, "node").and_then(|name| cluster.config.node(name));
@@ -54,7 +54,7 @@ fn banned(cib: &Cib, cluster: &Cluster, location: Element, rule: Element) -> Vec
         .collect()
 }
 
-/// Attributes of online nodes, without those the cluster keeps for itself.
+/// The attributes of online nodes, without the cluster's internal ones.
 pub fn node_attributes(cib: &Cib, cluster: &Cluster) -> Vec<NodeAttributes> {
     let pings = pings(cib);
     let mut all = Vec::new();
@@ -86,7 +86,8 @@ pub fn node_attributes(cib: &Cib, cluster: &Cluster) -> Vec<NodeAttributes> {
     all
 }
 
-/// What the core notes of its links (`n2/eth1/up`), as Linux-HA's ifcheckd named it: `n2-eth1 : up`.
+/// Converts the core's `#links` entries (`n2/eth1/up`) to attributes in the style of Linux-HA's ifcheckd:
+/// `n2-eth1 : up`.
 fn links<'a>(cluster: &'a Cluster, node: &'a NodeState) -> impl Iterator<Item = Attribute> + 'a {
     node.attr("#links").unwrap_or_default().split_whitespace().filter_map(|word| {
         let mut parts = word.rsplitn(3, '/');
@@ -135,7 +136,7 @@ fn pings(cib: &Cib) -> Vec<Ping<'_>> {
         .collect()
 }
 
-/// Only where the resource runs does its attribute say anything about the hosts.
+/// The value of a ping attribute at full connectivity. It is defined only on nodes where the ping resource runs.
 fn expected(cluster: &Cluster, node: &NodeState, pings: &[Ping], attribute: &str) -> Option<i64> {
     let ping = pings.iter().find(|ping| ping.attribute == attribute)?;
     node.active.iter().any(|&rsc| cluster.config[rsc].name == ping.id).then_some(ping.expected)
@@ -146,7 +147,7 @@ fn parameter<'a>(cib: &'a Cib, primitive: Element, name: &str) -> Option<&'a str
         .find_map(|set| rhapsody_cib::nvpair::get(cib, set, name))
 }
 
-/// Those granted or revoked once, and those that constraints wait for.
+/// The tickets that have a recorded state, and those that constraints depend on.
 pub fn tickets(cib: &Cib, cluster: &Cluster) -> Vec<Ticket> {
     let mut tickets: Vec<Ticket> = cluster
         .observed

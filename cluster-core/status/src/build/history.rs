@@ -1,4 +1,4 @@
-//! The recorded operations of each node, and those of them that failed.
+//! Builds each node's operation history and the list of failed operations.
 
 use super::resources::printed_id;
 use crate::types::{Failure, NodeHistory, OperationHistory, ResourceHistory, Status};
@@ -9,7 +9,8 @@ use rhapsody_scheduler::config::{ResourceIdx, Task};
 use rhapsody_scheduler::observe::{History, Record, Verdict, rc, records_of};
 use std::collections::HashMap;
 
-/// The `<lrm_resource>` elements, each with the name of its node. Those of offline nodes count only with fencing.
+/// The `<lrm_resource>` elements, each with the name of its node. Offline nodes are included only if fencing is
+/// enabled.
 pub fn histories<'a>(cib: &'a Cib, status: &Status) -> Vec<(&'a str, Element)> {
     let counts = |name: &&str| {
         status.nodes.iter().any(|node| node.name == *name && (node.online || status.summary.stonith_enabled))
@@ -29,7 +30,8 @@ pub fn operations_since(cib: &Cib, history: Element, active: bool) -> Vec<Elemen
 fn start_of_activity(cib: &Cib, records: &[Record]) -> usize {
     let last = |tasks: &[Task]| records.iter().rposition(|record| tasks.contains(&record.task));
     let stop = records.iter().rposition(|record| record.task == Task::Stop && record.execution(cib) == 0);
-    // The history may no longer have the start, or the resource was found running.
+    // Fall back to a successful monitor: the start may be missing from the history, or a probe found the resource
+    // running.
     let found = || {
         let is_running =
             |record: &Record| record.task == Task::Monitor && matches!(record.rc, rc::OK | rc::PROMOTED);
@@ -87,7 +89,7 @@ pub fn node_history(cib: &Cib, cluster: &Cluster) -> Vec<NodeHistory> {
     nodes.collect()
 }
 
-/// As the agent gave it: the scheduler reads "degraded" as success.
+/// The exit code as the agent returned it. `record.rc` differs, because the scheduler maps "degraded" to success.
 fn exit_code(cib: &Cib, record: &Record) -> i32 {
     cib.attr(record.element, "rc-code").and_then(|text| text.parse().ok()).unwrap_or(record.rc)
 }

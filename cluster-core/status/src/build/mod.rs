@@ -1,4 +1,4 @@
-//! From a CIB to [`Status`].
+//! Builds a [`Status`] from a CIB.
 
 mod activity;
 mod clone_summary;
@@ -24,13 +24,14 @@ impl Status {
         Self::of(&cib, &rhapsody_scheduler::unpack(&cib, now), now)
     }
 
-    /// The same with what the tickets do to resources, which only counts where tickets are shown.
+    /// Like [`Status::new`], but also applies the effects of tickets on resources. That matters only where tickets
+    /// are shown.
     pub fn with_tickets(cib: &Cib, now: i64) -> Status {
         let cib = cib.upgraded();
         Self::of(&cib, &rhapsody_scheduler::unpack_constrained(&cib, now), now)
     }
 
-    /// The same from a model that has been unpacked already, from this very document.
+    /// Like [`Status::new`], for a `cluster` that has already been unpacked from this same `cib`.
     pub fn of(cib: &Cib, cluster: &Cluster, now: i64) -> Status {
         let tags = cluster
             .config

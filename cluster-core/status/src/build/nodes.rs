@@ -8,7 +8,7 @@ use rhapsody_xml::{Document, xpath};
 const VERSION: &str = "//crm_config/cluster_property_set/nvpair[@name='dc-version']";
 
 pub fn nodes(doc: &Document, cluster: &Cluster) -> Vec<Node> {
-    // Nodes of ours do not write the attribute: they are all of one feature set.
+    // Rhapsody's nodes do not write `#feature-set`, because they all have the same feature set.
     let version = xpath::select(doc, VERSION).unwrap_or_default();
     let ours = version.first().and_then(|e| doc.attr(*e, "value")).is_some_and(|v| v.ends_with("-rhapsody"));
     let unknown = if ours { rhapsody_cib::CRM_FEATURE_SET } else { "<3.15.1" };
@@ -23,9 +23,9 @@ fn node(cluster: &Cluster, at: NodeIdx, unknown_set: &str) -> Node {
         config::NodeKind::Remote => NodeKind::Remote,
         config::NodeKind::Guest => NodeKind::Guest,
     };
-    // A node that comes or goes does not say what it speaks.
-    let is_whole = node.online && !node.pending && !node.shutdown;
-    let feature_set = (kind == NodeKind::Member && is_whole)
+    // The feature set of a joining or leaving node is not known.
+    let is_full_member = node.online && !node.pending && !node.shutdown;
+    let feature_set = (kind == NodeKind::Member && is_full_member)
         .then(|| node.attr("#feature-set").map_or_else(|| unknown_set.to_owned(), str::to_owned));
     Node {
         name: entry.name.to_string(),
@@ -38,7 +38,7 @@ fn node(cluster: &Cluster, at: NodeIdx, unknown_set: &str) -> Node {
         pending: node.pending,
         unclean: node.is_unclean(),
         health: match node.worst_health {
-            // Without a strategy nobody looks at it.
+            // Without a node health strategy, the health attributes have no effect.
             _ if config.settings.health == HealthStrategy::None => Health::Green,
             ..0 => Health::Red,
             0 => Health::Yellow,

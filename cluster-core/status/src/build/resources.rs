@@ -13,7 +13,7 @@ pub fn resources(doc: &Document, cluster: &Cluster) -> Vec<Entry> {
     cluster.config.top.iter().map(|&rsc| build.entry(rsc)).collect()
 }
 
-/// Instances of an anonymous clone are all called alike.
+/// The id to display. All instances of an anonymous clone have the same one, without an instance number.
 pub fn printed_id(rsc: &config::Resource) -> &str {
     if rsc.unique { &rsc.id } else { &rsc.name }
 }
@@ -62,7 +62,7 @@ impl Build<'_> {
         }
     }
 
-    /// Stopped or kept from promotion by its `target-role`.
+    /// Whether `target-role` stops the resource or prevents its promotion.
     fn is_disabled(&self, at: ResourceIdx) -> bool {
         self.config[at].target_role.is_some()
     }
@@ -75,8 +75,9 @@ impl Build<'_> {
             .map(|pending| pending.node)
             .or(state.lock.map(|lock| lock.node))
             .filter(|_| state.active.is_empty());
-        let alone = if state.active.len() > 1 { None } else { state.active.first().copied().or(expected) };
-        let probe = (role == Role::Stopped).then(|| failed_probe(self.cluster, at, alone)).flatten();
+        let only_node =
+            if state.active.len() > 1 { None } else { state.active.first().copied().or(expected) };
+        let probe = (role == Role::Stopped).then(|| failed_probe(self.cluster, at, only_node)).flatten();
         Resource {
             id: printed_id(rsc).to_owned(),
             instance: rsc.id.to_string(),

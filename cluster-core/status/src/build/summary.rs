@@ -1,4 +1,4 @@
-//! The head of a status: who leads, what changed last, how much there is.
+//! Builds the cluster summary: the DC, the last change, the counts and the options.
 
 use crate::types::{Dc, LastChange, Summary};
 use rhapsody_cib::Cib;
@@ -43,7 +43,7 @@ pub fn summary(cib: &Cib, cluster: &Cluster, now: i64) -> Summary {
 }
 
 fn dc(cib: &Cib, cluster: &Cluster) -> Option<Dc> {
-    // The last known one, also when it is not online.
+    // This is the last known DC, which may be offline.
     let id = cib.attr(cib.root(), "dc-uuid").filter(|id| !id.is_empty())?;
     let node = cluster.config.nodes.iter().find(|node| node.id == id)?;
     let sets: BTreeSet<&str> = cluster

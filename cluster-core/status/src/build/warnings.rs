@@ -1,4 +1,4 @@
-//! What an operator should know first.
+//! Builds the warnings that are shown at the top of the status.
 
 use crate::types::{Status, Warning};
 use rhapsody_scheduler::Cluster;
@@ -7,21 +7,22 @@ use rhapsody_scheduler::observe::NodeState;
 use rhapsody_story::notice::Notice;
 use std::collections::BTreeMap;
 
-/// The core notes with this attribute that a configuration of a node lost, and which file has it.
+/// The core sets this and the following node attributes. This one means that the node's configuration lost a
+/// conflict; the value names the file in which it was saved.
 const LOST_CONFIGURATION: &str = "#lost-configuration";
-/// And with this one which version its disk has lost, that no other member had.
+/// The configuration version that was damaged on the node's disk, and that no other member had.
 const MISSED_CONFIGURATION: &str = "#missed-configuration";
-/// And with this one that the corosync.conf of a node is not the one that counts.
+/// The node's corosync.conf differs from the one in force.
 const OTHER_CONF: &str = "#other-corosync-conf";
-/// And with this one that it was edited, and has not counted yet.
+/// The node's corosync.conf was edited manually, and has not taken effect yet.
 const EDITED_CONF: &str = "#edited-corosync-conf";
-/// And with this one which links carry nothing to some other node.
+/// The links on which the node cannot reach some other node.
 const LINKS_DOWN: &str = "#links-down";
-/// And with this one a node whose disk takes no changes.
+/// The node's disk cannot store configuration changes.
 const DISK_REFUSES: &str = "#disk-refuses";
-/// And with this one a node whose cluster program is away, and what it runs is left alone.
-const AWAY: &str = "#away";
-/// And with this one which program a node runs.
+/// The node's core is detached, and its resources are unmanaged.
+const DETACHED: &str = "#away";
+/// The version of the node's core.
 const PROGRAM: &str = "#program";
 
 pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
@@ -29,7 +30,7 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
     let mut warn = |code, text: String| warnings.push(Warning { code, text });
     let options = &cluster.config.settings;
     if options.fencing && !cluster.config.has_fence_device && !options.have_watchdog {
-        // The first line is pcs's own: people and scripts search for it.
+        // This text is the same as in pcs, because people and scripts search for it.
         warn("NO_STONITH", "No stonith devices and stonith-enabled is not false".to_owned());
         warn(
             "NOTHING_STARTS",
@@ -77,7 +78,7 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
             ),
         );
     }
-    warnings.extend(told_by_nodes(cluster));
+    warnings.extend(node_warnings(cluster));
     warnings
 }
 
@@ -94,8 +95,8 @@ fn nodes(cluster: &Cluster) -> impl Iterator<Item = (&Node, &NodeState)> {
     cluster.config.nodes.iter().zip(&cluster.observed.nodes)
 }
 
-/// What the core notes with attributes of nodes.
-fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
+/// The warnings that the core reports through node attributes.
+fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let mut warn = |code, text: String| warnings.push(Warning { code, text });
     for (node, state) in nodes(cluster) {
@@ -162,9 +163,9 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
             ),
         );
     }
-    let refuse = marked(DISK_REFUSES);
-    if !refuse.is_empty() {
-        let names = refuse.join(", ");
+    let failing_disks = marked(DISK_REFUSES);
+    if !failing_disks.is_empty() {
+        let names = failing_disks.join(", ");
         warn(
             "DISK_REFUSES",
             format!(
@@ -173,14 +174,14 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
             ),
         );
     }
-    let away = marked(AWAY);
-    if !away.is_empty() {
-        let names = away.join(", ");
+    let detached = marked(DETACHED);
+    if !detached.is_empty() {
+        let names = detached.join(", ");
         warn(
             "NODE_AWAY",
             format!(
                 "The core of {names} is detached, as for an upgrade: its resources are unmanaged until it is back ('rhapsody cluster start {}')",
-                away.join(" ")
+                detached.join(" ")
             ),
         );
     }
@@ -199,7 +200,8 @@ fn told_by_nodes(cluster: &Cluster) -> Vec<Warning> {
     warnings
 }
 
-/// Enough nodes are here, or one of a pair, for which that is enough, and still there is no quorum.
+/// Whether the online nodes would normally have quorum: a majority, or one node of a two-node cluster. If they have
+/// none, the likely cause is `wait_for_all`.
 fn waits_for_all(cluster: &Cluster) -> bool {
     let (mut all, mut online) = (0, 0);
     for (_, state) in nodes(cluster).filter(|(node, _)| node.kind == NodeKind::Member) {
@@ -209,13 +211,13 @@ fn waits_for_all(cluster: &Cluster) -> bool {
     2 * online > all || (all, online) == (2, 1)
 }
 
-/// Of what they are told by: where it is missing it may only be hidden.
-const BY_THE_WHOLE: &[&str] = &["NO_STONITH", "NOTHING_STARTS", "FENCING_OFF"];
+/// These warnings are derived from the absence of something, which ACLs may merely have hidden.
+const NEEDS_WHOLE_CIB: &[&str] = &["NO_STONITH", "NOTHING_STARTS", "FENCING_OFF"];
 
 impl Status {
-    /// It was made of what the ACLs let somebody see.
+    /// Marks the status as built from a CIB that ACLs have filtered.
     pub fn seen_in_part(&mut self) {
-        self.warnings.retain(|warning| !BY_THE_WHOLE.contains(&warning.code));
+        self.warnings.retain(|warning| !NEEDS_WHOLE_CIB.contains(&warning.code));
         let text = "This is a part of the cluster: the ACLs hide the rest".to_owned();
         self.warnings.push(Warning { code: "SEEN_IN_PART", text });
     }

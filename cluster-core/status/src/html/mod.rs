@@ -1,4 +1,5 @@
-//! Status as a page: `crm_mon --output-as=html`. Sections and words are those of the text, with colours.
+//! Renders the status as HTML, like `crm_mon --output-as=html`. Sections and wording are those of the text, with
+//! colours.
 
 mod nodes;
 mod summary;
@@ -7,13 +8,13 @@ use crate::lines::{self, Line, State, Titled, history_sections, node_attributes,
 use crate::show::{Section, Show};
 use crate::types::{NodeAttributes, Status};
 
-/// What goes around the status.
+/// Options of the HTML page that contains the status.
 #[derive(Debug, Clone, Default)]
 pub struct Page {
     pub title: Option<String>,
-    /// The address of another style sheet.
+    /// The URL of an additional style sheet.
     pub stylesheet: Option<String>,
-    /// The browser loads the page again after so many seconds.
+    /// The interval in seconds at which the browser reloads the page.
     pub refresh_s: Option<u64>,
 }
 
@@ -88,7 +89,7 @@ fn item(line: &Line) -> String {
         // The parts of the only replica have no heading of their own.
         Some(below) if text.is_empty() => items(below),
         Some(below) => {
-            // Nodes need no word that says what they are.
+            // In HTML, a node's heading omits the "Node:" prefix.
             let heading = text.strip_prefix("Node: ").map_or(text.clone(), |node| format!("{node}:"));
             format!("<li>\n<h3>{heading}</h3>\n<ul>\n{}</ul>\n</li>\n", items(below))
         }

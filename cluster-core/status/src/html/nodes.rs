@@ -1,4 +1,4 @@
-//! "Node List": one line a node, with what runs there if that is asked for.
+//! The "Node List" section as HTML: one item for each node, optionally with its resources.
 
 use super::{items, span};
 use crate::lines::nodes::{name, running};

@@ -1,4 +1,4 @@
-//! "Cluster Summary" and "Config Options".
+//! The "Cluster Summary" and "Config Options" sections as HTML.
 
 use super::{section, span};
 use crate::lines::count;
@@ -20,7 +20,7 @@ pub fn html(status: &Status, show: &Show) -> String {
     }
     if has(Section::Times) {
         items += &item("Last updated: ", span("", &words::date(summary.last_update)));
-        items += &item("Last change: ", span("", &summary.last_change.told()));
+        items += &item("Last change: ", span("", &summary.last_change.text_line()));
     }
     if has(Section::Counts) {
         let nodes = format!("{} configured", count(summary.nodes_configured, "node"));
@@ -30,7 +30,7 @@ pub fn html(status: &Status, show: &Show) -> String {
     let mut html = if items.is_empty() { String::new() } else { section("Cluster Summary", &items) };
     if has(Section::Options) {
         let mut options: String =
-            summary.options_told().map(|option| format!("<li>{option}</li>\n")).collect();
+            summary.option_lines().map(|option| format!("<li>{option}</li>\n")).collect();
         options += &management(summary);
         html += &section("Config Options", &options);
     }

@@ -1,10 +1,10 @@
-//! `-b`: primitives counted by agent and node.
+//! The brief resource list (`crm_mon -b`), which counts primitives by agent and node.
 
 use super::Line;
 use crate::types::Resource;
 use std::collections::BTreeMap;
 
-/// Of one agent: how many there are, and how many are active on which node.
+/// The number of resources with one agent: in total, and active on each node.
 #[derive(Default)]
 struct Count<'a> {
     all: usize,
@@ -23,7 +23,7 @@ fn counts<'a>(resources: impl Iterator<Item = &'a Resource>) -> BTreeMap<&'a str
     agents
 }
 
-/// With `total`, those are told too of which none is active.
+/// With `total`, each line also has the total count, and agents without an active resource are listed too.
 pub fn list<'a>(resources: impl Iterator<Item = &'a Resource>, total: bool) -> Vec<Line> {
     let mut lines = Vec::new();
     for (agent, count) in counts(resources) {
@@ -38,7 +38,7 @@ pub fn list<'a>(resources: impl Iterator<Item = &'a Resource>, total: bool) -> V
     lines
 }
 
-/// Those of one node, which need not be named.
+/// The brief list of one node's resources, without the node's name.
 pub fn on_node<'a>(resources: impl Iterator<Item = &'a Resource>) -> Vec<Line> {
     let active = resources.filter(|rsc| rsc.active);
     let line = |(agent, count): (&str, Count)| Line::new(format!("{}\t({agent}):\tActive ", count.all));

@@ -1,4 +1,4 @@
-//! What was fenced, and is being, in the words of `crm_mon` and `stonith_admin`.
+//! Formats the fencing history with the wording of `crm_mon` and `stonith_admin`.
 
 use super::{Line, Titled};
 use crate::show::{Section, Show};
@@ -7,17 +7,17 @@ use crate::words;
 use rhapsody_protocol::{FenceEvent, FenceState};
 use std::fmt::Write;
 
-/// How an event is told.
+/// Options for formatting a fencing event.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct FenceWords {
     /// `delegate=n1, client=..., origin=n1` instead of a sentence.
     pub technical: bool,
-    /// It stands for all of its kind.
+    /// Labels the event as the last of its kind, because earlier ones are not shown.
     pub last: bool,
 }
 
 impl FenceWords {
-    /// `all`: among which a later one may have succeeded.
+    /// Formats `event`. For a failure, `all` is searched for a later successful attempt.
     pub fn tell(self, event: &FenceEvent, all: &[FenceEvent]) -> String {
         let action = match event.action.as_str() {
             "on" => "unfencing",
@@ -83,16 +83,16 @@ pub fn fencings_found(count: usize) -> String {
     format!("{count} event{} found", if count == 1 { "" } else { "s" })
 }
 
-/// The newest of each kind.
+/// The newest event for each combination of target, action and state.
 pub fn newest_fencings(all: &[FenceEvent]) -> Vec<&FenceEvent> {
     let kind = |event: &FenceEvent| (event.target.clone(), event.action.clone(), event.state);
-    let mut kept: Vec<&FenceEvent> = Vec::new();
+    let mut newest: Vec<&FenceEvent> = Vec::new();
     for event in all {
-        if !kept.iter().any(|other| kind(other) == kind(event)) {
-            kept.push(event);
+        if !newest.iter().any(|other| kind(other) == kind(event)) {
+            newest.push(event);
         }
     }
-    kept
+    newest
 }
 
 pub(super) fn sections(status: &Status, show: &Show) -> Vec<Titled> {
@@ -121,9 +121,9 @@ pub(super) fn sections(status: &Status, show: &Show) -> Vec<Titled> {
 mod tests {
     use super::*;
 
-    /// As the real ones told the same fencings.
+    /// The expected texts are Pacemaker's output for the same events.
     #[test]
-    fn events_are_told_as_pacemaker_does() {
+    fn events_are_formatted_as_in_pacemaker() {
         let event = |action: &str, state, delegate: Option<&str>, completed| FenceEvent {
             target: "n2".into(),
             action: action.into(),
@@ -140,12 +140,12 @@ mod tests {
             event("reboot", FenceState::Success, Some("n1"), Some(60)),
             event("reboot", FenceState::Failed, Some("n1"), Some(30)),
         ];
-        let told = |technical, last| {
+        let formatted = |technical, last| {
             all.iter().map(|event| FenceWords { technical, last }.tell(event, &all)).collect::<Vec<_>>()
         };
         let date = |at| words::iso_date(at);
         assert_eq!(
-            told(false, true)[..2],
+            formatted(false, true)[..2],
             [
                 "reboot of n2 for stonith_admin.162@n1 last pending".to_owned(),
                 format!(
@@ -155,7 +155,7 @@ mod tests {
             ]
         );
         assert_eq!(
-            told(true, false)[2..],
+            formatted(true, false)[2..],
             [
                 format!(
                     "reboot of n2 successful: delegate=n1, client=stonith_admin.162, origin=n1, completed='{}'",
@@ -168,7 +168,7 @@ mod tests {
                 ),
             ]
         );
-        assert!(told(true, true)[3].contains("last-failed='"));
+        assert!(formatted(true, true)[3].contains("last-failed='"));
         assert_eq!(newest_fencings(&all).len(), 4);
     }
 }

@@ -1,4 +1,4 @@
-//! Attributes, operations, failures, fencing, tickets and bans.
+//! Builds the lines for node attributes, operations, failures, tickets and bans.
 
 use super::fencing;
 use super::nodes::named;
@@ -9,11 +9,11 @@ use crate::types::{Attribute, Ban, Failure, OperationHistory, ResourceHistory, S
 use crate::words;
 use std::fmt::Write;
 
-/// How connected a node is, by an attribute that a ping resource keeps.
+/// A node's connectivity, according to the attribute of a ping resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Connectivity {
     Full,
-    /// With what was expected.
+    /// The value is below this expected one.
     Degraded(i64),
     Lost,
 }
@@ -53,7 +53,7 @@ pub(crate) fn node_attributes(status: &Status, show: &Show) -> Option<Titled> {
     (!lines.is_empty()).then_some(Titled { title: "Node Attributes", lines })
 }
 
-/// What comes after the attributes.
+/// The sections that follow "Node Attributes".
 pub(crate) fn history_sections(status: &Status, show: &Show) -> Vec<Titled> {
     let has = |section| show.sections.has(section);
     let list = |title, lines: Vec<Line>| (!lines.is_empty()).then_some(Titled { title, lines });
@@ -124,7 +124,7 @@ fn operation(op: &OperationHistory, timing: bool) -> String {
     format!("({}) {}{colon}{}", op.call, op.task, parts.join(" "))
 }
 
-/// What has failed so often where, and how often it may.
+/// The "Migration Summary" section: fail counts and migration thresholds by node.
 pub(crate) fn migration_summary(status: &Status, show: &Show) -> Option<Titled> {
     let mut lines = Vec::new();
     for node in &status.node_history {
@@ -158,7 +158,7 @@ fn technical(failure: &Failure) -> String {
 }
 
 fn friendly(failure: &Failure) -> String {
-    // Both are RESOURCE_TASK_INTERVAL.
+    // The key has the form RESOURCE_TASK_INTERVAL.
     let key = failure.op_key.as_deref().unwrap_or(&failure.id);
     let end = format!("_{}_{}", failure.task, failure.interval_ms);
     let mut line = key.strip_suffix(&end).unwrap_or(key).to_owned();
@@ -195,7 +195,7 @@ impl Ticket {
         let state = if self.granted { "granted" } else { "revoked" };
         let mut line = format!("{}\t{state}{}", self.id, if self.standby { " [standby]" } else { "" });
         if let Some(at) = self.last_granted {
-            // The times stand below each other.
+            // Padding aligns the times in a column.
             let gap = if self.standby { "" } else { "          " };
             let _ = write!(line, "{gap} last-granted='{}'", words::date(at));
         }
@@ -204,7 +204,7 @@ impl Ticket {
 }
 
 impl Ban {
-    /// `node` as it is called in this list.
+    /// Formats the ban. `node` is the node's name as it should be displayed.
     pub fn told(&self, node: &str) -> String {
         let role = if self.promoted_only { "in Promoted role " } else { "" };
         format!("{}\tprevents {} from running {role}on {node}", self.id, self.resource)

@@ -1,4 +1,4 @@
-//! The words of a status, once: a tree of lines, which text and HTML write in their own ways.
+//! Turns a status into a tree of lines. The text and HTML renderers share it, so the wording exists only once.
 
 mod brief;
 pub(crate) mod fencing;
@@ -11,21 +11,21 @@ pub(crate) use history::{Connectivity, history_sections, migration_summary, node
 use crate::show::{Section, Show};
 use crate::types::Status;
 
-/// How well a line speaks of what it is about: its colour, where there are colours.
+/// The health of a line's subject, which determines its colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum State {
     #[default]
     Plain,
     Good,
     Failed,
-    /// The cluster leaves it alone.
+    /// The cluster does not manage the resource, or the node is in standby or maintenance.
     Unmanaged,
-    /// Active where it should not be, too.
+    /// The resource is active on more than one node.
     Multiple,
     FailureIgnored,
 }
 
-/// One line, or a heading with what stands below it.
+/// One line, or a heading with nested lines.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Line {
     pub text: String,

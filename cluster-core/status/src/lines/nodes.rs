@@ -1,4 +1,4 @@
-//! "Node List": who is online, and what is special about others.
+//! The "Node List" section: nodes grouped by state, and a separate line for each node in a special state.
 
 use super::{Line, State, brief, resources};
 use crate::show::Show;
@@ -14,12 +14,12 @@ pub fn list(nodes: &[Node], show: &Show) -> Vec<Line> {
         ("GuestOnline", Vec::new()),
     ];
     for node in nodes {
-        // A guest that is not running is the business of its container.
+        // A stopped guest node is represented by its container resource.
         if node.kind == NodeKind::Guest && !node.online && !show.detail {
             continue;
         }
         if show.detail || is_special(node) {
-            lines.push(Line { state: look(node), ..Line::new(line(node, show)) });
+            lines.push(Line { state: line_state(node), ..Line::new(line(node, show)) });
             continue;
         }
         let list = match (node.kind, node.online) {
@@ -47,12 +47,12 @@ pub fn with_resources(status: &Status, show: &Show) -> Vec<Line> {
             continue;
         }
         let heading = Line::heading(line(node, show), vec![Line::heading("Resources", running)]);
-        lines.push(Line { state: look(node), ..heading });
+        lines.push(Line { state: line_state(node), ..heading });
     }
     lines
 }
 
-/// A line for each resource that is active there, or for each agent.
+/// A line for each resource that is active on the node; in brief mode, one for each agent.
 pub fn running(status: &Status, node: &Node, show: &Show) -> Vec<Line> {
     let all: Vec<&Resource> = status.resources.iter().flat_map(|entry| entry.primitives()).collect();
     let find = |id: &String| all.iter().copied().find(|rsc| rsc.instance == *id);
@@ -86,11 +86,11 @@ fn is_special(node: &Node) -> bool {
         || (node.online && node.health != Health::Green)
 }
 
-/// With `-R`: the host of a guest, the id of others.
+/// The node's display name. With `-R` it includes the host of a guest node, or the id of any other node.
 pub fn name(node: &Node, show: &Show) -> String {
     let mut name = node.name.clone();
     if show.detail && node.kind == NodeKind::Guest {
-        // Of one that runs nowhere the host is empty.
+        // The host is empty if the guest is not running.
         name += &format!("@{}", node.host.as_deref().unwrap_or_default());
     }
     if show.detail && node.kind != NodeKind::Guest && node.id != node.name && !node.id.is_empty() {
@@ -99,7 +99,7 @@ pub fn name(node: &Node, show: &Show) -> String {
     name
 }
 
-/// The same for a node that is known by name only.
+/// The display name of the node with this name.
 pub fn named(status: &Status, node: &str, show: &Show) -> String {
     match status.all_nodes.iter().chain(&status.nodes).find(|n| n.name == node) {
         Some(node) => name(node, show),
@@ -107,7 +107,7 @@ pub fn named(status: &Status, node: &str, show: &Show) -> String {
     }
 }
 
-fn look(node: &Node) -> State {
+fn line_state(node: &Node) -> State {
     match () {
         () if node.unclean || !node.online => State::Failed,
         () if node.standby || node.standby_onfail || node.maintenance => State::Unmanaged,

@@ -1,4 +1,4 @@
-//! Resources: one line each, collections with their members below.
+//! The resource list: one line for each primitive, with members nested below their group, clone or bundle.
 
 use super::{Line, State, brief};
 use crate::show::Show;
@@ -8,7 +8,7 @@ pub fn list(entries: &[Entry], show: &Show) -> Vec<Line> {
     let mut lines = Vec::new();
     if show.brief {
         let primitives = entries.iter().filter_map(|entry| match entry {
-            // A number says nothing that would be better hidden.
+            // Guest connections are normally hidden, but they are included in the counts.
             Entry::Resource(rsc) => Some(&**rsc)
                 .filter(|rsc| is_listed(rsc, show) || (rsc.is_guest_connection() && show.inactive)),
             _ => None,
@@ -31,8 +31,8 @@ pub fn list(entries: &[Entry], show: &Show) -> Vec<Line> {
 }
 
 fn is_listed(rsc: &Resource, show: &Show) -> bool {
-    // The connection of a guest is shown with -R only; its container stands for it. A removed resource
-    // that runs nowhere is nobody's business any more.
+    // A guest node's connection is shown only with -R; otherwise its container represents it. A removed resource is
+    // shown only while it is active.
     let hidden = rsc.is_guest_connection() && !show.detail;
     !hidden && (rsc.active || (show.inactive && !rsc.orphaned))
 }
@@ -41,23 +41,23 @@ fn is_listed(rsc: &Resource, show: &Show) -> bool {
 pub fn line(rsc: &Resource, show: &Show) -> Line {
     let description = rsc.description.as_deref().filter(|_| show.describes());
     Line {
-        text: told(&rsc.id, rsc, rsc.place(), !show.no_places, description),
+        text: primitive_text(&rsc.id, rsc, rsc.place(), !show.no_places, description),
         state: state(rsc),
         below: None,
     }
 }
 
 impl Resource {
-    /// The line that a list has of it.
+    /// The resource's line in the resource list.
     pub fn told(&self, show: &Show) -> String {
         line(self, show).text
     }
 }
 
-/// A resource among those of its node: without the node's name.
+/// The line for a resource that is listed under its node, and so omits the node's name.
 pub fn line_on_node(rsc: &Resource) -> Line {
-    // Here the description is always told.
-    let text = told(&rsc.id, rsc, None, false, rsc.description.as_deref());
+    // This list always shows the description.
+    let text = primitive_text(&rsc.id, rsc, None, false, rsc.description.as_deref());
     Line { text, state: state(rsc), below: None }
 }
 
@@ -71,7 +71,13 @@ fn state(rsc: &Resource) -> State {
     }
 }
 
-fn told(id: &str, rsc: &Resource, place: Option<&Place>, named: bool, description: Option<&str>) -> String {
+fn primitive_text(
+    id: &str,
+    rsc: &Resource,
+    place: Option<&Place>,
+    named: bool,
+    description: Option<&str>,
+) -> String {
     let mut text = format!("{id}\t({}):\t", rsc.agent);
     if rsc.orphaned {
         text += " ORPHANED";
@@ -137,7 +143,7 @@ fn in_brackets(flags: &[String]) -> String {
     if flags.is_empty() { String::new() } else { format!(" ({})", flags.join(", ")) }
 }
 
-/// What the configuration says it is for.
+/// The description in parentheses, if there is one and it is to be shown.
 fn described(description: Option<&String>, show: &Show) -> String {
     let shown = description.filter(|_| show.describes());
     shown.map(|text| format!(" ({text})")).unwrap_or_default()
@@ -212,7 +218,7 @@ fn clone_line(clone: &Clone_, show: &Show) -> Line {
     Line::heading(heading, lines)
 }
 
-/// Nodes where an instance might run and none does, by the reason.
+/// The nodes on which an instance may run but none does, grouped by reason.
 fn stopped(clone: &Clone_) -> Vec<Line> {
     let mut by_label: Vec<(String, Vec<&str>)> = Vec::new();
     for (node, why) in &clone.stopped_on {
@@ -233,7 +239,7 @@ fn nodes(label: &str, mut nodes: Vec<&str>) -> Option<Line> {
 
 fn bundle_line(bundle: &Bundle, show: &Show) -> Line {
     let many = bundle.count > 1;
-    // Unlike those of a clone these stand apart.
+    // Unlike a clone's flags, these are in separate parentheses.
     let unique = if bundle.unique { " (unique)" } else { "" };
     let flags: Vec<String> = unmanaged(bundle.maintenance, bundle.managed).into_iter().collect();
     let name = format!(
@@ -254,7 +260,7 @@ fn bundle_line(bundle: &Bundle, show: &Show) -> Line {
     Line::heading(format!("Container bundle{}: {name}", if many { " set" } else { "" }), lines)
 }
 
-/// What runs inside, where the container is.
+/// A replica's line shows the resource inside the container, at the container's location.
 fn replica_line(replica: &Replica, show: &Show) -> Line {
     let Some(container) = &replica.container else { return Line::default() };
     let rsc = replica.child.as_ref().unwrap_or(container);
@@ -264,7 +270,7 @@ fn replica_line(replica: &Replica, show: &Show) -> Line {
     }
     let rsc = Resource { probe_failure: None, ..rsc.clone() };
     Line {
-        text: told(&name, &rsc, container.nodes.first(), !show.no_places, None),
+        text: primitive_text(&name, &rsc, container.nodes.first(), !show.no_places, None),
         state: state(&rsc),
         below: None,
     }

@@ -1,4 +1,4 @@
-//! A simulation in words: what `simulate` and `crm_simulate` print.
+//! The output of `simulate` and `crm_simulate`, as text and as XML.
 
 mod text;
 mod xml;

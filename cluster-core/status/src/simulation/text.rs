@@ -1,4 +1,4 @@
-//! The text of a simulation: status, scores, what changes, what is done, and the status after it.
+//! Formats a simulation as text: the status, scores, transition summary, executed actions and revised status.
 
 use crate::build::{nodes, resources};
 use crate::lines::{self, Line, migration_summary, node_attributes};
@@ -15,11 +15,11 @@ use rhapsody_xml::Document;
 
 #[derive(Debug, Default)]
 pub struct Text {
-    /// Only scores.
+    /// Prints only the scores.
     pub quiet: bool,
     pub show_scores: bool,
     pub show_utilization: bool,
-    /// Node attributes and fail counts with each status.
+    /// Whether each status includes node attributes and fail counts.
     pub attributes: bool,
     pub failcounts: bool,
     pub text: String,
@@ -41,7 +41,7 @@ impl Text {
         self.text.push('\n');
     }
 
-    /// A titled list, one level below the title of the whole.
+    /// Writes a titled list, indented one level below the status heading.
     fn list(&mut self, title: &str, lines: &[Line]) {
         self.line(&format!("  * {title}:"));
         write(&mut self.text, lines, 1);
@@ -60,8 +60,8 @@ impl Text {
         }
     }
 
-    fn more(&mut self, doc: &Document, cluster: &Cluster) {
-        // The simulation has read it as a CIB already.
+    fn attributes_and_failcounts(&mut self, doc: &Document, cluster: &Cluster) {
+        // This cannot fail, because the simulation has already read the document as a CIB.
         let Ok(cib) = Cib::try_from(doc.clone()) else { return };
         let status = Status::of(&cib, cluster, cluster.now);
         let show = Show::only(Sections::of(Section::Attributes));
@@ -102,7 +102,7 @@ impl Output for Text {
         }
         self.list("Full List of Resources", &all);
         if self.attributes || self.failcounts {
-            self.more(doc, cluster);
+            self.attributes_and_failcounts(doc, cluster);
         }
     }
 
@@ -137,7 +137,7 @@ impl Output for Text {
                 Step::Incomplete => {
                     self.line("Transition failed: terminated\nAn invalid transition was produced");
                 }
-                step => self.item(&done(step)),
+                step => self.item(&step_text(step)),
             }
         }
     }
@@ -163,7 +163,7 @@ fn injected(a: &InjectedAttribute) -> String {
     format!("Injecting attribute {}={} into /node_state '{}'", a.name, a.value, a.node_id)
 }
 
-fn done(step: &Step) -> String {
+fn step_text(step: &Step) -> String {
     match step {
         Step::Pseudo { task, node: None } => format!("Pseudo action:   {task}"),
         Step::Pseudo { task, node: Some(node) } => format!("Pseudo action:   {task} on {node}"),
@@ -182,7 +182,7 @@ fn done(step: &Step) -> String {
 }
 
 fn score(line: &ScoreLine) -> String {
-    let told = |amounts: &Amounts| {
+    let amounts_text = |amounts: &Amounts| {
         amounts.iter().map(|(name, amount)| format!(" {name}={amount}")).collect::<String>()
     };
     match line {
@@ -196,10 +196,10 @@ fn score(line: &ScoreLine) -> String {
             format!("{resource} promotion score (inactive): {}", Score(*score))
         }
         ScoreLine::Capacity { comment, node, amounts } => {
-            format!("{comment}: {node} capacity:{}", told(amounts))
+            format!("{comment}: {node} capacity:{}", amounts_text(amounts))
         }
         ScoreLine::Utilization { resource, node, amounts } => {
-            format!("{UTILIZATION_FUNCTION}: {resource} utilization on {node}:{}", told(amounts))
+            format!("{UTILIZATION_FUNCTION}: {resource} utilization on {node}:{}", amounts_text(amounts))
         }
     }
 }
@@ -215,7 +215,7 @@ fn summary_lines(changes: &[Change]) -> Vec<String> {
             details_width = details_width.max(details(l).len());
         }
     }
-    // The formatter takes no width beyond this.
+    // `format!` panics on a width above 65,535.
     let (id_width, details_width) = (id_width.min(60_000), details_width.min(60_000));
     let line = |change: &Change| match change {
         Change::Fence { task, node, container, reason } => {
@@ -234,7 +234,7 @@ fn summary_lines(changes: &[Change]) -> Vec<String> {
     changes.iter().map(line).collect()
 }
 
-/// From where to where, with roles where they matter.
+/// The source and destination of a change, with roles where they matter.
 fn details(change: &ResourceChange) -> String {
     let (role, next) = (change.role, change.next_role);
     let same_role = role == next;

@@ -1,4 +1,4 @@
-//! `simulate --output-as=xml`.
+//! Formats a simulation as XML, for `simulate --output-as=xml`.
 
 use crate::build::{nodes, resources};
 use crate::show::Show;
@@ -14,15 +14,15 @@ use rhapsody_xml::{Document, Element};
 /// Builds the document while a simulation goes on.
 pub struct SimulationXml {
     doc: Document,
-    /// The element of the scores that were asked for.
+    /// The name of the element that holds the requested scores.
     scores: &'static str,
-    /// With node attributes and histories.
+    /// Whether each status includes node attributes and fail counts.
     attributes: bool,
     failcounts: bool,
 }
 
 impl SimulationXml {
-    /// `request` is the command line that is answered.
+    /// `request` is the command line, which the document repeats.
     pub fn new(request: &str, scores: bool, utilization: bool) -> SimulationXml {
         let doc = result_document(request);
         let scores = match (scores, utilization) {
@@ -33,7 +33,7 @@ impl SimulationXml {
         SimulationXml { doc, scores, attributes: false, failcounts: false }
     }
 
-    /// Node attributes and fail counts in each status.
+    /// Selects whether each status includes node attributes and fail counts.
     pub fn with(mut self, attributes: bool, failcounts: bool) -> SimulationXml {
         (self.attributes, self.failcounts) = (attributes, failcounts);
         self
@@ -187,7 +187,7 @@ impl Output for SimulationXml {
                     }
                 }
                 Step::Attribute(a) => attribute(doc, at, a),
-                // The schema has no words for these.
+                // The schema has no elements for these.
                 Step::Failed { .. } | Step::Incomplete => {}
             }
         }
@@ -204,7 +204,7 @@ fn attribute(doc: &mut Document, at: Element, a: &InjectedAttribute) {
     add(doc, at, "inject_attr", &values);
 }
 
-/// Where something goes is `dest` (and `source`), where it stays or ends is `node`.
+/// A move has `source` and `dest`; every other change has `node`.
 fn resource_change(doc: &mut Document, at: Element, change: &ResourceChange) {
     let action = change.change.to_ascii_lowercase();
     let e = add(doc, at, "rsc_action", &[("action", &action), ("resource", &change.id)]);

@@ -1,4 +1,4 @@
-//! Status as plain text: what `crm_mon -1` prints.
+//! Renders the status as plain text, like `crm_mon -1`.
 
 mod summary;
 
@@ -62,7 +62,8 @@ pub(crate) fn write(text: &mut String, lines: &[Line], depth: usize) {
 
 fn write_in(text: &mut String, lines: &[Line], depth: usize, colours: bool) {
     for line in lines {
-        // The parts of a replica that is the only one stand where they would below its number.
+        // A bundle's only replica has an empty heading. Its parts keep the indentation that they would have below
+        // one.
         if !line.text.is_empty() {
             let colon = if line.below.is_some() && !line.text.starts_with("Replica[") { ":" } else { "" };
             let (on, off) = if colours { colour(line.state) } else { ("", "") };
@@ -73,7 +74,7 @@ fn write_in(text: &mut String, lines: &[Line], depth: usize, colours: bool) {
     }
 }
 
-/// What turns the colour of a terminal on and off. They are those of the page.
+/// The escape sequences that turn a state's colour on and off. The colours match those of the HTML page.
 fn colour(state: State) -> (&'static str, &'static str) {
     let on = match state {
         State::Plain => return ("", ""),

@@ -1,4 +1,4 @@
-//! "Cluster Summary".
+//! The "Cluster Summary" section as text.
 
 use super::write;
 use crate::lines::{Line, count};
@@ -19,7 +19,7 @@ pub fn text(status: &Status, show: &Show) -> String {
     }
     if has(Section::Times) {
         lines.push(format!("Last updated: {}", words::date(summary.last_update)));
-        lines.push(format!("Last change:  {}", summary.last_change.told()));
+        lines.push(format!("Last change:  {}", summary.last_change.text_line()));
     }
     if has(Section::Counts) {
         lines.push(format!("{} configured", count(summary.nodes_configured, "node")));
@@ -27,7 +27,7 @@ pub fn text(status: &Status, show: &Show) -> String {
     }
     lines.extend(show.note.clone());
     if has(Section::Options) {
-        lines.extend(summary.options_told().map(str::to_owned));
+        lines.extend(summary.option_lines().map(str::to_owned));
     }
     let mut text = String::new();
     if !lines.is_empty() {
@@ -40,7 +40,7 @@ pub fn text(status: &Status, show: &Show) -> String {
     text
 }
 
-/// Said loudly when the cluster manages nothing.
+/// The banner that is shown when resource management is disabled.
 pub(crate) fn disabled(maintenance: bool, stop_all: bool) -> &'static str {
     match (maintenance, stop_all) {
         (true, _) => {
@@ -64,7 +64,7 @@ fn dc(status: &Status, show: &Show) -> String {
 }
 
 impl LastChange {
-    pub(crate) fn told(&self) -> String {
+    pub(crate) fn text_line(&self) -> String {
         let mut line = self.time.clone();
         for (word, value) in [("by", &self.user), ("via", &self.client), ("on", &self.origin)] {
             if !value.is_empty() {

@@ -1,4 +1,4 @@
-//! What was done to resources on the nodes, and what failed.
+//! Writes operation histories and failures as XML.
 
 use super::{add, yes};
 use crate::types::{Failure, NodeHistory};

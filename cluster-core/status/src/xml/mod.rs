@@ -1,5 +1,5 @@
-//! `crm_mon --output-as=xml`, API 2.42 as Pacemaker 3.0 writes it. It has everything that earlier
-//! versions have, so that what was written for those can read it.
+//! Renders the status like `crm_mon --output-as=xml`, in API version 2.42 of Pacemaker 3.0. That version has
+//! everything that earlier versions have, so tools written for those can read it.
 
 mod history;
 mod resources;
@@ -30,7 +30,7 @@ pub(crate) fn yes(value: bool) -> &'static str {
     if value { "true" } else { "false" }
 }
 
-/// `<pacemaker-result>`: what each tool begins its XML with. `request` is the command line it answers.
+/// Creates the `<pacemaker-result>` document with which every tool's XML begins. `request` is the command line.
 pub fn result_document(request: &str) -> Document {
     let mut doc = Document::new("pacemaker-result");
     let root = doc.root();
@@ -39,7 +39,7 @@ pub fn result_document(request: &str) -> Document {
     doc
 }
 
-/// And what it ends with: how it went, and why not.
+/// Appends the exit status and the errors to a result document, and serializes it.
 pub fn finish_result(mut doc: Document, code: i32, errors: &[String]) -> String {
     let root = doc.root();
     let status =
@@ -95,7 +95,7 @@ impl Status {
         finish_result(doc, 0, &[])
     }
 
-    /// The form of `crm_mon --as-xml`, which agents still ask for.
+    /// The legacy format of `crm_mon --as-xml`, which agents still use.
     pub fn xml_of_old(&self, show: &Show) -> String {
         let mut doc = Document::new("crm_mon");
         let root = doc.root();
@@ -104,17 +104,17 @@ impl Status {
         doc.to_xml()
     }
 
-    /// Its sections below an element of another document.
+    /// Writes the sections below an element of another document.
     pub fn write_xml(&self, doc: &mut Document, parent: Element, show: &Show) {
         self.sections_xml(doc, parent, show);
     }
 
-    /// The resources alone.
+    /// Writes only the resources.
     pub fn write_entries_xml(&self, doc: &mut Document, parent: Element, show: &Show) {
         self.resources.iter().for_each(|entry| entry_xml(doc, parent, entry, show));
     }
 
-    /// A list without entries is not told at all, unless it is one of which nothing was asked for.
+    /// An empty list is omitted, except for the resource list of a filtered status.
     fn sections_xml(&self, doc: &mut Document, root: Element, show: &Show) {
         let shows = |section| show.sections.has(section);
         if show.sections.any(Sections::SUMMARY.with(Sections::of(Section::Options))) {
@@ -169,7 +169,7 @@ impl Status {
         }
     }
 
-    /// With operations, or only what has failed and how often.
+    /// Writes the node histories: with their operations, or otherwise only the fail counts.
     pub(crate) fn histories_xml(&self, doc: &mut Document, root: Element, operations: bool) {
         if self.node_history.is_empty() {
             return;
@@ -294,7 +294,7 @@ pub(crate) fn node_xml(doc: &mut Document, parent: Element, node: &Node) -> Elem
     at
 }
 
-/// One fencing, as a child of `all`.
+/// Appends one fencing event to `all`.
 pub fn fence_event_xml(doc: &mut Document, all: Element, event: &FenceEvent) {
     let at = add(doc, all, "fence_event", &[("action", &event.action), ("target", &event.target)]);
     let completed = event.completed.map(words::iso_date);

@@ -1,4 +1,4 @@
-//! The resource tree.
+//! Writes the resource tree as XML.
 
 use super::{add, yes};
 use crate::show::Show;
@@ -7,7 +7,7 @@ use rhapsody_xml::{Document, Element};
 
 pub(crate) fn entry_xml(doc: &mut Document, parent: Element, entry: &Entry, show: &Show) {
     match entry {
-        // An orphan that runs nowhere is nobody's business any more.
+        // An orphan is shown only while it is active.
         Entry::Resource(rsc) if rsc.orphaned && !rsc.active => {}
         Entry::Resource(rsc) => resource_xml(doc, parent, rsc, show),
         Entry::Group(group) => group_xml(doc, parent, group, show),
@@ -79,7 +79,7 @@ fn group_xml(doc: &mut Document, parent: Element, group: &Group, show: &Show) {
 }
 
 pub(crate) fn resource_xml(doc: &mut Document, parent: Element, rsc: &Resource, show: &Show) {
-    // What is under way is a role of its own here, but for a monitor.
+    // A pending operation replaces the role, unless it is a monitor.
     let (role, pending) = match rsc.pending {
         Some("Monitoring") => (rsc.role, rsc.pending),
         Some(task) => (task, None),
@@ -114,7 +114,7 @@ pub(crate) fn resource_xml(doc: &mut Document, parent: Element, rsc: &Resource, 
     }
 }
 
-/// What the configuration says it is for.
+/// Adds the description, if there is one and it is to be shown.
 fn describe(doc: &mut Document, at: Element, description: Option<&String>, show: &Show) {
     if let Some(text) = description.filter(|_| show.describes()) {
         doc.set_attr(at, "description", text);

@@ -1,4 +1,4 @@
-//! The head of the document: who leads, what changed last, the options in force.
+//! Writes the `summary` element: the DC, the last change, the counts and the cluster options.
 
 use super::{add, yes};
 use crate::show::{Section, Show};
