@@ -3,6 +3,9 @@
 //! The journal (`rhapsody_protocol::Event`) has every step with its fields, and most matter only for debugging.
 //! [`Story`] picks those that an operator needs. The system's journal, the `logfile` of corosync.conf and
 //! `rhapsody log` all get their lines from here.
+//!
+//! Start reading at [`Story::tell`]. [`failover`] detects and times failovers, and [`notice`] formats the failures of
+//! checks and alerts.
 
 pub mod failover;
 pub mod notice;
@@ -14,7 +17,7 @@ use rhapsody_protocol::{Detection, Event, EventData, Topic};
 use rhapsody_text::printable;
 use std::collections::BTreeSet;
 
-/// Syslog's levels, as far as they are used.
+/// The syslog levels that the log uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Priority {
     Error = 3,
@@ -49,7 +52,7 @@ impl Line {
     }
 }
 
-/// Every line is made here, so that no value in an event can begin a line of its own.
+/// Every line is created here, so that its text is escaped and no value in an event can forge another line.
 fn line(priority: Priority, text: impl Into<String>) -> Line {
     Line { priority, text: printable::line(&text.into()).into_owned() }
 }
@@ -64,10 +67,10 @@ pub struct Story {
     fenced: BTreeSet<String>,
     quorate: Option<bool>,
     dc: Option<String>,
-    /// The change that the next command made has been reported.
+    /// A configuration change has been logged, so the `Command` event that follows it needs no line.
     changed: bool,
     failovers: Tracker,
-    /// The last failover that has a line for its end.
+    /// The last failover whose end was logged.
     ended: Option<Failover>,
     /// See [`Story::take_withdrawn`].
     withdrawn: Option<(String, Line)>,
@@ -89,7 +92,7 @@ pub fn concerns(event: &Event) -> bool {
 }
 
 impl Story {
-    /// Takes an event from another node's journal. It has no line here, but may be a part of a failover.
+    /// Processes an event from another node's journal. It produces no line, but may be part of a failover.
     pub fn overhear(&mut self, event: &Event) {
         match event.data() {
             EventData::FenceSucceeded { node, .. } | EventData::FenceConfirmed { node } => {
@@ -102,7 +105,7 @@ impl Story {
         }
     }
 
-    /// The lines for the next event: mostly one, or none.
+    /// Returns the lines for the next event, usually one or none.
     pub fn tell(&mut self, event: &Event) -> Vec<Line> {
         let data = event.data();
         let ends_transition = matches!(data, EventData::TransitionEnded { .. });
@@ -115,7 +118,7 @@ impl Story {
             }
             data => Vec::from_iter(self.single_line(data, &event.text)),
         };
-        // Only the end of a transition is the time at which a failover ended, so other ends have no line.
+        // A failover's end is logged only at the end of a transition, because only that event gives its true time.
         self.failovers.expire(event.wall_ms);
         for failover in self.failovers.observe(event) {
             match failover.duration_ms {
@@ -131,7 +134,7 @@ impl Story {
     }
 
     /// The text of an earlier line that the last event has proved wrong, and its replacement. A log that is written
-    /// as events happen has a further line instead.
+    /// as events happen gets an additional line instead.
     pub fn take_withdrawn(&mut self) -> Option<(String, Line)> {
         self.withdrawn.take()
     }
@@ -204,7 +207,7 @@ impl Story {
             | EventData::PowerDevice { trusted: None | Some(false), .. }
             | EventData::Stalled { .. }
             | EventData::WrongAuthkey {} => as_written(Warning),
-            // A new version has its `Change`, and a failed view is tried again at once.
+            // A new version is logged by its `Change` event, and a failed view is retried at once.
             EventData::ConfigVersion { .. } | EventData::PowerDevice { .. } | EventData::ViewFailed {} => {
                 return None;
             }
@@ -309,7 +312,7 @@ fn attribute(data: &EventData) -> Option<Line> {
     })
 }
 
-/// With a capital letter and a full stop. Names at its beginning stay as they are written.
+/// Capitalizes the text and adds a full stop. A first word that looks like a name, such as `n1`, is not capitalized.
 fn sentence(text: &str) -> String {
     let mut letters = text.chars();
     let first_word = text.split(' ').next().unwrap_or_default();

@@ -3,21 +3,22 @@
 
 use rhapsody_cib::Cib;
 
-/// Followed by a check's id. The value is `FAILURES/FALL REASON`. `rhapsody-agent` sets it.
+/// The prefix before a check's id. `rhapsody-agent` sets the attribute to `FAILURES/FALL REASON`.
 const CHECK_FAILING: &str = "#check-failing-";
-/// Followed by an alert's id. pcsd has found that its program cannot be executed.
+/// The prefix before an alert's id. pcsd sets the attribute if the alert's program cannot be executed.
 pub const ALERT_UNUSABLE: &str = "#alert-unusable-";
-/// Followed by the id of a recipient, or of an alert without any. The core's last run for it has failed.
+/// The prefix before the id of a recipient, or of an alert without recipients. The core sets the attribute if its
+/// last run of the alert failed.
 pub const ALERT_FAILED: &str = "#alert-failed-";
-/// The same for pcsd's last run. The two do not clear each other's failures.
+/// Like [`ALERT_FAILED`], for pcsd's last run. The core and pcsd do not clear each other's failures.
 pub const ALERT_UNSENT: &str = "#alert-unsent-";
-const OF_ALERTS: [&str; 3] = [ALERT_UNUSABLE, ALERT_UNSENT, ALERT_FAILED];
+const ALERT_PREFIXES: [&str; 3] = [ALERT_UNUSABLE, ALERT_UNSENT, ALERT_FAILED];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Notice {
     pub is_of_alert: bool,
-    /// Of the check, alert or recipient.
+    /// The id of the check, alert or recipient.
     pub id: String,
     pub node: String,
     /// A sentence without its full stop.
@@ -25,11 +26,12 @@ pub struct Notice {
 }
 
 impl Notice {
-    /// `None` for every other attribute. Without a value, the text says that the trouble is over.
+    /// Parses a node attribute; `None` if it is not a notice. Without a value, the text reports that the failure is
+    /// cleared.
     pub fn read(node: &str, name: &str, value: Option<&str>) -> Option<Notice> {
-        let of_alert = OF_ALERTS.iter().find_map(|prefix| name.strip_prefix(prefix));
-        let id = of_alert.or_else(|| name.strip_prefix(CHECK_FAILING))?;
-        let text = match (of_alert, value) {
+        let alert_id = ALERT_PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix));
+        let id = alert_id.or_else(|| name.strip_prefix(CHECK_FAILING))?;
+        let text = match (alert_id, value) {
             (Some(_), Some(reason)) => format!("Alert {id} fails on {node}: {reason}"),
             (Some(_), None) => format!("A failure of alert {id} on {node} is cleared"),
             (None, Some(value)) => {
@@ -38,10 +40,11 @@ impl Notice {
             }
             (None, None) => format!("The failures of check {id} on {node} are cleared"),
         };
-        Some(Notice { is_of_alert: of_alert.is_some(), id: id.to_owned(), node: node.to_owned(), text })
+        Some(Notice { is_of_alert: alert_id.is_some(), id: id.to_owned(), node: node.to_owned(), text })
     }
 
-    /// Those about objects that are configured. An alert has one for each node, even if it fails in several ways.
+    /// The notices about configured checks and alerts. An alert has at most one for each node, even if it fails in
+    /// several ways.
     pub fn all(cib: &Cib) -> Vec<Notice> {
         let mut found = Vec::new();
         for state in cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state")) {
@@ -52,7 +55,7 @@ impl Notice {
                 .filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
                 .filter(|(name, value)| name.starts_with('#') && !value.is_empty())
                 .collect();
-            pairs.sort_by_key(|(name, _)| OF_ALERTS.iter().position(|prefix| name.starts_with(prefix)));
+            pairs.sort_by_key(|(name, _)| ALERT_PREFIXES.iter().position(|prefix| name.starts_with(prefix)));
             let mut owners = Vec::new();
             for notice in pairs.into_iter().filter_map(|(name, value)| Notice::read(node, name, Some(value)))
             {

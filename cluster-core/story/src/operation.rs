@@ -1,4 +1,4 @@
-//! The lines for operations. A monitor with the expected result has none.
+//! Formats operation events as log lines. A monitor with the expected result is not logged.
 
 use crate::{Line, Priority, line, seconds};
 use rhapsody_protocol::EventData;
@@ -60,7 +60,7 @@ pub fn summary(data: &EventData) -> Option<Line> {
             let took = seconds(exec_ms.unwrap_or(0));
             line(Priority::Info, format!("Resource {resource} {past} on {node}. (rc={rc}, {took})"))
         }
-        // It explains why the cluster stops a service that systemd has started.
+        // This line explains why the cluster stops a service that systemd has started.
         (None, false) if is_probe && (*rc, *target_rc) == (0, Some(7)) => line(
             Priority::Notice,
             format!("Resource {resource} was found running on {node}. (monitor, rc={rc})"),

@@ -1,3 +1,5 @@
+//! Tests of the log lines for sequences of events.
+
 use super::*;
 use serde_json::{Value, json};
 
@@ -28,7 +30,7 @@ fn operation(
 }
 
 #[test]
-fn a_lost_node_is_one_block() {
+fn a_lost_node_is_logged_from_detection_to_recovery() {
     let view = |members: &[&str]| ("view_installed", "", json!({"members": members}));
     let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
     let seen = logged(&[
@@ -115,7 +117,7 @@ fn failures_changes_and_attributes() {
     );
 }
 
-/// Another node answered the first loss, and never told us how that ended.
+/// Another node was the DC for the first loss, so this node never saw the end of that failover.
 #[test]
 fn a_new_dc_counts_from_the_latest_loss() {
     let view = |members: &[&str]| ("view_installed", "", json!({"members": members}));
@@ -131,7 +133,8 @@ fn a_new_dc_counts_from_the_latest_loss() {
     assert_eq!(seen.last().map(String::as_str), Some("notice Fail-over is complete after 1.000 s."));
 }
 
-/// Where nothing ran on the lost node no transition answers it, and the next one is somebody's change.
+/// If nothing ran on the lost node, no transition follows the loss. The next transition belongs to an unrelated
+/// change.
 #[test]
 fn a_change_long_after_a_loss_ends_no_failover() {
     let view = |members: &[&str]| ("view_installed", "", json!({"members": members}));
@@ -143,7 +146,7 @@ fn a_change_long_after_a_loss_ends_no_failover() {
     assert!(!seen.iter().any(|line| line.contains("Fail-over is complete")), "{seen:#?}");
 }
 
-/// It was back before there was a view without it: a later crash is none that was announced.
+/// The node rejoined before any view excluded it. Its announced shutdown must not make a later crash look clean.
 #[test]
 fn a_quick_restart_is_logged_as_any_other() {
     let view = |anew: &[&str]| ("view_installed", "", json!({"members": ["n1", "n2"], "anew": anew}));
@@ -174,7 +177,7 @@ fn a_reader_that_starts_at_a_loss_sees_it() {
 }
 
 #[test]
-fn a_lost_network_begins_a_failover_if_the_cluster_answers_it() {
+fn a_lost_network_begins_a_failover_if_a_transition_follows() {
     let lost =
         || ("attribute", "", json!({"node": "n1", "name": "ping", "value": "0", "threshold": "ping lt 100"}));
     let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
@@ -210,7 +213,7 @@ fn the_dc_ends_a_failover_that_began_on_another_node() {
 }
 
 #[test]
-fn what_is_degraded_has_not_failed() {
+fn a_degraded_resource_has_not_failed() {
     let monitor = |target_rc: i32| {
         let mut event = operation("done", "monitor", 10_000, 190, true);
         event.2["target_rc"] = target_rc.into();
@@ -221,7 +224,7 @@ fn what_is_degraded_has_not_failed() {
 }
 
 #[test]
-fn a_value_makes_no_line_and_no_escape_sequence() {
+fn newlines_and_escape_sequences_in_values_are_escaped() {
     let fields = serde_json::json!({"node": "n1", "name": "a", "value": "x\nforged\u{1b}[2J"});
     let event =
         Event { number: 1, wall_ms: 0, mono_ms: 0, code: "attribute".into(), text: String::new(), fields };

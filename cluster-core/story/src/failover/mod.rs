@@ -21,9 +21,9 @@ const REACTION_MS: u64 = 1_000;
 const THRESHOLD_MS: u64 = 5_000;
 /// A failover ends after this long without events, if no transition runs.
 const IDLE_MS: u64 = 15_000;
-/// The same during a transition. Only the DC logs an abort, and no end follows it.
+/// The idle limit during a transition. It is needed because only the DC logs an abort, and no end event follows it.
 const TRANSITION_MS: u64 = 120_000;
-/// The same during an operation or fencing, whose end may have been lost with a node.
+/// The idle limit during an operation or fencing, whose end event may have been lost with a node.
 const BUSY_MS: u64 = 3_600_000;
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
@@ -42,7 +42,7 @@ pub struct Failover {
     pub started_ms: u64,
     /// Null while it is in progress.
     pub duration_ms: Option<u64>,
-    /// What ended the wait for a lost node: `timeout`, `power_off` or `new_boot`.
+    /// How the loss of the node was detected: `timeout`, `power_off` or `new_boot`.
     pub detected_by: Option<String>,
     pub phases: Vec<Phase>,
     /// The node on which each resource was started or promoted.
@@ -102,7 +102,7 @@ impl Failover {
         self.phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms)
     }
 
-    /// Counts the time since the last phase towards this one.
+    /// Extends the phase `name` up to `time_ms`, and appends it first if it is not the last phase.
     fn reach(&mut self, name: &'static str, time_ms: u64) {
         let start_ms = self.elapsed_ms();
         let duration_ms = time_ms.saturating_sub(self.started_ms + start_ms);
@@ -120,7 +120,8 @@ pub struct Tracker {
     /// Nodes that announced their shutdown.
     leaving: BTreeSet<String>,
     suspected: BTreeMap<String, Suspicion>,
-    /// Begins if a transition follows. On a node that runs nothing, none does.
+    /// A failover for a crossed threshold. It begins only if a transition follows, which is not the case on a node
+    /// that runs nothing.
     crossed: Option<Failover>,
 }
 
@@ -142,8 +143,8 @@ struct Open {
     operations: BTreeSet<(String, String)>,
     /// Nodes whose fencing a transition may be waiting for.
     unclean: BTreeSet<String>,
-    /// The resources that failed or were stopped; other starts are no recovery. `None` once a node is lost, because
-    /// the events do not say what ran there.
+    /// The resources that failed or were stopped; starts of other resources do not count as recovery. `None` once a
+    /// node is lost, because the events do not say what ran there.
     affected: Option<BTreeSet<String>>,
 }
 
@@ -183,7 +184,7 @@ impl Tracker {
         changes
     }
 
-    /// Ends and returns the failover in progress, if nothing has happened in it for long.
+    /// Ends and returns the failover in progress, if it has been idle for longer than its timeout.
     pub fn expire(&mut self, now_ms: u64) -> Option<Failover> {
         let open = self.open.as_ref()?;
         if now_ms.saturating_sub(open.active_ms) > open.timeout_ms() { self.end() } else { None }
@@ -285,7 +286,7 @@ impl Open {
         self.affected.as_ref().is_none_or(|affected| affected.contains(without_instance(resource)))
     }
 
-    /// Whether the cluster has had time to react, and does nothing.
+    /// Whether the cluster has had time to react, and is idle.
     fn is_settled(&self, now_ms: u64) -> bool {
         !self.in_transition
             && self.operations.is_empty()
@@ -351,7 +352,7 @@ impl Open {
         }
         match (operation, failed) {
             ("stop", true) => _ = self.unclean.insert(node),
-            // As when its check does not pass.
+            // A recovered resource may be stopped again, for example because its health check fails.
             ("stop", false) => _ = failover.withdraw(&resource, &node),
             ("promote", false) => {
                 failover.promoted.insert(resource.clone());

@@ -1,9 +1,10 @@
-//! A start is no recovery if the resource fails again at once. A unit counts as started when its process exists, so
-//! that shows only after the failover has ended.
+//! Withdraws a recovery if the resource fails again right after its start. A systemd unit counts as started as soon
+//! as its process exists, so such a failure shows only after the failover has ended.
 
 use super::{Failover, without_instance};
 
-/// The embedded core looks at a unit two seconds after its start, and may spend two more on a restart in place.
+/// How long a resource must stay up to count as recovered. The embedded core checks a unit two seconds after its
+/// start, and may spend two more on a restart in place.
 pub const STAY_UP_MS: u64 = 5_000;
 
 impl Failover {
@@ -20,7 +21,7 @@ impl Failover {
         failed.is_some_and(|resource| self.withdraw(resource, &next.node))
     }
 
-    /// False if the resource was not recovered on this node.
+    /// Moves a resource from `recovered` to `not_recovered`. Returns false if it was not recovered on this node.
     pub(super) fn withdraw(&mut self, resource: &str, node: &str) -> bool {
         let was_recovered = self.recovered.get(resource).is_some_and(|place| place == node);
         if was_recovered {

@@ -1,3 +1,5 @@
+//! Tests of the failover tracker.
+
 use super::*;
 
 fn operation(resource: &str, operation: &str, node: &str, failed: bool) -> EventData {
@@ -27,7 +29,7 @@ const END: EventData = EventData::TransitionEnded { transition: None, left_over:
 const CHANGE: EventData =
     EventData::ConfigVersion { admin_epoch: 0, epoch: 9, digest: None, num_updates: None };
 
-/// The tracker, and the failovers that have ended.
+/// Feeds the events to a tracker. Returns the tracker and the failovers that have ended.
 fn track(events: impl IntoIterator<Item = (u64, EventData)>) -> (Tracker, Vec<Failover>) {
     let mut tracker = Tracker::default();
     let changes = events
