@@ -1,4 +1,5 @@
-//! Acknowledgements are cluster properties, so that all nodes and both engines keep them.
+//! Reads acknowledgements of findings and losses. They are stored as cluster properties, so that all nodes and both
+//! engines keep them.
 
 use rhapsody_api::readiness::{ACKNOWLEDGED_PREFIX, Readiness};
 use rhapsody_cib::Cib;
@@ -9,7 +10,7 @@ pub fn property(id: &str) -> String {
     format!("{ACKNOWLEDGED_PREFIX}{id}")
 }
 
-/// The reasons, by id.
+/// The reason for each acknowledgement, by id.
 pub fn all(cib: &Cib) -> BTreeMap<String, String> {
     let entry = |pair| {
         let id = cib.attr(pair, "name")?.strip_prefix(ACKNOWLEDGED_PREFIX)?;
@@ -18,7 +19,7 @@ pub fn all(cib: &Cib) -> BTreeMap<String, String> {
     cib.crm_config().into_iter().flat_map(|section| cib.descendants(section)).filter_map(entry).collect()
 }
 
-/// The ids that would acknowledge something in this answer.
+/// The ids that would acknowledge a loss or finding in this result.
 pub fn candidates(readiness: &Readiness) -> Vec<String> {
     let mut ids = Vec::new();
     for failure in &readiness.failures {

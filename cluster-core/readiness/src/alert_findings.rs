@@ -1,4 +1,4 @@
-//! Alerts that would not report the next failure.
+//! Finds alerts that are failing, and so would not report the next failure.
 
 use crate::findings::warning;
 use rhapsody_api::readiness::Finding;

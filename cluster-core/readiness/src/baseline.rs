@@ -1,4 +1,4 @@
-//! The cluster before any failure, once it has done what it is about to do.
+//! The state of the cluster before any failure, after its pending actions have completed.
 
 use crate::durations::Durations;
 use crate::fencing::Devices;
@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 
 pub struct Baseline<'a> {
     pub site: &'a Site,
-    /// With the status of `state`.
+    /// The CIB, whose status section matches `state`.
     pub cib: Cib,
     pub state: State,
     pub services: BTreeMap<String, Service>,
@@ -39,7 +39,7 @@ impl<'a> Baseline<'a> {
     pub fn new(cib: &Cib, site: &'a Site) -> Baseline<'a> {
         let mut cib = cib.upgraded().into_owned();
         let mut cluster = unpack(&cib, site.now);
-        let mut unchecked = what_is_not_known(site);
+        let mut unchecked = missing_inputs(site);
         if !cluster.observed.nodes.iter().any(|node| node.online) {
             unchecked
                 .push("the state: the CIB has none, so all nodes count as online and healthy".to_owned());
@@ -54,7 +54,7 @@ impl<'a> Baseline<'a> {
         let is_embedded = !cluster.config.settings.remote_nodes;
         let waits = cluster.config.settings.fencing && sbd::watchdog_wait_ms(&cib, site.now).is_some();
         let (devices, watchdogs) = (Devices::new(&cib, cluster), Watchdogs::new(site, cluster, waits));
-        unchecked.extend(devices_not_asked(&cib, cluster, site));
+        unchecked.extend(unqueried_devices(&cib, cluster, site));
         if is_embedded && cluster.config.settings.fencing && members.len() > 1 {
             unchecked.extend(without_power_check(&cib, &members, site.now));
         }
@@ -90,14 +90,15 @@ impl<'a> Baseline<'a> {
     }
 }
 
-fn devices_not_asked(cib: &Cib, cluster: &Cluster, site: &Site) -> Vec<String> {
+fn unqueried_devices(cib: &Cib, cluster: &Cluster, site: &Site) -> Vec<String> {
     let nodes = || site.evidence.iter().flat_map(|evidence| evidence.nodes.values());
     let line = |id: &str| {
         let why = nodes().find_map(|node| match node.resources.get(id)? {
             ResourceProblem::Unknown { text } => Some(text),
             _ => None,
         })?;
-        // The embedded engine does query devices, so there a missing answer is a sign of trouble.
+        // Only Pacemaker's monitor can stand in for a query. The embedded engine does query devices, so a missing
+        // result there indicates a problem.
         Some(match monitoring_node(cluster, id).filter(|_| cluster.config.settings.remote_nodes) {
             Some(node) => format!(
                 "{MONITORED_DEVICE}the fence device {id}, and its use from other nodes than {node}, where its monitor \
@@ -131,7 +132,7 @@ fn without_power_check(cib: &Cib, members: &Names, now: i64) -> Option<String> {
     })
 }
 
-fn what_is_not_known(site: &Site) -> Vec<String> {
+fn missing_inputs(site: &Site) -> Vec<String> {
     let mut unchecked = Vec::new();
     if site.corosync.is_none() {
         unchecked.push(
@@ -150,8 +151,8 @@ fn what_is_not_known(site: &Site) -> Vec<String> {
     unchecked
 }
 
-/// A history that `simulate` has written numbers anonymous instances, and further results are recorded without a
-/// number, as on a real node. Returns whether there were any.
+/// Removes the instance numbers from the histories of anonymous clones. `simulate` writes them with numbers, but
+/// further results are recorded without one, as on a real node. Returns whether anything changed.
 fn drop_instance_numbers(cib: &mut Cib, cluster: &Cluster) -> bool {
     let (config, mut has_changed) = (&cluster.config, false);
     for unit in config.units().filter(|&unit| !config[unit].unique) {
@@ -178,7 +179,7 @@ fn start_all_nodes(cib: &mut Cib, cluster: &Cluster, site: &Site) {
     let states: Vec<_> = cib.children_named(status, "node_state").collect();
     states.into_iter().for_each(|state| cib.remove(state));
     let injections = Injections { quorum: Some("1".to_owned()), nodes_up, ..Injections::default() };
-    // It fails only for an unknown node, and it adds those.
+    // An injection fails only for an unknown node, and `nodes_up` adds unknown nodes.
     let _ = injections.apply(cib, cluster, site.now);
 }
 

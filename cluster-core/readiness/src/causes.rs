@@ -1,4 +1,4 @@
-//! Why a service stays down, from the scheduler's explanation of the settled cluster, and what would change that.
+//! Explains why a service stays down and suggests a fix, from the scheduler's explanation of the settled cluster.
 
 use crate::baseline::Baseline;
 use crate::services;
@@ -11,7 +11,8 @@ use rhapsody_scheduler::explain::{Cause, NodeReasons, Part, Reasons, explain_uni
 use rhapsody_scheduler::lower::{self, Effect, Facts, Source};
 use rhapsody_scheduler::{Cluster, Input};
 
-/// Of one failure. The rest are listed as lost, and mostly share these causes.
+/// The maximum number of lost services that are explained for one failure. The rest are only listed; they mostly
+/// share the same causes.
 const EXPLAINED_MAX: usize = 20;
 
 fn cause(resource: &str, node: Option<&str>, code: &str, text: String, fix: Option<String>) -> LossCause {
@@ -34,7 +35,7 @@ pub fn unmonitored(id: &str, is_promoted: bool) -> LossCause {
     cause(id, None, "monitor", text, Some(format!("rhapsody resource op add {id} monitor {options}")))
 }
 
-pub fn of_losses(
+pub fn loss_causes(
     base: &Baseline,
     cib: &Cib,
     state: &State,
@@ -105,7 +106,7 @@ impl Loss<'_> {
         else {
             return Vec::new();
         };
-        if let Some(cause) = self.left_alone(unit) {
+        if let Some(cause) = self.not_recovered(unit) {
             return vec![cause];
         }
         let works = |unit: ResourceIdx, node: &NodeIdx| {
@@ -127,15 +128,17 @@ impl Loss<'_> {
         } else {
             let others = config.node_indices().zip(&reasons.nodes);
             let others = others.filter(|(node, _)| is_up(node) && config[*node].reserved_for.is_none());
-            for (node, of_node) in others.filter(|(node, _)| replicas.iter().all(|(_, at, _)| at != node)) {
-                causes.extend(self.excluded(unit, node, of_node));
+            for (node, node_reasons) in
+                others.filter(|(node, _)| replicas.iter().all(|(_, at, _)| at != node))
+            {
+                causes.extend(self.excluded(unit, node, node_reasons));
             }
         }
         causes
     }
 
-    /// The cluster does not recover it at all.
-    fn left_alone(&self, unit: ResourceIdx) -> Option<LossCause> {
+    /// The cause if the cluster does not try to recover the resource at all.
+    fn not_recovered(&self, unit: ResourceIdx) -> Option<LossCause> {
         let Cluster { config, observed, .. } = self.cluster;
         let (id, resource, state) = (self.id, &config[unit], &observed[unit]);
         let top = &config[config.outermost(unit)].name;
@@ -182,7 +185,7 @@ impl Loss<'_> {
         Some(self.cause(None, code, text, Some(fix)))
     }
 
-    /// It has a node, and does not start there.
+    /// The cause if the resource is assigned to a node but does not start there.
     fn blocked(&self, reasons: &Reasons) -> Option<LossCause> {
         let node = reasons.assigned.as_deref()?;
         if self.has_failed_to_start(self.id, node) && !self.cluster.config.settings.start_failure_is_fatal {
@@ -260,7 +263,7 @@ impl Loss<'_> {
         causes
     }
 
-    /// What keeps it from a node.
+    /// The causes that keep the resource off a node.
     fn excluded(&self, unit: ResourceIdx, node: NodeIdx, reasons: &NodeReasons) -> Vec<LossCause> {
         let (state, name) = (&self.cluster.observed[node], reasons.node.as_str());
         let unavailable = [
@@ -301,7 +304,7 @@ impl Loss<'_> {
                 causes.push(self.cause(Some(name), code, text, fix));
             }
         }
-        // The scores of a clone's instances do not say what has closed a node to the whole clone.
+        // The scores of a clone's instances do not show why the whole clone is banned from a node.
         if causes.is_empty() && self.has_failed_to_start(self.id, name) {
             let (code, text, fix) = self.failed_start(self.id, name);
             causes.push(self.cause(Some(name), code, text, fix));
@@ -345,7 +348,9 @@ impl Loss<'_> {
                     format!("rhapsody resource cleanup {id} node={}", quote(at)),
                 )
             }
-            Cause::Utilization => (self.room(id, node), format!("rhapsody node utilization {}", quote(name))),
+            Cause::Utilization => {
+                (self.capacity_shortage(id, node), format!("rhapsody node utilization {}", quote(name)))
+            }
             Cause::Health => {
                 let attributes = self.cluster.observed[node].attributes.iter();
                 let health = attributes.filter(|(name, _)| name.starts_with("#health"));
@@ -355,14 +360,16 @@ impl Loss<'_> {
             Cause::Ticket(ticket) => {
                 (part.text.clone(), format!("rhapsody booth ticket grant {}", quote(ticket)))
             }
-            // Without the colocation, a service could run apart from its data.
+            // The fix does not suggest removing the colocation, because the service could then run apart from its
+            // data.
             Cause::Colocation(_) => (part.text.clone(), format!("rhapsody resource why {id}")),
             _ => return (code, part.text.clone(), None),
         };
         (code, text, Some(fix))
     }
 
-    /// With the values that the node has for the attributes in the constraint's rules.
+    /// The text and the fix for a ban. The text includes the node's values of the attributes in the constraint's
+    /// rules.
     fn location(&self, constraint: &str, resource: &str, node: NodeIdx) -> (String, String) {
         let (cib, name) = (self.cib, &self.cluster.config[node].name);
         let mut all = cib.constraints().into_iter().flat_map(|section| cib.children(section));
@@ -390,8 +397,8 @@ impl Loss<'_> {
         }
     }
 
-    /// What the resource and the rest of its group need, and what the node has left.
-    fn room(&self, id: &str, node: NodeIdx) -> String {
+    /// Describes the capacity that the resource and its group need, and how much the node has free.
+    fn capacity_shortage(&self, id: &str, node: NodeIdx) -> String {
         let Cluster { config, observed, .. } = self.cluster;
         let sum = |units: &[ResourceIdx], name: &str| -> i64 {
             let amounts = units.iter().flat_map(|&unit| config.utilization(self.input, unit));

@@ -1,19 +1,20 @@
-//! Whether a failed validation on a spare is about an address or storage that moves along with the service.
+//! Decides whether a failed validation on a spare node is caused by an address or storage that would move there with
+//! the service.
 
 use crate::relations::{is_address, is_mount, moving_path};
 use rhapsody_cib::Values;
 use rhapsody_scheduler::config::Agent;
 use std::path::Path;
 
-/// Agents that bring a block device.
+/// Agents that provide a block device.
 const DEVICES: [&str; 7] = ["LVM", "LVM-activate", "drbd", "iscsi", "crypt", "Raid1", "mdraid"];
-/// Shorter values of parameters occur in any text.
+/// Shorter parameter values could match any text by chance.
 const VALUE_CHARS_MIN: usize = 5;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Explains {
     No,
-    /// It brings storage, and the complaint does not say where the agent has looked.
+    /// The resource provides storage, but the complaint names no path that would confirm the connection.
     Perhaps,
     Yes,
 }
@@ -21,7 +22,7 @@ pub enum Explains {
 /// The absolute paths in a message.
 pub fn paths_in(text: &str) -> impl Iterator<Item = &str> {
     let words = text.split(|c: char| c.is_whitespace() || "\"'`=,;:()[]<>".contains(c));
-    // What is left of a URL begins with two slashes.
+    // The remainder of a URL after its scheme begins with two slashes.
     words
         .filter(|word| word.starts_with('/') && !word.starts_with("//"))
         .map(|it| it.trim_end_matches(['.', '!']))
@@ -37,15 +38,15 @@ pub fn explains(earlier: &Agent, parameters: &Values, own: &Agent, complaint: &s
     } else if is_address(earlier) {
         complaint.contains("address") || parameters.values().any(|value| is_named(value.as_str()))
     } else {
-        // Agents without a known place, such as a site's own for storage, name theirs in a parameter.
+        // For an agent without a known path, such as a site's own storage agent, any parameter may be the path.
         let given = parameters.values().map(|value| value.as_str()).filter(|it| it.len() > 1);
         let places: Vec<&str> = place.as_deref().map_or_else(|| given.collect(), |it| vec![it]);
         paths_in(complaint).any(|path| places.iter().any(|place| Path::new(path).starts_with(place)))
     };
-    // The data sets of a ZFS pool are mounted anywhere.
-    let is_open = name == "ZFS"
+    // The data sets of a ZFS pool can be mounted anywhere.
+    let is_possible = name == "ZFS"
         || ((is_mount(earlier) || DEVICES.contains(&name)) && paths_in(complaint).next().is_none());
-    match (is_needed, is_open && !is_address(own)) {
+    match (is_needed, is_possible && !is_address(own)) {
         (true, _) => Explains::Yes,
         (false, true) => Explains::Perhaps,
         (false, false) => Explains::No,

@@ -1,4 +1,4 @@
-//! How long operations have taken, as the history records it.
+//! Reads the durations of operations from the history, and warns about those that are close to their timeout.
 
 use crate::probes::Obstacle;
 use rhapsody_api::readiness::Finding;
@@ -9,15 +9,15 @@ use std::collections::BTreeMap;
 
 /// An operation that has used this share of its timeout gets a warning.
 const CLOSE_PERCENT: u64 = 80;
-/// Shorter ones are not worth a look at their timeout.
+/// Shorter operations are not compared with their timeout.
 const NOTABLE_MS: u64 = 500;
 
-/// The longest on any node, by primitive and operation.
+/// The longest duration on any node, by primitive and operation.
 #[derive(Default)]
 pub struct Durations {
     longest_ms: BTreeMap<String, BTreeMap<String, u64>>,
     pub findings: Vec<Finding>,
-    /// Primitives whose start took longer than its timeout now allows.
+    /// Primitives whose start took longer than their current timeout.
     pub too_slow: BTreeMap<String, Obstacle>,
 }
 

@@ -1,4 +1,4 @@
-//! The things that can fail, and their names.
+//! The faults that can be predicted, and how users name them.
 
 use crate::baseline::Baseline;
 use crate::services::Names;
@@ -6,7 +6,7 @@ use rhapsody_api::readiness::FailureKind;
 use rhapsody_cib::sbd;
 use rhapsody_scheduler::config::NodeKind;
 
-/// The node attribute with the links that carry nothing to some other node.
+/// The node attribute that lists the links on which some other node is unreachable.
 pub const LINKS_DOWN: &str = "#links-down";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,7 +17,7 @@ pub enum Fault {
         id: String,
         node: String,
     },
-    /// On one node, or on all.
+    /// A link fails on one node, or on all nodes if `node` is `None`.
     Link {
         number: u8,
         node: Option<String>,
@@ -53,7 +53,7 @@ impl Fault {
         }
     }
 
-    /// What follows `If`.
+    /// The fault as a clause that follows "If".
     pub fn clause(&self) -> String {
         match self {
             Fault::Node(name) => format!("{name} fails"),
@@ -77,12 +77,13 @@ pub fn working_links(base: &Baseline, node: &str) -> Vec<u8> {
     base.site.links.iter().copied().filter(|link| !down.contains(link)).collect()
 }
 
-pub fn of_infrastructure(base: &Baseline) -> Vec<Fault> {
+pub fn infrastructure_faults(base: &Baseline) -> Vec<Fault> {
     let (cluster, members) = (&base.state.cluster, base.state.members());
     let nodes = cluster.config.nodes.iter().zip(&cluster.observed.nodes);
     let nodes: Vec<_> = nodes.filter(|(node, state)| node.kind != NodeKind::Guest && state.online).collect();
     let mut faults: Vec<Fault> = nodes.iter().map(|(node, _)| Fault::Node(node.name.to_string())).collect();
-    // A network that all nodes depend on is outside of what the cluster can make up for; one node's cable is not.
+    // If a link is some node's only one, it fails on each such node separately, as a cable would. The cluster cannot
+    // compensate for the loss of a network that all nodes depend on.
     for &number in base.site.links.iter().filter(|_| members.len() > 1) {
         let dependent: Vec<&String> =
             members.iter().filter(|node| working_links(base, node) == [number]).collect();
@@ -98,8 +99,8 @@ pub fn of_infrastructure(base: &Baseline) -> Vec<Fault> {
     faults
 }
 
-/// Of a clone, the instance that matters most fails.
-pub fn of_resources(base: &Baseline) -> Vec<Fault> {
+/// One fault for each running service. In a clone it affects a promoted instance, if there is one.
+pub fn resource_faults(base: &Baseline) -> Vec<Fault> {
     let fault = |(id, service): (&String, &crate::services::Service)| {
         let node = service.promoted.first().or(service.nodes.first())?;
         Some(Fault::Resource { id: id.clone(), node: node.clone() })
@@ -122,10 +123,11 @@ pub fn named(base: &Baseline, word: &str) -> Result<Fault, String> {
             .units_of(config.resource_or_instance(name)?)
             .map(|it| config[it].name.to_string())
             .collect();
-        of_resources(base).into_iter().find(|fault| ids.contains(&fault.name()))
+        resource_faults(base).into_iter().find(|fault| ids.contains(&fault.name()))
     };
-    let other =
-        |kind| of_infrastructure(base).into_iter().find(|fault| fault.kind() == kind && fault.name() == name);
+    let other = |kind| {
+        infrastructure_faults(base).into_iter().find(|fault| fault.kind() == kind && fault.name() == name)
+    };
     let witness = || {
         let witness = base.votes.witness().filter(|witness| name == "witness" || name == witness.host);
         witness.map(|witness| Fault::Witness(witness.host.clone()))

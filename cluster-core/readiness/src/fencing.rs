@@ -1,4 +1,4 @@
-//! Whether the remaining nodes can fence a node, and how long that takes.
+//! Predicts whether the remaining nodes can fence a node, and how long that takes.
 
 use crate::baseline::Baseline;
 use crate::services::Names;
@@ -16,13 +16,13 @@ use std::collections::BTreeMap;
 /// The enabled devices as each cluster node would run them.
 pub struct Devices {
     by_node: BTreeMap<String, Vec<Device>>,
-    /// Devices and nodes.
+    /// Pairs of a device and a node that it is banned from.
     banned: Vec<(String, String)>,
     configured: Vec<String>,
     pub action: FenceAction,
 }
 
-/// Why a device cannot act, and what would help.
+/// The reason why a device cannot fence, and the suggested fix.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Problem {
     pub text: String,
@@ -39,15 +39,15 @@ impl Devices {
         let configured: Vec<String> =
             devices::elements(cib).filter_map(|e| cib.attr(e, "id").map(str::to_owned)).collect();
         let names = || config.nodes.iter().filter(|node| !node.is_remote()).map(|node| node.name.to_string());
-        // Only the part of a large configuration that concerns fencing is searched again and again.
-        let small = about_fencing(cib, &configured);
+        // The following searches run once per node, so they use a copy that has only the fencing configuration.
+        let small = fencing_subset(cib, &configured);
         let by_node = names().map(|node| (node.clone(), devices::devices(&small, &node, now))).collect();
         let pairs = configured.iter().flat_map(|id| names().map(move |node| (id.clone(), node)));
         let banned = pairs.filter(|(id, node)| bans::is_banned(&small, id, node, now)).collect();
         Devices { by_node, banned, configured, action: FenceAction::read(config.settings.fencing_action) }
     }
 
-    /// As any node has them.
+    /// The enabled devices, with the parameters that they have on an arbitrary node.
     pub fn enabled(&self) -> &[Device] {
         self.by_node.values().next().map_or(&[], Vec::as_slice)
     }
@@ -56,7 +56,8 @@ impl Devices {
         self.by_node.get(node)?.iter().find(|device| device.id == id)
     }
 
-    /// Rules can give a device another host list on each node.
+    /// The fencing levels for `target`. Rules can give a device a different host list on each node, so a device
+    /// counts if any of its variants covers the target.
     pub fn levels(&self, cib: &Cib, target: &str) -> Vec<Vec<String>> {
         let widest = |device: &Device| {
             let mut variants = self.by_node.keys().filter_map(|node| self.on(node, &device.id));
@@ -74,7 +75,7 @@ impl Devices {
 }
 
 /// A copy without the status, and without the resources and constraints that have nothing to do with these devices.
-fn about_fencing(cib: &Cib, devices: &[String]) -> Cib {
+fn fencing_subset(cib: &Cib, devices: &[String]) -> Cib {
     let mut small = Cib::empty();
     let configuration = small.configuration_mut();
     small.clear(configuration);
@@ -110,7 +111,7 @@ pub fn same_machine<'a>(
     let input = |device: &Device, node: &str| {
         let mut params = device.call("status", Some(node), &Agent::default());
         params.remove("nodename");
-        // Without a port, the agent goes by `nodename`.
+        // Without a port, the agent selects the machine by `nodename`.
         let has_port = !matches!(device.param("pcmk_host_argument"), Some("none" | "nodename"));
         (has_port && device.check(node, &Agent::default()) == Check::Yes)
             .then(|| (device.agent.clone(), params))
@@ -214,7 +215,7 @@ impl Attempt<'_> {
         }
         let own_ms =
             ["delay", "power_wait"].iter().filter_map(|name| duration::parse_ms(device.param(name)?));
-        let (pill_ms, answer_ms) = (self.by_pill(device)?, self.by_answers(id, &delegates)?);
+        let (pill_ms, answer_ms) = (self.by_pill(device)?, self.by_probe_results(id, &delegates)?);
         let (agent_ms, action) = (own_ms.fold(answer_ms, u64::saturating_add), devices.action.as_str());
         let timeout_ms =
             device.timeout_ms(action, self.base.state.cluster.config.settings.fencing_timeout_ms);
@@ -228,8 +229,9 @@ impl Attempt<'_> {
         Ok(device.longest_delay_ms(target).saturating_add(agent_ms.max(pill_ms)))
     }
 
-    /// A device fails if a delegate has found it so, and none has found it working or has been silent.
-    fn by_answers(&self, id: &str, delegates: &[&String]) -> Result<u64, Problem> {
+    /// Judges a device by the probe results. It fails if a delegate found a problem, no delegate found it working,
+    /// and all delegates responded.
+    fn by_probe_results(&self, id: &str, delegates: &[&String]) -> Result<u64, Problem> {
         let base = self.base;
         let is_relevant = |answer: &&DeviceEvidence| {
             answer.device == id && answer.target == self.target && delegates.contains(&&answer.from)
@@ -279,7 +281,7 @@ impl Attempt<'_> {
         Ok(configured_ms.max(timing::wait_ms(timeout_s) + lease_ms))
     }
 
-    /// 0 for a device that is not sbd's.
+    /// The wait for an sbd poison pill to take effect; 0 for other devices.
     fn by_pill(&self, device: &Device) -> Result<u64, Problem> {
         let parameters = device.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let Some(sbd::Device { disks, .. }) = sbd::Device::new(&device.id, &device.agent, parameters) else {
@@ -309,7 +311,7 @@ impl Attempt<'_> {
         if let Some(slot) =
             slot.get("plug").or(slot.get("port")).filter(|slot| !armed.slot.eq_ignore_ascii_case(slot))
         {
-            // The entries of the other nodes must stay.
+            // The suggested map must keep the entries of the other nodes.
             let entries = device.param("pcmk_host_map").unwrap_or_default().split([';', ' ', '\t']);
             let is_other = |entry: &&str| {
                 entry.split([':', '=']).next().is_some_and(|it| !["", self.target].contains(&it))

@@ -1,4 +1,4 @@
-//! Problems that no single predicted failure shows.
+//! Finds problems that no single predicted failure shows.
 
 use crate::baseline::Baseline;
 use crate::fault::LINKS_DOWN;
@@ -15,11 +15,11 @@ use rhapsody_watchdog::{IGNORED_ATTRIBUTE, LOST_DISKS_ATTRIBUTE};
 use std::collections::BTreeMap;
 
 const CERTIFICATE_NOTICE_DAYS: i64 = 30;
-/// What follows `fence_` in the agents of management boards, which a node's own power supply feeds.
+/// The agents of management boards, without the `fence_` prefix. Such a board depends on its node's power supply.
 const BOARD_AGENTS: [&str; 10] =
     ["ipmilan", "ilo", "idrac", "drac", "imm", "redfish", "amt", "irmc", "rsa", "rsb"];
 
-/// A file can hold settings that must differ, so copying it is no safe advice.
+/// The fix for a file that differs between nodes. It does not suggest a copy, because some settings must differ.
 pub const FILE_DIFFERS_FIX: &str =
     "compare the nodes' versions, and keep the settings that belong to one node";
 
@@ -31,14 +31,14 @@ pub(crate) fn error(id: impl Into<String>, text: impl Into<String>, fix: impl In
     Finding { error: true, ..warning(id, text, fix) }
 }
 
-/// Errors first.
+/// All findings, with errors first.
 pub fn all(base: &Baseline) -> Vec<Finding> {
     let mut all: Vec<Finding> = Vec::new();
     let parts = [
-        of_cluster(base),
-        of_fencing(base),
-        of_nodes(base),
-        of_probes(base),
+        cluster_findings(base),
+        fencing_findings(base),
+        node_findings(base),
+        probe_findings(base),
         crate::service_findings::all(base),
         crate::alert_findings::all(&base.cib),
     ];
@@ -54,7 +54,7 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
     all
 }
 
-fn of_cluster(base: &Baseline) -> Vec<Finding> {
+fn cluster_findings(base: &Baseline) -> Vec<Finding> {
     let Cluster { config, .. } = &base.state.cluster;
     let (settings, has_peers) = (&config.settings, base.votes.corosync().nodes.len() > 1);
     let mut found = Vec::new();
@@ -120,7 +120,7 @@ fn of_cluster(base: &Baseline) -> Vec<Finding> {
     found
 }
 
-fn of_fencing(base: &Baseline) -> Vec<Finding> {
+fn fencing_findings(base: &Baseline) -> Vec<Finding> {
     let members = base.state.members();
     if !base.state.cluster.config.can_fence() || base.votes.corosync().nodes.len() < 2 {
         return Vec::new();
@@ -149,9 +149,11 @@ fn of_fencing(base: &Baseline) -> Vec<Finding> {
             }
         }
         found.extend(
-            devices_of(target).iter().filter_map(|device| of_action(device, base.devices.action.as_str())),
+            devices_of(target)
+                .iter()
+                .filter_map(|device| action_finding(device, base.devices.action.as_str())),
         );
-        found.extend(of_boards(target, &levels[&**target], &devices_of(target)));
+        found.extend(board_finding(target, &levels[&**target], &devices_of(target)));
         let has_fixed_port =
             |device: &Device| ["plug", "port"].iter().any(|name| device.param(name).is_some());
         for device in devices_of(target).into_iter().filter(has_fixed_port) {
@@ -170,7 +172,7 @@ fn of_fencing(base: &Baseline) -> Vec<Finding> {
 }
 
 /// A board that has lost its power with the node cannot confirm that the node is off.
-fn of_boards(target: &str, levels: &[Vec<String>], devices: &[Device]) -> Option<Finding> {
+fn board_finding(target: &str, levels: &[Vec<String>], devices: &[Device]) -> Option<Finding> {
     let is_board = |id: &&String| {
         let agent =
             devices.iter().find(|device| device.id == **id).and_then(|it| it.agent.strip_prefix("fence_"));
@@ -188,24 +190,28 @@ fn of_boards(target: &str, levels: &[Vec<String>], devices: &[Device]) -> Option
     ))
 }
 
-/// A device can replace the fencing action by any other, and its probes pass all the same.
-fn of_action(device: &Device, action: &str) -> Option<Finding> {
+/// Checks `pcmk_*_action`. It can replace the fencing action by one that does not fence, and probes would not notice.
+fn action_finding(device: &Device, action: &str) -> Option<Finding> {
     let (id, name) = (&device.id, format!("pcmk_{action}_action"));
-    let word = device.param(&name).filter(|word| !["off", "reboot"].contains(word))?;
+    let replacement = device.param(&name).filter(|replacement| !["off", "reboot"].contains(replacement))?;
     let (code, fix) = (format!("fence-action@{id}"), format!("rhapsody stonith update {id} {name}="));
-    Some(if ["on", "status", "monitor", "list", "metadata", "validate-all"].contains(&word) {
+    Some(if ["on", "status", "monitor", "list", "metadata", "validate-all"].contains(&replacement) {
         error(
             code,
-            format!("{id} fences with '{word}', which leaves the node on, so a service can run twice"),
+            format!("{id} fences with '{replacement}', which leaves the node on, so a service can run twice"),
             fix,
         )
     } else {
-        warning(code, format!("{id} fences with '{word}', which is no standard action of fence agents"), fix)
+        warning(
+            code,
+            format!("{id} fences with '{replacement}', which is no standard action of fence agents"),
+            fix,
+        )
     })
 }
 
-/// What the nodes report in attributes.
-fn of_nodes(base: &Baseline) -> Vec<Finding> {
+/// The problems that nodes report in attributes.
+fn node_findings(base: &Baseline) -> Vec<Finding> {
     let Cluster { config, observed, .. } = &base.state.cluster;
     let disk_refuses = match base.votes.options().auto_tie_breaker {
         true => {
@@ -286,7 +292,7 @@ fn of_nodes(base: &Baseline) -> Vec<Finding> {
     found
 }
 
-fn of_probes(base: &Baseline) -> Vec<Finding> {
+fn probe_findings(base: &Baseline) -> Vec<Finding> {
     let Some(evidence) = &base.site.evidence else { return Vec::new() };
     let mut found = evidence.findings.clone();
     let mut files: BTreeMap<&str, BTreeMap<&str, Vec<&String>>> = BTreeMap::new();

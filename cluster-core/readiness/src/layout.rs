@@ -1,4 +1,5 @@
-//! Where the services run, and what moves along with them. The comparison of the spares needs both.
+//! Describes where the services run, and which paths and addresses move with them. The comparison of spare nodes with
+//! active ones needs both.
 
 use crate::relations::{Relations, is_address, is_mount, may_provide_files, moving_path};
 use crate::services;
@@ -12,14 +13,14 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Layout {
     /// The nodes of each service, the promoted ones first.
     pub active: BTreeMap<String, Vec<String>>,
-    /// Of the services that are promoted somewhere.
+    /// The nodes on which each service is promoted, for services that have any.
     promoted: BTreeMap<String, BTreeSet<String>>,
-    /// The mount points and links that resources make.
+    /// The mount points and symbolic links that resources create.
     pub moving_paths: Vec<String>,
     pub moving_addresses: Vec<String>,
     /// The services that start after a mount.
     pub after_mount: BTreeSet<String>,
-    /// The services that start after a resource which may bring any file, device or interface.
+    /// The services that start after a resource which may provide any file, device or interface.
     pub after_unknown: BTreeSet<String>,
 }
 

@@ -1,8 +1,11 @@
 //! Predicts what each failure would do to the services of a cluster.
 //!
-//! A failure is written into a copy of the CIB. Then the cluster's own code for quorum, fencing and scheduling runs on
-//! it until nothing changes. There is no I/O here: the caller passes the time and the results of the probes in a
+//! A failure is written into a copy of the CIB. Then the cluster's own code for quorum, fencing and scheduling runs
+//! on it until nothing changes. There is no I/O here: the caller passes the time and the results of the probes in a
 //! [`Site`].
+//!
+//! Start reading at [`check`]. `baseline` builds the state before any failure, `prediction` injects a failure,
+//! `settle` simulates the reaction, and `causes` explains the losses. [`text`] formats the result.
 
 pub mod acknowledged;
 mod alert_findings;
@@ -48,11 +51,12 @@ use rhapsody_cib::Cib;
 pub enum Scope {
     /// Nodes, links, the witness, disks and fence devices.
     Infrastructure,
-    /// Those, and resources.
+    /// The infrastructure, and also resources.
     All,
 }
 
-/// Each resource costs several runs of the scheduler. They are left out beyond this sum of units times nodes.
+/// Each resource failure costs several runs of the scheduler. The work of one is estimated as units times nodes, and
+/// resource failures are skipped if their total exceeds this limit.
 const RESOURCE_WORK_MAX: usize = 400_000;
 
 /// Predicts every single failure.
@@ -62,11 +66,11 @@ pub fn check(cib: &Cib, site: &Site, scope: Scope) -> Readiness {
 
 fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
     let mut predictor = prediction::Predictor::new(base);
-    let faults = fault::of_infrastructure(base).into_iter();
+    let faults = fault::infrastructure_faults(base).into_iter();
     let mut failures: Vec<_> = faults.map(|fault| predictor.predict(&[fault])).collect();
     let mut left_out = 0;
     if scope == Scope::All {
-        let faults = fault::of_resources(base);
+        let faults = fault::resource_faults(base);
         let predicted = predict_resources(base, &faults);
         left_out = faults.len() - predicted.len();
         failures.extend(predicted);
@@ -80,7 +84,7 @@ fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
     readiness
 }
 
-/// As many as the limit of work allows.
+/// Predicts as many resource failures as [`RESOURCE_WORK_MAX`] allows.
 fn predict_resources(base: &Baseline, faults: &[fault::Fault]) -> Vec<PredictedFailure> {
     let (config, parts) = (&base.state.cluster.config, parts::Parts::new(base));
     let (units, nodes) = (config.units().count(), config.nodes.len());
@@ -102,7 +106,8 @@ fn predict_resources(base: &Baseline, faults: &[fault::Fault]) -> Vec<PredictedF
     faults.iter().filter_map(predict).collect()
 }
 
-/// Predicts that all of these fail at once. A name may have its kind in front, as in `node:n1` or `stop:n1`.
+/// Predicts the simultaneous failure of everything in `names`. A name may be prefixed with its kind, as in `node:n1`
+/// or `stop:n1`.
 pub fn check_combination(cib: &Cib, site: &Site, names: &[String]) -> Result<Readiness, String> {
     let base = Baseline::new(cib, site);
     let mut faults = Vec::new();

@@ -1,4 +1,4 @@
-//! What a cluster would do about a planned change, without any failure.
+//! Predicts how a cluster would react to a planned change, without any failure.
 
 use crate::baseline::Baseline;
 use crate::{Finding, Recovery, Site};
@@ -6,9 +6,9 @@ use rhapsody_cib::Cib;
 
 #[non_exhaustive]
 pub struct Outlook {
-    /// With the status once the cluster has settled.
+    /// The CIB with the status after the cluster has settled.
     pub cib: Cib,
-    /// The starts and promotions on the way.
+    /// The starts and promotions that lead to that status.
     pub recoveries: Vec<Recovery>,
     /// A sentence for each start that the probes expect to fail.
     pub failed_starts: Vec<String>,
@@ -19,7 +19,7 @@ pub fn outlook(cib: &Cib, site: &Site) -> Outlook {
     Outlook { failed_starts: crate::failed_starts(&base), recoveries: base.state.recoveries, cib: base.cib }
 }
 
-/// Those of [`check`](crate::check), without the cost of its predictions.
+/// The findings of [`check`](crate::check), without the cost of its predictions.
 pub fn findings(cib: &Cib, site: &Site) -> Vec<Finding> {
     crate::findings::all(&Baseline::new(cib, site))
 }

@@ -1,5 +1,5 @@
-//! Splits a configuration into parts that no constraint joins, so that the failure of a resource costs only as much as
-//! its part.
+//! Splits a configuration into parts that no constraint joins, so that predicting a resource's failure schedules only
+//! that resource's part.
 
 use crate::baseline::Baseline;
 use crate::services;
@@ -8,10 +8,11 @@ use rhapsody_scheduler::config::{Config, PlacementStrategy, ResourceIdx};
 use rhapsody_scheduler::observe::without_instance;
 use std::collections::BTreeMap;
 
-/// A smaller configuration is not split. Only the whole of it shows which of several equal nodes has the least load.
+/// A smaller configuration is not split, because only the whole of it shows which of several equal nodes has the
+/// least load.
 const UNITS_MIN: usize = 20;
 
-/// Which of the outermost resources belong together.
+/// The sets of top-level resources that constraints connect, as a union-find structure.
 pub struct Groups(Vec<usize>);
 
 impl Groups {
@@ -23,7 +24,7 @@ impl Groups {
                 groups.0[one.max(other)] = one.min(other);
             }
         }
-        // Each entry points to a lower one, so one pass leaves the roots.
+        // Each entry points to a lower index, so one pass makes every entry point to its root.
         for at in 0..groups.0.len() {
             groups.0[at] = groups.0[groups.0[at]];
         }
@@ -60,14 +61,15 @@ struct Part {
     units: usize,
     /// Resources, constraints and tags.
     configuration: Vec<Element>,
-    /// Each `lrm_resource`, after its `node_state`.
+    /// Pairs of a `node_state` and an `lrm_resource` in it.
     histories: Vec<(Element, Element)>,
 }
 
 pub struct Parts<'a> {
     base: &'a Baseline<'a>,
     groups: Groups,
-    /// `None` has what all parts need: templates, patterns, and the groups with a fence device.
+    /// The key `None` holds the elements that all parts need: templates, patterns, and the groups with a fence
+    /// device.
     parts: BTreeMap<Option<usize>, Part>,
 }
 
@@ -100,7 +102,7 @@ impl<'a> Parts<'a> {
             let group = named_by(cib, config, constraint).first().map(|&top| groups.0[top]);
             parts.entry(key(group)).or_default().configuration.push(constraint);
         }
-        // A tag that a constraint names lies within one part, and the others have no effect.
+        // A tag that a constraint names lies within one part. Other tags have no effect on scheduling.
         for tag in cib.tags().into_iter().flat_map(|section| cib.children(section)) {
             let first = cib.children(tag).find_map(|member| groups.of(config, cib.attr(member, "id")?));
             parts.entry(key(first)).or_default().configuration.push(tag);

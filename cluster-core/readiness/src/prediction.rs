@@ -1,4 +1,4 @@
-//! From faults to their consequences.
+//! Predicts the consequences of a set of faults.
 
 use crate::baseline::{self, Baseline};
 use crate::causes;
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 pub struct Predictor<'a> {
     base: &'a Baseline<'a>,
-    /// A lost link often has the same effect as a lost node.
+    /// Caches the predictions that involve lost nodes, because a lost link often has the same effect as a lost node.
     known: Vec<(Broken, PredictedFailure)>,
 }
 
@@ -40,7 +40,8 @@ impl<'a> Predictor<'a> {
         self.labelled(failure, faults, &broken)
     }
 
-    /// On a part of the configuration. `None` if the failure takes a node away, and so affects the rest.
+    /// Predicts a fault on a part of the configuration. Returns `None` if it takes a node out of service, and so
+    /// affects the other parts.
     pub fn predict_within(&self, cib: Cib, fault: &Fault) -> Option<PredictedFailure> {
         let (base, faults) = (self.base, std::slice::from_ref(fault));
         let ((broken, _), cluster) = (self.broken(faults), unpack(&cib, base.site.now));
@@ -65,7 +66,8 @@ impl<'a> Predictor<'a> {
         failure
     }
 
-    /// With a note about the side that loses, where links split the cluster.
+    /// Converts faults to a set of failed components. If link failures split the cluster, it also returns a note
+    /// about the losing side.
     fn broken(&self, faults: &[Fault]) -> (Broken, Option<String>) {
         let (base, mut broken) = (self.base, Broken::default());
         for fault in faults {
@@ -92,7 +94,7 @@ impl<'a> Predictor<'a> {
         if cut_off.is_empty() || members.len() < 2 {
             return (broken, None);
         }
-        // Each node that is cut off is a side of its own.
+        // Each node that is cut off forms its own partition.
         let rest = &members - &cut_off;
         let sides = cut_off.iter().map(|node| Names::from([node.clone()]));
         let mut winners =
@@ -106,7 +108,8 @@ impl<'a> Predictor<'a> {
     }
 }
 
-/// `cluster` and `services` are those of `cib`. Also says whether a node ends up down or in standby for a failure.
+/// `cluster` and `services` are those of `cib`. The second result is whether a node ends up down, or in standby after
+/// a failure.
 fn consequences(
     base: &Baseline,
     mut cib: Cib,
@@ -161,7 +164,7 @@ fn consequences(
             .cloned()
             .collect();
         failure.causes.extend(unnoticed);
-        failure.causes.extend(causes::of_losses(base, &cib, &state, &broken, &explained));
+        failure.causes.extend(causes::loss_causes(base, &cib, &state, &broken, &explained));
     }
     failure.quorate = state.is_quorate;
     let takes_node =
@@ -195,7 +198,8 @@ fn unknown(base: &Baseline, state: &State, id: &str, node: &str) -> Option<Strin
     }
 }
 
-/// A device or disk that fails alone stops nothing, but the next failure would.
+/// A note about the nodes that can no longer be fenced. A failed device or disk stops no service, but blocks the
+/// recovery from the next failure.
 fn no_longer_fenced(base: &Baseline, broken: &Broken) -> Option<String> {
     if broken.devices.is_empty() && broken.disks.is_empty() {
         return None;
@@ -212,7 +216,8 @@ fn no_longer_fenced(base: &Baseline, broken: &Broken) -> Option<String> {
         .then(|| format!("{} cannot be fenced until it is repaired", crate::text::list(exposed)))
 }
 
-/// Writes the faults into the status. Returns when they are noticed, and a cause for each that never is.
+/// Writes the faults into the status. Returns the time at which they are detected, and a cause for each fault that is
+/// never detected.
 fn inject(base: &Baseline, cluster: &Cluster, cib: &mut Cib, broken: &mut Broken) -> (u64, Vec<LossCause>) {
     let (config, members) = (&cluster.config, base.state.members());
     let (mut noticed_ms, mut unnoticed, mut operations) = (0, Vec::new(), Vec::new());
@@ -254,7 +259,7 @@ fn inject(base: &Baseline, cluster: &Cluster, cib: &mut Cib, broken: &mut Broken
         operations.push(OpSpec { text, resource: resource.id.to_string(), task, interval_ms, node, rc });
     }
     if !operations.is_empty() {
-        // The resources and nodes are those of the same cluster, so it finds them.
+        // This cannot fail, because the resources and nodes come from the same cluster.
         let _ = Injections { operations, ..Injections::default() }.apply(cib, cluster, base.site.now);
     }
     (noticed_ms, unnoticed)

@@ -1,4 +1,5 @@
-//! What is probed on a node, and what the results mean. A failed validation counts only where nothing else explains it.
+//! Selects the resources to probe on a node, and interprets the results. A failed validation counts only if nothing
+//! else explains it.
 
 use crate::Site;
 use crate::complaints::{Explains, explains};
@@ -14,7 +15,7 @@ use rhapsody_scheduler::observe::rc;
 use rhapsody_scheduler::{Cluster, Input};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Begins the text of [`ResourceProblem::Missing`] for an agent.
+/// The prefix of the text of [`ResourceProblem::Missing`] if the missing item is an agent.
 const MISSING_AGENT: &str = "the agent ocf:";
 
 /// A start that would fail.
@@ -28,12 +29,12 @@ pub struct Obstacle {
 
 #[derive(Default)]
 pub struct Probes {
-    /// By primitive and node.
+    /// Keyed by primitive and node.
     pub obstacles: BTreeMap<(String, String), Obstacle>,
     pub unknown: BTreeMap<(String, String), String>,
-    /// The resources and devices that are as they were when they were probed.
+    /// The resources and devices whose definitions have not changed since the probes.
     pub current: Names,
-    /// The others.
+    /// The resources and devices that are new or changed since the probes.
     pub changed: Names,
 }
 
@@ -63,7 +64,7 @@ pub fn definitions(cib: &Cib) -> BTreeMap<String, String> {
     all.filter(|e| cib.name(*e) == "primitive").filter_map(digest).collect()
 }
 
-/// A primitive as its agent would get it on one node.
+/// A primitive to probe, with the parameters that its agent would get on one node.
 pub struct Candidate {
     pub id: String,
     pub agent: Agent,
@@ -136,11 +137,12 @@ impl Probes {
         }
         let running = services::running(cluster, |_, _| true);
         let (input, relations) = (Input::new(cib, cluster.now), Relations::new(cib, &cluster.config));
-        let reading = Reading { input: &input, relations: &relations, cluster, site, running: &running };
+        let interpreter =
+            Interpreter { input: &input, relations: &relations, cluster, site, running: &running };
         for (node, found) in &evidence.nodes {
             for (id, problem) in found.resources.iter().filter(|(id, _)| probes.current.contains(*id)) {
                 let key = (id.clone(), node.clone());
-                match reading.judge(id, node, problem) {
+                match interpreter.judge(id, node, problem) {
                     Judgement::Fails(obstacle) => drop(probes.obstacles.insert(key, obstacle)),
                     Judgement::ProvesNothing(_) if site.alike.contains(&key) => {}
                     Judgement::ProvesNothing(why) | Judgement::MayFail(why) => {
@@ -163,13 +165,13 @@ impl Probes {
 
 enum Judgement {
     Fails(Obstacle),
-    /// Only a real start can tell.
+    /// Only a real start can show whether it works.
     MayFail(String),
-    /// The comparison with the active node stands in for the validation.
+    /// The validation is inconclusive, so the comparison with the active node decides.
     ProvesNothing(String),
 }
 
-struct Reading<'a> {
+struct Interpreter<'a> {
     input: &'a Input<'a>,
     relations: &'a Relations<'a>,
     cluster: &'a Cluster,
@@ -177,7 +179,7 @@ struct Reading<'a> {
     running: &'a BTreeMap<String, Service>,
 }
 
-impl Reading<'_> {
+impl Interpreter<'_> {
     fn judge(&self, id: &str, node: &str, problem: &ResourceProblem) -> Judgement {
         let (rc, complaint) = match problem {
             ResourceProblem::Unknown { text } => return Judgement::ProvesNothing(text.clone()),
@@ -188,11 +190,12 @@ impl Reading<'_> {
             ResourceProblem::Invalid { rc, text } => (*rc, text),
         };
         let text = format!("its agent's validation fails: {complaint}");
-        let says_the_same = |host: &&String| {
+        let has_same_complaint = |host: &&String| {
             matches!(self.site.probed(host).and_then(|it| it.resources.get(id)),
-                Some(ResourceProblem::Invalid { text, .. }) if gist(text, host) == gist(complaint, node))
+                Some(ResourceProblem::Invalid { text, .. }) if normalized(text, host) == normalized(complaint, node))
         };
-        if let Some(host) = self.running.get(id).and_then(|service| service.nodes.iter().find(says_the_same))
+        if let Some(host) =
+            self.running.get(id).and_then(|service| service.nodes.iter().find(has_same_complaint))
         {
             return Judgement::ProvesNothing(format!("{text}, as it does on {host}, where it runs"));
         }
@@ -210,7 +213,8 @@ impl Reading<'_> {
         }
     }
 
-    /// Of the resources that start before this one and do not run on the node, the one that explains the complaint best.
+    /// The resource that best explains the complaint, among those that start before this one and do not run on the
+    /// node.
     fn provider(&self, id: &str, node: &str, complaint: &str) -> Option<(Explains, &str)> {
         let config = &self.cluster.config;
         let own = config.resource_or_instance(id)?;
@@ -229,6 +233,6 @@ impl Reading<'_> {
 }
 
 /// A complaint without the node's name, times and process ids.
-fn gist(complaint: &str, node: &str) -> String {
+fn normalized(complaint: &str, node: &str) -> String {
     complaint.replace(node, "").replace(|c: char| c.is_ascii_digit(), "")
 }

@@ -1,13 +1,10 @@
-//! Starts that a rehearsal has proved.
-//!
-//! A proof is a node attribute with its time and a fingerprint of the service on that node. It counts while the
-//! probes report the same fingerprint.
+//! Records and looks up the starts that a rehearsal has proved to work.
 
 use crate::baseline::Baseline;
 use rhapsody_api::readiness::Recovery;
 use std::collections::BTreeMap;
 
-/// Followed by the id of a primitive.
+/// The prefix of a proof's attribute, which the id of a primitive follows.
 pub const ATTRIBUTE_PREFIX: &str = "rhapsody-proved-";
 
 pub fn value(at: i64, fingerprint: &str) -> String {
@@ -19,7 +16,7 @@ pub fn key(resource: &str, node: &str) -> String {
     format!("{resource}@{node}")
 }
 
-/// When it was proved.
+/// The time of the proof, if there is one and it still holds.
 pub(crate) fn find(base: &Baseline, resource: &str, node: &str) -> Option<i64> {
     let cluster = &base.state.cluster;
     let present = base.site.evidence.as_ref()?.definitions.get(&key(resource, node))?;
@@ -29,7 +26,7 @@ pub(crate) fn find(base: &Baseline, resource: &str, node: &str) -> Option<i64> {
     at.parse().ok().filter(|_| fingerprint == present && base.probes.current.contains(resource))
 }
 
-/// One line for all that were proved on one node on one day.
+/// One note for each node and day, which lists the resources that were proved.
 pub(crate) fn notes(base: &Baseline, recoveries: &[Recovery]) -> Vec<String> {
     let mut proved: BTreeMap<(&str, String), Vec<&str>> = BTreeMap::new();
     for Recovery { resource, node, .. } in recoveries {

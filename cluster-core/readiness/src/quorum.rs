@@ -1,4 +1,4 @@
-//! Asks the node's quorum arithmetic about sets of nodes, by name.
+//! Applies the quorum rules of the node crate to sets of node names.
 
 use crate::Site;
 use crate::services::Names;
@@ -89,7 +89,7 @@ impl Votes {
         judge_with(&self.config, &self.memory, &self.ids(members), vote)
     }
 
-    /// Whether the first side of a split goes on, and the second does not.
+    /// Whether `side` keeps quorum in a split, and `other` does not.
     pub fn wins_split(&self, side: &Names, other: &Names, has_witness: bool) -> bool {
         let is_quorate = |names, has_witness| self.judge(names, has_witness).quorate;
         if !is_quorate(side, has_witness) || is_quorate(other, false) {
@@ -106,13 +106,13 @@ impl Votes {
             || (side.len() == other.len() && preferred.is_some_and(|id| self.ids(side).contains(&id)))
     }
 
-    /// From a node's failure until the others have noticed it.
+    /// The time from a node's failure until the others have detected it.
     pub fn detection_ms(&self, watchdog: Option<&rhapsody_watchdog::Announcement>) -> u64 {
         let consensus_ms = heartbeat::usable_consensus_ms(self.consensus_ms, self.corosync(), watchdog);
         heartbeat::lost_after_ms(self.corosync().token_ms, consensus_ms)
     }
 
-    /// Why these nodes have no quorum. `failed` are those that the failure has taken.
+    /// Explains why `members` have no quorum. `failed` are the nodes that the failure has taken down.
     pub fn causes(&self, members: &Names, failed: &Names, has_witness: bool) -> Vec<LossCause> {
         let cause = |code: &str, node: Option<&String>, text: String, fix: Option<String>| LossCause {
             resource: None,

@@ -1,10 +1,10 @@
-//! Which resources come before a resource, and what they may bring to a node.
+//! Finds the resources that start before a resource, and what they may provide on a node.
 
 use rhapsody_cib::{Cib, Values};
 use rhapsody_scheduler::config::{Agent, Config, ResourceIdx};
 use std::collections::BTreeMap;
 
-/// Agents that bring no files, devices or interfaces to what follows them.
+/// Agents that provide no files, devices or interfaces to later resources.
 const PROVIDE_NOTHING: [&str; 15] = [
     "Dummy",
     "Stateful",
@@ -31,7 +31,7 @@ pub fn is_mount(agent: &Agent) -> bool {
     agent.name == "Filesystem" || agent.name.ends_with(".mount")
 }
 
-/// The mount point or link that a resource makes.
+/// The mount point or symbolic link that a resource creates.
 pub fn moving_path(agent: &Agent, parameters: &Values) -> Option<String> {
     let parameter = |name: &str| parameters.get(name).map(|value| value.to_string());
     match agent.name.as_str() {
@@ -49,12 +49,12 @@ pub fn may_provide_files(agent: &Agent) -> bool {
 
 pub struct Relations<'a> {
     config: &'a Config,
-    /// For an id, those that orders and colocations put directly before it.
+    /// For each id, the ids that orders and colocations put directly before it.
     earlier: BTreeMap<&'a str, Vec<&'a str>>,
 }
 
 impl<'a> Relations<'a> {
-    /// In a colocation set, each counts as earlier than all others.
+    /// Each member of a colocation set counts as earlier than all other members.
     pub fn new(cib: &'a Cib, config: &'a Config) -> Relations<'a> {
         let expand = |id| match config.listed_under(id) {
             Some(listed) => listed.iter().map(|id| id.as_str()).collect(),
@@ -79,7 +79,7 @@ impl<'a> Relations<'a> {
         Relations { config, earlier }
     }
 
-    /// The units that groups, orders and colocations put before a unit, however many lie between.
+    /// The units that groups, orders and colocations put before `unit`, directly or indirectly.
     pub fn predecessors(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
         let config = self.config;
         let mut found = vec![unit];

@@ -17,7 +17,7 @@ pub fn all(base: &Baseline) -> Vec<Finding> {
     [down(base), complaints(base), loose_addresses(base)].concat()
 }
 
-/// A service that is down now is lost by no failure, and the cluster is not ready all the same.
+/// Reports services that are already down. No predicted failure loses them, but the cluster is still not ready.
 fn down(base: &Baseline) -> Vec<Finding> {
     let Cluster { config, observed, .. } = &base.state.cluster;
     if !base.state.is_quorate || config.settings.stop_all {
@@ -41,10 +41,10 @@ fn down(base: &Baseline) -> Vec<Finding> {
             }
             Some(_) => return None,
         };
-        // At a site without the ticket, a service is meant to be down, and so is what depends on it.
+        // At a site without the ticket, a service and its dependents are meant to be down.
         let is_wanted = observed[unit].managed
             && role != Some(Role::Stopped)
-            // A check is down when its service is, and that may be meant.
+            // A health check is down when its service is, which may be intended.
             && config[unit].container.is_none()
             && !waits_for_ticket(unit)
             && !relations.predecessors(unit).into_iter().any(waits_for_ticket);
@@ -55,7 +55,7 @@ fn down(base: &Baseline) -> Vec<Finding> {
     config.units().filter_map(finding).collect()
 }
 
-/// The warning about a replica. `state` is the predicate of its sentence.
+/// The warning about a replica. `state` is a phrase such as "has stopped or lags".
 pub fn stopped_replica(id: &str, node: &str, state: &str) -> Finding {
     warning(
         format!("replica-behind@{id}@{node}"),
@@ -64,7 +64,7 @@ pub fn stopped_replica(id: &str, node: &str, state: &str) -> Finding {
     )
 }
 
-/// What agents say about an instance whose monitor succeeds.
+/// Reports problems that agents signal for an instance whose monitor succeeds.
 fn complaints(base: &Baseline) -> Vec<Finding> {
     let Cluster { config, observed, .. } = &base.state.cluster;
     let mut found = Vec::new();
@@ -75,19 +75,20 @@ fn complaints(base: &Baseline) -> Vec<Finding> {
             if readable == Some(false) {
                 found.push(stopped_replica(id, node, "has stopped or lags"));
             }
-            // The attribute is more recent than a recorded reason, and says the same.
+            // The attribute takes precedence over a recorded exit reason, which is older and has the same
+            // information.
             let histories = observed[unit].histories.iter().filter(|it| it.node == at && readable.is_none());
             let mut monitors = histories
                 .flat_map(|history| observed.records(history))
                 .filter(|record| record.result == Verdict::Done && record.interval_ms > 0);
-            let said =
+            let reason =
                 monitors.find_map(|it| base.cib.attr(it.element, "exit-reason").filter(|it| !it.is_empty()));
-            found.extend(said.map(|said| {
+            found.extend(reason.map(|reason| {
                 warning(
                     format!("monitor-complains@{id}@{node}"),
                     format!(
                         "The monitor of {id} on {node} succeeds, but has said: {}",
-                        said.trim_end_matches('.')
+                        reason.trim_end_matches('.')
                     ),
                     format!("correct that, and run: rhapsody resource refresh {id} node={}", quote(node)),
                 )
@@ -103,7 +104,7 @@ fn is_readable(base: &Baseline, unit: ResourceIdx, node: NodeIdx) -> Option<bool
     config[unit].agent().filter(|agent| ["mysql", "mariadb"].contains(&agent.name.as_str()))?;
     base.services.get(config[unit].name.as_str()).filter(|service| !service.promoted.is_empty())?;
     let parameters = config.parameters(&Input::new(&base.cib, *now), unit, None);
-    // Only a deep monitor looks at the replication. Without one, a sound replica stays marked as not readable.
+    // Only a deep monitor checks the replication. Without one, a healthy replica stays marked as not readable.
     let cib = &base.cib;
     let is_deep = |e| cib.attr(e, "name") == Some("OCF_CHECK_LEVEL") && cib.attr(e, "value") != Some("0");
     if !cib.descendants(config[unit].element?).any(is_deep) {
@@ -113,7 +114,7 @@ fn is_readable(base: &Baseline, unit: ResourceIdx, node: NodeIdx) -> Option<bool
     Some(observed[node].attr(name)? != "0" || observed[unit].role == Role::Promoted)
 }
 
-/// An address that is tied to nothing, beside a promoted instance that has no address.
+/// Reports an address without constraints that runs on the same node as a promoted instance without an address.
 fn loose_addresses(base: &Baseline) -> Vec<Finding> {
     let (cib, config) = (&base.cib, &base.state.cluster.config);
     let groups = Groups::new(cib, config);

@@ -1,4 +1,4 @@
-//! Which services run where, in a state of the cluster.
+//! Determines which services run on which nodes in a given state of the cluster.
 
 use rhapsody_cib::Role;
 use rhapsody_scheduler::Cluster;
@@ -15,13 +15,15 @@ pub struct Service {
 }
 
 impl Service {
-    /// Whether this is less than `before` in a way that clients notice.
+    /// Whether clients have lost the service since `before`: it runs nowhere, or it has lost its last promoted
+    /// instance.
     pub fn is_lost_since(&self, before: &Service) -> bool {
         self.nodes.is_empty() || (self.promoted.is_empty() && !before.promoted.is_empty())
     }
 }
 
-/// The id under which a unit counts as a service. Fence devices, connections and the plumbing of bundles do not.
+/// The id under which a unit counts as a service. Fence devices, connections and the implicit resources of bundles
+/// are not services.
 pub fn name(config: &Config, unit: ResourceIdx) -> Option<&str> {
     let resource = &config[unit];
     if resource.is_fence_device() || resource.connects.is_some() || resource.is_removed() {
@@ -39,7 +41,7 @@ pub fn units<'a>(config: &'a Config, service: &'a str) -> impl Iterator<Item = R
     config.units().filter(move |&unit| name(config, unit) == Some(service))
 }
 
-/// The services that run. `works` says whether one that is recorded as active on a node really is.
+/// The running services. `works` decides whether a service that is recorded as active on a node really works there.
 pub fn running(cluster: &Cluster, works: impl Fn(&str, &str) -> bool) -> BTreeMap<String, Service> {
     let Cluster { config, observed, .. } = cluster;
     let mut all: BTreeMap<String, Service> = BTreeMap::new();

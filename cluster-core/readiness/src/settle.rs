@@ -1,4 +1,5 @@
-//! Runs a cluster on paper until it has settled: quorum, watchdogs, then a transition with its fencing, and again.
+//! Simulates a cluster until it has settled. Each round decides quorum, applies watchdog resets, and executes one
+//! transition with its fencing.
 
 use crate::baseline::Baseline;
 use crate::fencing::Attempt;
@@ -12,12 +13,12 @@ use rhapsody_scheduler::{Cluster, Options, schedule_document};
 use rhapsody_transition::{Action, ActionKind, Transition};
 use std::collections::BTreeMap;
 
-/// Beyond two for each node, on which a start may fail.
-const ROUNDS_MORE: usize = 8;
-/// The exit code of a start that fails for no particular reason.
+/// The number of rounds is limited to this plus two for each node, because a start may fail on every node.
+const EXTRA_ROUNDS: usize = 8;
+/// The OCF exit code for a generic error.
 const GENERIC_ERROR: i32 = 1;
 
-/// What has failed.
+/// The components that have failed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Broken {
     pub nodes: Names,
@@ -35,18 +36,18 @@ impl Broken {
     }
 }
 
-/// Where a run has ended, and what happened on the way.
+/// The final state of a simulation, and the events that led to it.
 pub struct State {
     pub cluster: Cluster,
-    /// Machines that are off, whatever the others believe.
+    /// The machines that are off, whether or not the other nodes know it.
     pub down: Names,
     pub is_quorate: bool,
-    /// Of quorum, watchdogs and fencing.
+    /// The causes that concern quorum, watchdogs and fencing.
     pub causes: Vec<LossCause>,
     pub recoveries: Vec<Recovery>,
-    /// Primitives and nodes.
+    /// Pairs of a primitive and the node on which its start failed.
     pub failed_starts: Vec<(String, String)>,
-    /// Instances that were taken to get a promotion score from their agent.
+    /// The instances, with their nodes, for which the simulation assumed that the agent sets a promotion score.
     pub assumed_scores: Vec<(String, String)>,
 }
 
@@ -87,7 +88,8 @@ fn members(cluster: &Cluster) -> Names {
         .collect()
 }
 
-/// The status of `cib` is left as it is at the end. `noticed_ms` is when the cluster begins to react.
+/// Simulates the reaction to `broken`, and leaves the final status in `cib`. `noticed_ms` is when the cluster begins
+/// to react.
 pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, noticed_ms: u64) -> State {
     let mut run = Run {
         base,
@@ -103,7 +105,7 @@ pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, noticed_ms: u64) -> 
     };
     let options = Options { now: base.site.now, ..Options::default() };
     let mut counted = (!broken.witness && broken.disks.is_empty()).then(|| base.state.members());
-    let mut rounds_left = 2 * base.state.cluster.config.nodes.len() + ROUNDS_MORE;
+    let mut rounds_left = 2 * base.state.cluster.config.nodes.len() + EXTRA_ROUNDS;
     loop {
         if counted.as_ref() != Some(&run.members) {
             run.count_votes(cib);
@@ -142,7 +144,7 @@ struct Run<'a> {
     assumed_scores: Vec<(String, String)>,
 }
 
-/// An action that happens, and when it ends.
+/// An action that is executed, with its end time.
 struct Timed<'a> {
     action: &'a Action,
     end_ms: u64,
@@ -159,7 +161,7 @@ impl Run<'_> {
         }
     }
 
-    /// Decides quorum, and takes out the nodes that reset themselves for it.
+    /// Decides quorum, and removes the nodes that their watchdog resets as a result.
     fn count_votes(&mut self, cib: &mut Cib) {
         let (base, has_witness) = (self.base, !self.broken.witness);
         loop {
@@ -169,7 +171,7 @@ impl Run<'_> {
                 let gone = &self.down | &self.broken.stopping;
                 self.add_causes(base.votes.causes(&self.members, &gone, has_witness));
             }
-            // An orderly stop that ends quorum stops all resources first, and disarms the watchdogs.
+            // A clean stop that ends quorum stops all resources first, and disarms the watchdogs.
             let is_fed = self.is_quorate || (base.is_embedded && self.down.is_subset(&self.broken.stopping));
             let is_fed = is_fed && (self.is_quorate || !self.broken.witness);
             let is_confirmed =
@@ -204,7 +206,7 @@ impl Run<'_> {
         }
     }
 
-    /// Carries a transition out as far as it gets. False if nothing has changed.
+    /// Executes a transition as far as possible. Returns false if nothing has changed.
     fn execute(&mut self, cib: &mut Cib, cluster: &Cluster, transition: &Transition) -> bool {
         let timed = self.timetable(transition);
         if !timed.iter().any(|timed| changes_state(timed.action)) {
@@ -221,7 +223,7 @@ impl Run<'_> {
         true
     }
 
-    /// The actions that happen, each after those that it waits for. Nothing follows one that fails.
+    /// The actions that are executed, in dependency order. Actions that depend on a failed one are omitted.
     fn timetable<'t>(&mut self, transition: &'t Transition) -> Vec<Timed<'t>> {
         let actions = &transition.actions;
         let index: BTreeMap<_, usize> =
@@ -255,7 +257,7 @@ impl Run<'_> {
         timed
     }
 
-    /// `None` if it never ends.
+    /// Returns `None` if the action never completes.
     fn duration_ms(&mut self, action: &Action) -> Option<u64> {
         let node = action.node.as_deref().unwrap_or_default();
         if is_fencing(action) {
@@ -294,7 +296,7 @@ impl Run<'_> {
         self.broken.has_resource(id, node).then_some(GENERIC_ERROR).or(probed)
     }
 
-    /// What the cluster and the agents do beyond recording the result.
+    /// Applies an action's side effects beyond its history entry: node states, fail counts and attributes.
     fn apply(
         &mut self,
         recorder: &mut Recorder,
@@ -332,7 +334,7 @@ impl Run<'_> {
             }]);
         }
         if timed.failure.is_some() {
-            // Each further attempt would fail in the same way.
+            // Every further attempt would fail in the same way, so the fail count goes straight to the threshold.
             let threshold =
                 Some(config[unit].migration_threshold).filter(|count| (1..INFINITY).contains(count));
             if let Some(count) =

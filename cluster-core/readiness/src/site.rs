@@ -1,4 +1,4 @@
-//! What the caller knows and the CIB does not say.
+//! The inputs of a check that are not in the CIB: the time, corosync.conf and the probe results.
 
 use rhapsody_api::readiness::{Evidence, NodeEvidence};
 use rhapsody_conf::{Conf, Severity};
@@ -10,17 +10,17 @@ use rhapsody_node::{Peer, QuorumConfig};
 pub struct Site {
     /// Seconds since 1970.
     pub now: i64,
-    /// `None`: each node of the CIB has one vote, as after `cluster setup`.
+    /// With `None`, each node of the CIB has one vote, as after `cluster setup`.
     pub corosync: Option<CorosyncConf>,
     pub consensus_ms: u64,
     /// The numbers of the links.
     pub links: Vec<u8>,
-    /// As the running cluster counts them, which `last_man_standing` or an administrator may have changed.
+    /// The running cluster's expected votes, which `last_man_standing` or an administrator may have changed.
     pub expected_votes: Option<u32>,
     pub evidence: Option<Evidence>,
-    /// Services, each with a node that has all that the running service uses.
+    /// Pairs of a service and a spare node that has everything the running service uses.
     pub alike: std::collections::BTreeSet<(String, String)>,
-    /// Why no node could start with corosync.conf.
+    /// The errors in corosync.conf that would keep any node from starting.
     pub conf_errors: Vec<String>,
 }
 
@@ -51,7 +51,7 @@ impl Site {
     }
 }
 
-/// The settings that decide quorum, and the times until it is decided.
+/// Extracts the settings that determine quorum and its timing.
 fn corosync(conf: &Conf) -> CorosyncConf {
     let settings = conf.settings();
     let quorum = &settings.quorum;

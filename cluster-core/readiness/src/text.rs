@@ -1,9 +1,9 @@
-//! The wording of a prediction, for all front ends.
+//! Formats predictions as text, for all front ends.
 
 use crate::verdict::{assumptions, unknowns};
 use rhapsody_api::readiness::{FailureKind, Finding, LossCause, PredictedFailure, Readiness, Recovery};
 
-/// More are counted, not named.
+/// A list names about this many items, and counts the rest.
 const NAMED_MAX: usize = 5;
 /// A longer title gets a line of its own.
 const TITLE_WIDTH_MAX: usize = 28;
@@ -16,7 +16,7 @@ pub(crate) fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     }
 }
 
-/// One word for a shell.
+/// Quotes a word for a shell.
 pub(crate) fn quote(word: &str) -> String {
     // Only a NUL cannot be quoted, and XML has none.
     shlex::try_quote(word).unwrap_or_default().into_owned()
@@ -35,7 +35,7 @@ pub fn cause(cause: &LossCause) -> String {
     cause.node.as_ref().map_or_else(|| cause.text.clone(), |node| format!("{node}: {}", cause.text))
 }
 
-/// A time in which the detection of the failure is included.
+/// Formats a recovery time, which includes the detection of the failure.
 fn about(ms: u64) -> String {
     match ms {
         0..1000 => "in under a second".to_owned(),
@@ -43,7 +43,7 @@ fn about(ms: u64) -> String {
     }
 }
 
-/// One line for all that do the same on the same node.
+/// One line for each combination of action and node.
 fn recoveries(all: &[Recovery]) -> Vec<String> {
     let mut groups: Vec<(&Recovery, Vec<&str>, u64)> = Vec::new();
     for recovery in all {
@@ -70,7 +70,7 @@ fn recoveries(all: &[Recovery]) -> Vec<String> {
     groups.into_iter().map(line).collect()
 }
 
-/// What happens, a line for each service that is lost, cause, fix and recovery.
+/// The outcome of a failure, with a line for each lost service, cause, fix and recovery.
 pub fn outcome(failure: &PredictedFailure) -> Vec<String> {
     let mut lines = Vec::new();
     let explain = |lines: &mut Vec<String>, resource: Option<&String>| {
@@ -135,7 +135,7 @@ fn finding(finding: &Finding) -> Vec<String> {
     }
 }
 
-/// The output of `cluster check`: the failures of nodes, and the others that have more to say than a recovery.
+/// The output of `cluster check`: the failures of nodes, and other failures only if they lose a service or have a note.
 pub fn report(readiness: &Readiness) -> Vec<String> {
     let is_notable = |failure: &&PredictedFailure| {
         let is_plain = failure.lost.is_empty() && failure.notes.is_empty();
@@ -151,7 +151,7 @@ pub fn full_report(readiness: &Readiness) -> Vec<String> {
     report_of(readiness, &readiness.failures.iter().collect::<Vec<_>>())
 }
 
-/// What the predictions assume, and how to find out.
+/// The lines that list the predictions' assumptions, and how to verify them.
 pub fn assumed(readiness: &Readiness) -> Vec<String> {
     let mut lines: Vec<String> =
         assumptions(readiness).iter().map(|what| format!("Unknown: {what}")).collect();
@@ -191,7 +191,7 @@ fn report_of(readiness: &Readiness, failures: &[&PredictedFailure]) -> Vec<Strin
     lines
 }
 
-/// The failures that lose a service, without the links that only repeat a node.
+/// The failures that lose a service, except link failures that have the same outcome as a node's failure.
 pub fn fatal(readiness: &Readiness) -> impl Iterator<Item = &PredictedFailure> {
     readiness.failures.iter().filter(|it| !unacknowledged(it).is_empty() && same_as(readiness, it).is_none())
 }

@@ -1,10 +1,11 @@
-//! The three answers. They follow from a [`Readiness`] alone, so the answer of an older pcsd has one too.
+//! The verdict of a check: ready, not proven, or not ready. It follows from a [`Readiness`] alone, so the response of
+//! an older pcsd has one too.
 
 use rhapsody_api::readiness::Readiness;
 
-/// Begins the line of `unchecked` about the power check, which concerns only the speed of a failover.
+/// The prefix of the `unchecked` line about the power check, which affects only the speed of a failover.
 pub(crate) const POWER_CHECK: &str = "the power of ";
-/// Begins the line of `unchecked` about a fence device for which Pacemaker's own monitor stands in.
+/// The prefix of the `unchecked` line about a fence device for which Pacemaker's own monitor replaces a query.
 pub(crate) const MONITORED_DEVICE: &str = "the plugs of ";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +26,7 @@ impl Verdict {
         }
     }
 
-    /// As in JSON.
+    /// The verdict's name in JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Verdict::Ready => "ready",
@@ -35,13 +36,13 @@ impl Verdict {
     }
 }
 
-/// What the predictions assume about services, each once.
+/// The predictions' assumptions about services, without duplicates.
 pub fn assumptions(readiness: &Readiness) -> Vec<&String> {
     let all = readiness.failures.iter().flat_map(|failure| &failure.unknown);
     all.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
 }
 
-/// All that keeps a ready cluster from being proven.
+/// The assumptions and unchecked items that keep a ready cluster from being proven.
 pub fn unknowns(readiness: &Readiness) -> Vec<&String> {
     let is_note = |what: &String| what.starts_with(POWER_CHECK) || what.starts_with(MONITORED_DEVICE);
     let unchecked = readiness.unchecked.iter().filter(|what| !is_note(what));

@@ -1,4 +1,4 @@
-//! The watchdogs and sbd disks of the nodes, and when they reset their machine.
+//! Models the watchdogs and sbd disks of the nodes, and when they reset their machine.
 
 use crate::Site;
 use crate::services::Names;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 #[derive(Clone)]
 pub struct Watchdog {
     pub armed: Announcement,
-    /// The paths of the disks that it can read.
+    /// The paths of the disks that the node can read.
     pub disks: Vec<String>,
     needs_disks: bool,
 }
@@ -28,12 +28,12 @@ impl Watchdog {
 
 pub struct Watchdogs {
     by_node: BTreeMap<String, Watchdog>,
-    /// Nodes of which it is known that they have none.
+    /// The nodes that are known to have no armed watchdog.
     unarmed: Names,
 }
 
 impl Watchdogs {
-    /// `waits`: `stonith-watchdog-timeout` is set.
+    /// `waits` is whether `stonith-watchdog-timeout` is set.
     pub fn new(site: &Site, cluster: &Cluster, waits: bool) -> Watchdogs {
         let (mut by_node, mut unarmed) = (BTreeMap::new(), Names::new());
         for (node, state) in cluster.config.nodes.iter().zip(&cluster.observed.nodes) {
@@ -54,7 +54,7 @@ impl Watchdogs {
             {
                 unarmed.insert(name);
             } else if waits && !node.is_remote() {
-                // Pacemaker runs with this property only where sbd does.
+                // Assume a default watchdog: Pacemaker accepts this property only on nodes that run sbd.
                 let armed =
                     Announcement { timeout_s: timing::TIMEOUT_DEFAULT_S, disks: 0, slot: name.clone() };
                 by_node.insert(name, Watchdog { armed, disks: Vec::new(), needs_disks });
@@ -75,13 +75,14 @@ impl Watchdogs {
         self.of(node).is_some_and(|watchdog| watchdog.armed.is_diskless())
     }
 
-    /// Each disk once, by the first of its paths.
+    /// The sbd disks, each under the first of its paths.
     pub fn disks(&self) -> Names {
         let first = self.by_node.values().max_by_key(|watchdog| watchdog.readable(&Names::new()));
         first.iter().flat_map(|watchdog| watchdog.disks.iter().take(watchdog.armed.disks).cloned()).collect()
     }
 
-    /// Why the node resets itself. `is_confirmed`: it has quorum, and with `two_node` its peer.
+    /// The reason why the node resets itself, if it does. `is_confirmed` means that it has quorum and, with
+    /// `two_node`, also its peer.
     pub fn reset(
         &self,
         node: &str,
@@ -97,7 +98,7 @@ impl Watchdogs {
             .then_some("its watchdog resets it without its sbd disks")
     }
 
-    /// Empty where no node has one.
+    /// The watchdog state of each member; empty if no node has a watchdog.
     pub fn states(&self, members: &Names) -> Vec<WatchdogState> {
         let state = |node: &String| {
             let watchdog = self.of(node);

@@ -1,4 +1,5 @@
-//! Clusters that look healthy and would not fail over, and sound ones that must raise no alarm.
+//! Tests the predictions for clusters that look healthy but would not fail over, and for healthy ones that must raise
+//! no alarm.
 
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
@@ -9,7 +10,7 @@ use rhapsody_scheduler::{Options, schedule_document, unpack};
 const NOW: i64 = 1_800_000_000;
 const FENCE: &str = "<primitive id='fence' class='stonith' type='fence_x'>{instance_attributes pcmk_host_list=n1,n2,n3}</primitive>";
 
-/// `{SET name=value ...}` is a set of nvpairs.
+/// Expands each `{SET name=value ...}` to a set of nvpairs.
 fn expand(text: &str) -> String {
     let mut parts = text.split('{');
     let mut xml = parts.next().unwrap().to_owned();
@@ -52,7 +53,7 @@ struct Cluster {
     topology: &'static str,
     quorum: &'static str,
     links: u8,
-    /// Node, name, value.
+    /// Transient attributes, as (node, name, value).
     attributes: Vec<(&'static str, &'static str, &'static str)>,
     injections: Injections,
     evidence: Option<Evidence>,
@@ -82,7 +83,7 @@ impl Cluster {
     }
 
     /// Two nodes with a witness and watchdogs.
-    fn pair(change: impl FnOnce(&mut Cluster)) -> Cluster {
+    fn two_node(change: impl FnOnce(&mut Cluster)) -> Cluster {
         Cluster::with(|c| {
             (c.nodes, c.fence) = (vec![""; 2], String::new());
             c.quorum = "device {\nmodel: net\nnet {\nhost: q1\n}\n}";
@@ -185,7 +186,7 @@ impl Cluster {
 }
 
 #[test]
-fn a_sound_cluster_is_ready() {
+fn a_healthy_cluster_is_ready() {
     assert_eq!(
         text::full_report(&Cluster::new().check()).join("\n"),
         "If n1 fails             svc starts on n2, in about 2 s
@@ -249,7 +250,7 @@ fn the_spare_cannot_take_the_service() {
 }
 
 #[test]
-fn what_the_service_depends_on_cannot_follow() {
+fn a_service_is_lost_if_its_dependency_cannot_move() {
     let pinned = location("a", "fs", "n2", "-INFINITY") + &location("b", "fs", "n3", "-INFINITY");
     for (constraint, word) in [
         (
@@ -267,7 +268,7 @@ fn what_the_service_depends_on_cannot_follow() {
 }
 
 #[test]
-fn the_cluster_does_not_recover_it() {
+fn settings_that_prevent_recovery_are_reported() {
     let later = |name: &str, value: &str, word: &str| {
         let mut cib = Cluster::new().cib();
         let owner = cib.by_id(if name == "is-managed" { "svc" } else { "set0" }).unwrap();
@@ -391,24 +392,24 @@ fn a_second_link_makes_up_for_the_first() {
 }
 
 #[test]
-fn a_pair_with_a_witness_and_watchdogs() {
-    let sound = Cluster::pair(|_| {});
+fn two_nodes_depend_on_their_witness_and_watchdogs() {
+    let sound = Cluster::two_node(|_| {});
     sound.is_ready();
     assert!((13_000..17_000).contains(&sound.fail("n1").recoveries[0].after_ms));
     sound.loses("witness,n2", &["n1: its watchdog resets it"]);
-    let no_vote = Cluster::pair(|c| c.attributes.push(("n2", "#witness-problem", "connection refused")));
+    let no_vote = Cluster::two_node(|c| c.attributes.push(("n2", "#witness-problem", "connection refused")));
     no_vote.loses("n1", &["n2: the witness", "connection refused"]);
     assert!(no_vote.fail("n2").lost.is_empty());
-    Cluster::pair(|c| c.attributes[1] = ("n2", "#program", "1"))
+    Cluster::two_node(|c| c.attributes[1] = ("n2", "#program", "1"))
         .loses("n1", &["n2: its watchdog is not armed"]);
-    // The tie breaker wins the split, and takes nothing.
-    Cluster::pair(|c| c.nodes[0] = "{instance_attributes standby=on}")
+    // The tie breaker wins the split, but is in standby and cannot take the service.
+    Cluster::two_node(|c| c.nodes[0] = "{instance_attributes standby=on}")
         .loses("n1/0", &["standby", "n2 loses the split"]);
 }
 
 #[test]
 fn a_lost_sbd_disk_stops_nothing_until_a_node_fails() {
-    let cluster = Cluster::pair(|c| {
+    let cluster = Cluster::two_node(|c| {
         (c.quorum, c.properties) = ("two_node: 1", "have-watchdog=true");
         c.fence = "<primitive id='pill' class='stonith' type='fence_sbd'>{instance_attributes devices=/dev/a}</primitive>".to_owned();
         c.attributes = vec![
@@ -518,7 +519,7 @@ fn ids(readiness: &Readiness) -> Vec<&str> {
 }
 
 #[test]
-fn what_is_unknown_is_said_once_and_is_not_proven() {
+fn an_unknown_is_listed_once_and_makes_the_verdict_not_proven() {
     let mut readiness = Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")])).check();
     assert_eq!((readiness.ready, Verdict::of(&readiness)), (true, Verdict::NotProven));
     assert_eq!(text::full_report(&readiness).concat().matches("whether svc can start").count(), 1);
@@ -545,7 +546,7 @@ fn a_service_that_is_down_makes_the_cluster_not_ready() {
 }
 
 #[test]
-fn another_complaint_than_that_of_the_active_node_counts() {
+fn a_complaint_that_differs_from_the_active_nodes_counts() {
     let mut cluster = Cluster::with(|c| c.probed(&[("n1", "svc"), ("n2", "svc")]));
     let other = ResourceProblem::Invalid { rc: 5, text: "no such program".to_owned() };
     cluster.evidence.as_mut().unwrap().nodes.get_mut("n2").unwrap().resources.insert("svc".to_owned(), other);
@@ -652,7 +653,7 @@ fn a_spare_that_is_alike_needs_no_validation_but_a_failed_one_counts() {
 }
 
 #[test]
-fn a_complaint_is_discounted_only_if_it_is_about_what_moves_along() {
+fn a_complaint_is_discounted_only_if_it_concerns_a_resource_that_moves_too() {
     let verdict = |agent: &str, parameter: &str, complaint: &str| {
         let mut cluster = Cluster::with(|c| {
             let first = primitive("first", agent, &format!("{{instance_attributes {parameter}}}"));
@@ -690,7 +691,7 @@ fn a_complaint_is_discounted_only_if_it_is_about_what_moves_along() {
 }
 
 #[test]
-fn beside_pacemaker_the_monitor_of_a_device_stands_in_for_a_query() {
+fn on_pacemaker_the_monitor_of_a_device_replaces_a_query() {
     let verdict = |version: &str, operations: &str| {
         let mut cluster = Cluster::with(|c| {
             c.fence =
