@@ -1,4 +1,4 @@
-//! What is wrong with a file, in words for its author.
+//! Validates corosync.conf, and describes each problem for the file's author.
 
 use crate::settings::{interfaces, link_number, link_of_key, node_id, yes};
 use crate::support::is_legacy;
@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
-    /// It is ignored, or does not mean what one may think.
+    /// The setting is ignored, or may not have the expected effect.
     Warning,
     /// A cluster cannot be started with this file.
     Error,
@@ -18,7 +18,7 @@ pub enum Severity {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     pub severity: Severity,
-    /// None if something is missing rather than wrong.
+    /// `None` if something is missing rather than wrong.
     pub line: Option<usize>,
     pub message: String,
 }
@@ -33,8 +33,8 @@ impl fmt::Display for Problem {
 }
 
 impl Conf {
-    /// Everything that is wrong, in the order of the file's sections. Without an error a cluster
-    /// can be started, unless one of the [`ignored`](Conf::ignored) options forbids it.
+    /// Lists all problems, in the order of the file's sections. If there is no error, a cluster can be started,
+    /// unless one of the [`ignored`](Conf::ignored) options forbids it.
     pub fn check(&self) -> Vec<Problem> {
         let searching = !self.searches().is_empty();
         let mut checker = Checker { conf: self, searching, problems: Vec::new() };
@@ -49,7 +49,7 @@ impl Conf {
 
 struct Checker<'a> {
     conf: &'a Conf,
-    /// The nodes are to be found: what depends on their number cannot be said yet.
+    /// The nodes are still to be discovered, so checks that depend on their number are skipped.
     searching: bool,
     problems: Vec<Problem>,
 }
@@ -98,7 +98,7 @@ impl<'a> Checker<'a> {
         self.problems.push(Problem { severity, line, message });
     }
 
-    /// The value that counts, and its line.
+    /// The effective value of an option, and its line.
     fn get(&self, section: &str, key: &str) -> Option<(&'a str, usize)> {
         let sections: Vec<&'a Section> =
             self.conf.root().all_sections().filter(|s| s.name() == section).collect();
@@ -222,17 +222,18 @@ impl<'a> Checker<'a> {
         let mut first_links: Option<Vec<u8>> = None;
         for node in nodes {
             let at = node.line();
-            let who = match node.get("name") {
+            let subject = match node.get("name") {
                 Some(name) if !name.is_empty() => format!("the node `{name}`"),
                 _ => format!("the node of line {at}"),
             };
             match find(node, "nodeid") {
                 None => match node_id(self.conf, node) {
-                    None => self.error(at, format!("{who} has no `nodeid`, which knet and IPv6 need")),
+                    None => self.error(at, format!("{subject} has no `nodeid`, which knet and IPv6 need")),
                     Some(id) => {
                         if let Some(other) = ids.insert(id, at) {
-                            let text =
-                                format!("{who} needs a `nodeid`: its address gives the one of line {other}");
+                            let text = format!(
+                                "{subject} needs a `nodeid`: its address gives the one of line {other}"
+                            );
                             self.error(at, text);
                         }
                     }
@@ -245,7 +246,7 @@ impl<'a> Checker<'a> {
                     }
                     _ => {
                         let limits = format!("it must be a number from 1 to {}", u32::MAX);
-                        self.error(line, format!("{who} has the nodeid `{text}`; {limits}"));
+                        self.error(line, format!("{subject} has the nodeid `{text}`; {limits}"));
                     }
                 },
             }
@@ -256,9 +257,9 @@ impl<'a> Checker<'a> {
                     }
                 }
                 _ if self.searching => {
-                    self.warn(at, format!("{who} has no `name`; a new node takes its host name"))
+                    self.warn(at, format!("{subject} has no `name`; a new node takes its host name"))
                 }
-                _ => self.warn(at, format!("{who} has no `name`; its first address takes that place")),
+                _ => self.warn(at, format!("{subject} has no `name`; its first address takes that place")),
             }
             if let Some((votes, line)) = find(node, "quorum_votes")
                 && votes.parse::<u32>().is_err()
@@ -275,7 +276,7 @@ impl<'a> Checker<'a> {
                     continue;
                 };
                 if value.is_empty() {
-                    self.error(line, format!("{who} has an empty `{key}`"));
+                    self.error(line, format!("{subject} has an empty `{key}`"));
                     continue;
                 }
                 links.push(link);
@@ -286,13 +287,13 @@ impl<'a> Checker<'a> {
             links.sort_unstable();
             links.dedup();
             if links.is_empty() {
-                self.error(at, format!("{who} has no address (`ring0_addr`)"));
+                self.error(at, format!("{subject} has no address (`ring0_addr`)"));
                 continue;
             }
             match &first_links {
                 None => first_links = Some(links),
                 Some(first) if *first != links => {
-                    self.warn(at, format!("{who} has addresses on other links than the first node"));
+                    self.warn(at, format!("{subject} has addresses on other links than the first node"));
                 }
                 Some(_) => {}
             }
@@ -302,7 +303,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Without a nodelist the nodes find each other in a network.
+    /// Checks the settings with which nodes discover each other when there is no nodelist.
     fn network(&mut self) {
         let mut given = false;
         for interface in interfaces(self.conf) {

@@ -1,12 +1,12 @@
-//! From text to sections. More is taken than Corosync does: comments behind values, and any layout of
-//! the braces, also a whole file on one line.
+//! Parses corosync.conf into sections. It accepts more than Corosync does: comments after values, and any layout of
+//! the braces, including a whole file on one line.
 
 use crate::section::{Conf, ConfError, Item, Section, comment_at};
 use rhapsody_text::typography;
 
 /// Longer files are refused; a real one has a few kilobytes.
 const MAX_BYTES: usize = 1 << 20;
-/// Corosync itself needs two.
+/// The maximum nesting of sections. Corosync itself needs only two levels.
 const MAX_DEPTH: usize = 8;
 
 impl Conf {
@@ -20,9 +20,9 @@ impl Conf {
             reader.line(index + 1, raw).map_err(|message| ConfError { line: index + 1, message })?;
         }
         if let Some((line, word)) = reader.word {
-            return fail(line, neither(&word));
+            return fail(line, not_section_or_pair(&word));
         }
-        // There is always the file itself; more than that was left open.
+        // The stack always holds the root section; any other section was left open.
         match reader.stack.pop() {
             Some(root) if reader.stack.is_empty() => {
                 let unterminated = !text.is_empty() && !text.ends_with('\n');
@@ -37,14 +37,14 @@ impl Conf {
 }
 
 struct Reader {
-    /// The file itself, then the sections that are open.
+    /// The root section, followed by the open sections.
     stack: Vec<Section>,
-    /// A word alone on its line: the name of a section, if the brace comes next.
+    /// A word that is alone on its line. It is a section's name if an opening brace follows.
     word: Option<(usize, String)>,
 }
 
-fn neither(thing: &str) -> String {
-    format!("`{thing}` is neither a section nor `key: value`")
+fn not_section_or_pair(token: &str) -> String {
+    format!("`{token}` is neither a section nor `key: value`")
 }
 
 impl Reader {
@@ -64,17 +64,17 @@ impl Reader {
         {
             return Err(format!("column {column} has {found}; retype it in ASCII"));
         }
-        let things = things(line);
-        // A line with one thing on it is kept as it is.
-        let kept = (things.len() == 1).then(|| raw.to_owned());
-        things.into_iter().try_for_each(|thing| self.thing(number, thing, kept.clone()))
+        let tokens = tokens(line);
+        // The original text is kept only for a line with a single token.
+        let kept = (tokens.len() == 1).then(|| raw.to_owned());
+        tokens.into_iter().try_for_each(|token| self.token(number, token, kept.clone()))
     }
 
-    fn thing(&mut self, line: usize, thing: &str, raw: Option<String>) -> Result<(), String> {
+    fn token(&mut self, line: usize, token: &str, raw: Option<String>) -> Result<(), String> {
         if let Some((line, word)) = self.word.take() {
-            return if thing == "{" { self.open(line, &word, None) } else { Err(neither(&word)) };
+            return if token == "{" { self.open(line, &word, None) } else { Err(not_section_or_pair(&word)) };
         }
-        if thing == "}" {
+        if token == "}" {
             return match (self.stack.pop(), self.stack.last_mut()) {
                 (Some(mut section), Some(parent)) => {
                     section.close = raw;
@@ -84,14 +84,14 @@ impl Reader {
                 _ => Err("`}` closes a section that was never opened".into()),
             };
         }
-        if let Some(name) = thing.strip_suffix('{') {
+        if let Some(name) = token.strip_suffix('{') {
             return self.open(line, name.trim(), raw);
         }
-        let Some((key, value)) = thing.split_once(':') else {
-            if thing.contains(char::is_whitespace) {
-                return Err(neither(thing));
+        let Some((key, value)) = token.split_once(':') else {
+            if token.contains(char::is_whitespace) {
+                return Err(not_section_or_pair(token));
             }
-            self.word = Some((line, thing.to_owned()));
+            self.word = Some((line, token.to_owned()));
             return Ok(());
         };
         let key = key.trim();
@@ -100,7 +100,7 @@ impl Reader {
         }
         if self.stack.len() == 1 && key == "compatibility" {
             // The examples of Corosync 1 begin with this line, and later versions ignore it.
-            self.push(Item::Other(raw.unwrap_or_else(|| thing.to_owned())));
+            self.push(Item::Other(raw.unwrap_or_else(|| token.to_owned())));
             return Ok(());
         }
         if self.stack.len() == 1 {
@@ -128,14 +128,14 @@ impl Reader {
     }
 }
 
-/// What stands on a line: `name {`, `}` and `key: value`. Without a brace it is one thing.
-fn things(line: &str) -> Vec<&str> {
+/// Splits a line into tokens: `name {`, `}` and `key: value`. A line without a brace is a single token.
+fn tokens(line: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut rest = line;
     while let Some(at) = rest.find(['{', '}']) {
         let (before, brace) = (rest[..at].trim(), &rest[at..=at]);
         if brace == "{" {
-            // The last word is the section's name, in front of it there may be values.
+            // The last word is the section's name; `key: value` pairs may precede it.
             let name = before.len() - before.rsplit(char::is_whitespace).next().unwrap_or_default().len();
             pairs(&before[..name], &mut found);
             let start = rest.len() - rest.trim_start().len() + name;
@@ -153,7 +153,7 @@ fn things(line: &str) -> Vec<&str> {
     found
 }
 
-/// Several `key: value` one after the other; a value goes on until the next word that can be a key.
+/// Splits consecutive `key: value` pairs. A value extends to the next word that can be a key.
 fn pairs<'a>(text: &'a str, found: &mut Vec<&'a str>) {
     let is_key = |word: &str| {
         let name = word.strip_suffix(':').unwrap_or_default();

@@ -1,9 +1,9 @@
-//! Values by the path of their sections: `totem.token`, `nodelist.node.ring0_addr`.
+//! Reads and sets values by a dotted path, such as `totem.token` or `nodelist.node.ring0_addr`.
 
 use crate::{Conf, Section};
 
 impl Conf {
-    /// All that the path fits, in the order of the file.
+    /// All values that match the path, in the order of the file.
     pub fn values(&self, path: &str) -> Vec<&str> {
         let Some((sections, key)) = path.rsplit_once('.') else { return Vec::new() };
         let mut found = vec![self.root()];
@@ -16,7 +16,7 @@ impl Conf {
             .collect()
     }
 
-    /// Changes or adds the one value that the path fits; an empty one is removed.
+    /// Changes or adds the single value that matches the path. An empty `value` removes it.
     pub fn set_value(&mut self, path: &str, value: &str) -> Result<(), String> {
         let Some((sections, key)) = path
             .rsplit_once('.')

@@ -1,36 +1,35 @@
-//! What a running cluster takes of a changed file, and what it takes at its next start only.
+//! Determines which changes of corosync.conf a running cluster can reload, and which need a restart.
 
 use crate::{Conf, Settings};
 use std::collections::BTreeMap;
 
-/// Everything of a change that members which run cannot agree on one after the other; empty when
-/// the change can be made while the cluster runs.
+/// Lists the changes that running members cannot adopt one at a time. It is empty if the cluster can reload the file.
 pub fn needs_stop(before: &Settings, after: &Settings) -> Vec<String> {
-    let mut told = Vec::new();
+    let mut changes = Vec::new();
     if before.cluster_name != after.cluster_name {
-        told.push("the name of the cluster".to_owned());
+        changes.push("the name of the cluster".to_owned());
     }
     if (before.crypto.cipher == "none") != (after.crypto.cipher == "none") {
-        told.push("whether links are encrypted".to_owned());
+        changes.push("whether links are encrypted".to_owned());
     }
     let names: BTreeMap<u32, &str> = before.nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
     for node in &after.nodes {
         if names.get(&node.id).is_some_and(|name| *name != node.name) {
-            told.push(format!("the name of the node with the number {}", node.id));
+            changes.push(format!("the name of the node with the number {}", node.id));
         } else if !names.contains_key(&node.id) && names.values().any(|name| *name == node.name) {
-            told.push(format!("the number of the node '{}'", node.name));
+            changes.push(format!("the number of the node '{}'", node.name));
         }
     }
-    told
+    changes
 }
 
 impl Conf {
-    /// Which of two files is newer: members take the one with the greater number.
+    /// The version that orders two files. Members adopt the file with the higher one.
     pub fn config_version(&self) -> u64 {
         self.get("totem", "config_version").and_then(|version| version.parse().ok()).unwrap_or(0)
     }
 
-    /// Makes this file newer than one with that version. From then on its nodes are written, not found.
+    /// Makes this file newer than one with `version`. A discovered nodelist becomes an ordinary one.
     pub fn succeed(&mut self, version: u64) {
         self.remove("nodelist", crate::discovery::FOUND);
         self.set("totem", "config_version", &(version + 1).to_string());
@@ -45,7 +44,7 @@ mod tests {
         nodelist {\n    node {\n        ring0_addr: 192.0.2.1\n        name: n1\n        nodeid: 1\n    }\n\n    \
         node {\n        ring0_addr: 192.0.2.2\n        name: n2\n        nodeid: 2\n    }\n}\n";
 
-    fn told(edit: impl FnOnce(&mut Conf)) -> String {
+    fn changes_after(edit: impl FnOnce(&mut Conf)) -> String {
         let before = Conf::parse(CONF).unwrap();
         let mut after = before.clone();
         edit(&mut after);
@@ -53,12 +52,15 @@ mod tests {
     }
 
     #[test]
-    fn what_a_running_cluster_takes() {
-        assert_eq!(told(|conf| conf.set("totem", "token", "5000")), "");
-        assert_eq!(told(|conf| conf.set("totem", "crypto_cipher", "aes128")), "");
-        assert_eq!(told(|conf| conf.set("quorum", "wait_for_all", "1")), "");
-        assert_eq!(told(|conf| conf.set("totem", "crypto_cipher", "none")), "whether links are encrypted");
-        assert_eq!(told(|conf| conf.set("totem", "cluster_name", "d")), "the name of the cluster");
+    fn only_some_changes_need_a_stop() {
+        assert_eq!(changes_after(|conf| conf.set("totem", "token", "5000")), "");
+        assert_eq!(changes_after(|conf| conf.set("totem", "crypto_cipher", "aes128")), "");
+        assert_eq!(changes_after(|conf| conf.set("quorum", "wait_for_all", "1")), "");
+        assert_eq!(
+            changes_after(|conf| conf.set("totem", "crypto_cipher", "none")),
+            "whether links are encrypted"
+        );
+        assert_eq!(changes_after(|conf| conf.set("totem", "cluster_name", "d")), "the name of the cluster");
         let second = |key: &'static str, value: &'static str| {
             move |conf: &mut Conf| {
                 let lists = conf.root_mut().sections_mut("nodelist");
@@ -67,9 +69,9 @@ mod tests {
                 }
             }
         };
-        assert_eq!(told(second("ring0_addr", "192.0.2.9")), "");
-        assert_eq!(told(second("name", "n9")), "the name of the node with the number 2");
-        assert_eq!(told(second("nodeid", "9")), "the number of the node 'n2'");
+        assert_eq!(changes_after(second("ring0_addr", "192.0.2.9")), "");
+        assert_eq!(changes_after(second("name", "n9")), "the name of the node with the number 2");
+        assert_eq!(changes_after(second("nodeid", "9")), "the number of the node 'n2'");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The file: sections, `key: value` lines, and everything else kept as it is.
+//! The syntax tree of corosync.conf: sections and `key: value` lines, with comments and layout preserved.
 
 use thiserror::Error;
 
@@ -13,11 +13,11 @@ pub struct ConfError {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Conf {
     pub(crate) root: Section,
-    /// The text did not end with a line end.
+    /// The text did not end with a newline.
     pub(crate) unterminated: bool,
 }
 
-/// `name { ... }`. The file itself is one without a name.
+/// A section, `name { ... }`. The whole file is a section without a name.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Section {
     pub(crate) name: String,
@@ -33,7 +33,8 @@ pub(crate) enum Item {
     Pair {
         key: String,
         value: String,
-        /// As the user wrote it; None for what we made or changed, or where the line had more on it.
+        /// The line as the user wrote it. `None` if the pair is new or changed, or shared its line with something
+        /// else.
         raw: Option<String>,
         line: usize,
     },
@@ -55,19 +56,19 @@ impl Conf {
         &mut self.root
     }
 
-    /// A value of a top level section; the last one counts, wherever the section is repeated.
+    /// A value of a top-level section. If the section or key is repeated, the last value applies.
     pub fn get(&self, section: &str, key: &str) -> Option<&str> {
         self.root.sections(section).filter_map(|s| s.get(key)).last()
     }
 
-    /// Sets a value in the last section of that name (where it counts); makes the section if needed.
+    /// Sets a value in the top-level section where it takes effect, and creates the section if needed.
     pub fn set(&mut self, section: &str, key: &str, value: &str) {
         let holder = self.root.sections(section).filter(|s| s.get(key).is_some()).count();
         let all = self.root.sections(section).count();
         if all == 0 {
             self.root.add_section(section);
         }
-        // The last one that has the key, else the last of all.
+        // Use the last section that has the key, or else the last section.
         let mut left = if holder > 0 { holder } else { all.max(1) };
         for s in self.root.sections_mut(section) {
             if holder == 0 || s.get(key).is_some() {
@@ -88,7 +89,7 @@ impl Conf {
         found
     }
 
-    /// The file; what was not edited as it was read.
+    /// Serializes the file. Lines that were not edited are written as they were read.
     pub fn to_text(&self) -> String {
         let mut out = String::new();
         self.root.write_kept(&mut out, 0);
@@ -107,7 +108,7 @@ impl Conf {
 }
 
 impl Conf {
-    /// What an edited file is written as: in pcs's layout, unless somebody has put comments into it.
+    /// Serializes an edited file: in pcs's layout, unless the file has comments, which are then preserved.
     pub fn tidy(&self) -> String {
         if self.root.has_comments() { self.to_text() } else { self.canonical() }
     }
@@ -122,7 +123,7 @@ impl Section {
         &self.name
     }
 
-    /// Where it begins in the file; 0 if it is new.
+    /// The line on which the section begins; 0 if it is new.
     pub fn line(&self) -> usize {
         self.line
     }
@@ -131,7 +132,7 @@ impl Section {
         !self.items.iter().any(|i| !matches!(i, Item::Other(_)))
     }
 
-    /// The last of duplicates counts, as for Corosync.
+    /// The value of a key. The last of several duplicates applies, as in Corosync.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.pairs().rev().find(|(k, _)| *k == key).map(|(_, v)| v)
     }
@@ -167,7 +168,7 @@ impl Section {
         })
     }
 
-    /// Sets a value and removes older duplicates; a new key goes behind the last one.
+    /// Sets a value and removes earlier duplicates. A new key is inserted after the last existing one.
     pub fn set(&mut self, key: &str, value: &str) {
         let key = one_line(key);
         let value = one_line(value);
@@ -193,7 +194,7 @@ impl Section {
         }
     }
 
-    /// Can this be a value? There is no quoting in this format.
+    /// Whether the text can be written as a value. The format has no quoting.
     pub fn can_hold(value: &str) -> bool {
         !value.contains(is_unwritable) && comment_at(value).is_none()
     }
@@ -210,7 +211,7 @@ impl Section {
     }
 
     pub fn push_section(&mut self, section: Section) -> &mut Section {
-        // pcs's layout: an empty line in front of a section, unless it is the first thing.
+        // In pcs's layout an empty line precedes a section, unless it is the first item.
         let blank = |i: &Item| matches!(i, Item::Other(text) if text.trim().is_empty());
         if self.items.last().is_some_and(|i| !blank(i)) {
             self.items.push(Item::Other(String::new()));
@@ -218,12 +219,11 @@ impl Section {
         self.items.push(Item::Section(section));
         match self.items.last_mut() {
             Some(Item::Section(s)) => s,
-            // It was pushed two lines above.
             _ => unreachable!("the last item is the section"),
         }
     }
 
-    /// Removes the sections of this name for which `gone` holds; how many there were.
+    /// Removes the sections of this name for which `gone` returns true, and returns their number.
     pub fn remove_sections(&mut self, name: &str, mut gone: impl FnMut(&Section) -> bool) -> usize {
         let mut removed = 0;
         let mut index = 0;
@@ -232,7 +232,7 @@ impl Section {
                 Item::Section(s) if s.name == name && gone(s) => {
                     self.items.remove(index);
                     removed += 1;
-                    // With it goes the empty line that set it apart.
+                    // Also remove the empty line that preceded the section.
                     let blank = |i: &Item| matches!(i, Item::Other(text) if text.trim().is_empty());
                     if index > 0 && blank(&self.items[index - 1]) && self.items.get(index).is_none_or(blank) {
                         self.items.remove(index - 1);
@@ -304,7 +304,7 @@ impl Section {
     }
 }
 
-/// Where a comment behind a value or a brace begins.
+/// The offset of a comment in a line, which may follow a value or a brace.
 pub(crate) fn comment_at(text: &str) -> Option<usize> {
     let mut before = ' ';
     text.char_indices().find_map(|(at, c)| {
@@ -320,8 +320,8 @@ fn is_unwritable(c: char) -> bool {
     c.is_control() || matches!(c, '{' | '}') || is_look_alike
 }
 
-/// What would break the structure of the file (line ends, braces, comments) becomes a space, so that no
-/// value can smuggle in a section. Callers that want to refuse such values use [`Section::can_hold`].
+/// Replaces characters that would break the file's structure (newlines, braces, comments) with spaces, so that no
+/// value can inject a section. Callers that want to refuse such values use [`Section::can_hold`].
 fn one_line(text: &str) -> String {
     let mut text = text.replace(is_unwritable, " ");
     while let Some(at) = comment_at(&text) {

@@ -1,6 +1,6 @@
-//! What the file means, with the defaults of corosync.conf(5) and votequorum(5).
+//! A typed view of corosync.conf, with the defaults of corosync.conf(5) and votequorum(5).
 //!
-//! Values that make no sense count as not given; [`crate::Conf::check`] is who complains.
+//! Invalid values are treated as absent; [`crate::Conf::check`] reports them.
 
 use crate::{Conf, Section, defaults};
 use std::net::IpAddr;
@@ -41,7 +41,7 @@ pub struct Crypto {
 }
 
 impl Crypto {
-    /// Nobody authenticates and nobody encrypts.
+    /// Whether traffic is neither authenticated nor encrypted.
     pub fn is_none(&self) -> bool {
         self.cipher == "none" && self.hash == "none"
     }
@@ -50,9 +50,9 @@ impl Crypto {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
     pub id: u32,
-    /// Without a name its first address names it.
+    /// The `name` option, or the node's first address if it has none.
     pub name: String,
-    /// Link number and address, ascending.
+    /// Pairs of link number and address, sorted by link number.
     pub addresses: Vec<(u8, String)>,
     pub votes: u32,
 }
@@ -67,7 +67,7 @@ impl Node {
 pub struct Link {
     pub number: u8,
     pub port: u16,
-    /// Higher ones are preferred in passive mode.
+    /// In passive mode, the link with the highest priority is preferred.
     pub priority: u8,
 }
 
@@ -76,11 +76,11 @@ pub enum TieBreaker {
     #[default]
     Lowest,
     Highest,
-    /// In this order.
+    /// Node ids, in order of preference.
     Nodes(Vec<u32>),
 }
 
-/// A quorum device (arbitrator), as far as this file says.
+/// The quorum device (witness), as configured in this file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Device {
     pub model: String,
@@ -91,17 +91,17 @@ pub struct Device {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Quorum {
-    /// `corosync_votequorum`; without it there is no quorum service and all are quorate.
+    /// `corosync_votequorum`; without it there is no quorum service and every partition has quorum.
     pub provider: Option<String>,
-    /// Given, or the sum of the nodes' votes.
+    /// The `expected_votes` option, or else the sum of the nodes' votes.
     pub expected_votes: u32,
     /// As written; `auto_tie_breaker` overrides it.
     pub two_node: bool,
-    /// On by itself with `two_node` (unless it says 0).
+    /// Defaults to true with `two_node`.
     pub wait_for_all: bool,
     pub last_man_standing: bool,
     pub last_man_standing_window_ms: u64,
-    /// The tie breaker, if that is on.
+    /// The tie breaker; `None` if `auto_tie_breaker` is off.
     pub auto_tie_breaker: Option<TieBreaker>,
     pub allow_downscale: bool,
     pub device: Option<Device>,
@@ -126,7 +126,7 @@ pub struct Settings {
     pub cluster_name: Option<String>,
     pub cluster_uuid: Option<String>,
     pub transport: Transport,
-    /// What counts: with three nodes and more, `token_coefficient` is in it.
+    /// The effective token timeout. With three or more nodes it includes `token_coefficient`.
     pub token_ms: u64,
     pub token_base_ms: u64,
     pub token_coefficient_ms: u64,
@@ -137,7 +137,7 @@ pub struct Settings {
     pub ip_version: String,
     /// `passive`, `active`, `rr`
     pub link_mode: String,
-    /// By id.
+    /// Sorted by id.
     pub nodes: Vec<Node>,
     /// All links that some node has an address for.
     pub links: Vec<Link>,
@@ -145,7 +145,7 @@ pub struct Settings {
     pub logging: Logging,
 }
 
-/// Corosync's booleans.
+/// Parses a boolean as Corosync spells it.
 pub(crate) fn yes(text: &str) -> Option<bool> {
     match text {
         "yes" | "on" | "1" | "true" => Some(true),
@@ -169,13 +169,13 @@ impl Settings {
 }
 
 impl Conf {
-    /// `key`, where it counts: `keyfile` takes precedence.
+    /// The `key` option, unless `keyfile` is set, which takes precedence.
     pub fn inline_key(&self) -> Option<&str> {
         let totem = |key: &str| self.get("totem", key).filter(|value| !value.is_empty());
         totem("key").filter(|_| totem("keyfile").is_none())
     }
 
-    /// How long a silent node is waited for after `token`. 0 means the default.
+    /// The further wait for a silent node after `token`. An absent or zero `consensus` means 1.2 times the token.
     pub fn consensus_ms(&self) -> u64 {
         let given =
             self.get("totem", "consensus").and_then(|value| value.parse::<u32>().ok()).filter(|ms| *ms > 0);
@@ -225,7 +225,7 @@ impl Conf {
     }
 }
 
-/// `ring0_addr` is link 0.
+/// The link number of an address key; `ring0_addr` is link 0.
 pub(crate) fn link_of_key(key: &str) -> Option<u8> {
     let number = key.strip_prefix("ring")?.strip_suffix("_addr")?;
     number.parse().ok().filter(|n| *n < defaults::LINKS && number.len() == 1)
@@ -267,7 +267,7 @@ pub(crate) fn node_id(conf: &Conf, node: &Section) -> Option<u32> {
     let id = match address.parse() {
         Ok(IpAddr::V4(address)) => conf.id_of_address(address),
         Ok(IpAddr::V6(_)) => return None,
-        // FNV-1a of the name, not its address: all nodes must get the same ID, whatever their resolvers answer.
+        // FNV-1a of the name, not its address: all nodes must get the same ID, whatever their resolvers return.
         Err(_) => {
             let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
             address.bytes().fold(0x811c_9dc5, step) & 0x7fff_ffff
@@ -280,7 +280,7 @@ pub(crate) fn interfaces(conf: &Conf) -> impl Iterator<Item = &Section> {
     conf.root().sections("totem").flat_map(|t| t.sections("interface"))
 }
 
-/// Without a number it is link 0; the oldest name was `ringnumber`.
+/// The link number of an `interface` section, 0 by default. `ringnumber` is the option's former name.
 pub(crate) fn link_number(interface: &Section) -> Option<u8> {
     match interface.get("linknumber").or_else(|| interface.get("ringnumber")) {
         None => Some(0),
@@ -310,7 +310,7 @@ fn quorum(conf: &Conf, nodes: &[Node]) -> Quorum {
     let flag = |key: &str| get(key).and_then(yes);
     let votes = nodes.iter().fold(0u32, |sum, n| sum.saturating_add(n.votes));
     let given = get("expected_votes").and_then(|v| v.parse().ok()).filter(|v| *v > 0);
-    // With more than two nodes it is off by itself.
+    // `two_node` is ignored with more than two nodes.
     let two_node = flag("two_node").unwrap_or(false) && nodes.len() <= 2;
     let breaker = get("auto_tie_breaker_node").unwrap_or("lowest");
     let tie_breaker = match breaker {

@@ -1,4 +1,4 @@
-//! The file of a new cluster, in the layout that pcs writes.
+//! Builds corosync.conf for a new cluster, in the layout that pcs writes.
 
 use crate::{Conf, Section, Transport, defaults};
 
@@ -8,12 +8,11 @@ pub type Options = Vec<(String, String)>;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SetupNode {
     pub name: String,
-    /// Of links 0, 1, ...
+    /// The addresses of links 0, 1 and so on.
     pub addresses: Vec<String>,
 }
 
-/// What `cluster setup` was asked for. Names of options are pcs's (`link_priority`, `cipher`),
-/// already validated.
+/// The validated arguments of `cluster setup`. Options have pcs's names, such as `link_priority` and `cipher`.
 #[derive(Debug, Clone, Default)]
 pub struct Setup {
     pub cluster_name: String,
@@ -25,7 +24,7 @@ pub struct Setup {
     pub compression: Options,
     pub crypto: Options,
     pub quorum: Options,
-    /// One of each link that was mentioned; without `linknumber` they count from 0.
+    /// The options of each link that the user specified. Links without `linknumber` are numbered by position, from 0.
     pub links: Vec<Options>,
     /// Write our own [defaults] of `token` and `token_coefficient`, unless the user gave others.
     pub short_token: bool,
@@ -34,7 +33,7 @@ pub struct Setup {
 const KNET_LINK_OPTIONS: [&str; 6] =
     ["link_priority", "ping_interval", "ping_precision", "ping_timeout", "pong_count", "transport"];
 
-/// What an option of a link is called in the file.
+/// The key in corosync.conf for a link option with pcs's name.
 pub fn link_key(transport: Transport, option: &str) -> String {
     let knet = transport == Transport::Knet && KNET_LINK_OPTIONS.contains(&option);
     if knet { format!("knet_{option}") } else { option.to_owned() }
@@ -87,7 +86,7 @@ impl Setup {
         set_sorted(totem, "", &self.transport_options);
         set_sorted(totem, "knet_compression_", &self.compression);
         if self.transport == Transport::Knet {
-            // Who asks for one half of it does not mean to be without the other.
+            // Setting only the cipher or only the hash must not turn the other one off.
             let mut crypto = self.crypto.clone();
             let unprotected = crypto.iter().any(|(k, v)| k == "hash" && v == "none");
             if !has(&crypto, "cipher") {
@@ -131,7 +130,7 @@ fn has(options: &Options, key: &str) -> bool {
     options.iter().any(|(k, _)| k == key)
 }
 
-/// Empty values mean "not given".
+/// Sets the options in alphabetical order, and skips those with an empty value.
 fn set_sorted(section: &mut Section, prefix: &str, options: &Options) {
     let mut options: Vec<&(String, String)> = options.iter().filter(|(_, v)| !v.is_empty()).collect();
     options.sort();

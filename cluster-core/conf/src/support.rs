@@ -1,4 +1,4 @@
-//! Compares a file with the table in `rhapsody-options`: what it sets that has no effect here.
+//! Finds the options in a file that have no effect on the embedded engine, from the table in `rhapsody-options`.
 
 use crate::settings::{interfaces, link_number, yes};
 use crate::{Conf, Problem, Section, Settings, Severity};
@@ -10,9 +10,9 @@ pub struct Ignored {
     /// Such as `totem.ip_dscp`; `nozzle.*` for a whole section.
     pub path: String,
     pub line: usize,
-    /// `None`: the option is unknown.
+    /// `None` if the option is unknown.
     pub setting: Option<&'static Setting>,
-    /// A node must not start with it.
+    /// Ignoring the option would be unsafe, so a node must not start with it.
     pub affects_safety: bool,
 }
 
@@ -38,7 +38,8 @@ impl Conf {
     pub fn ignored(&self) -> Vec<Ignored> {
         let settings = self.settings();
         let listed_votes: u64 = settings.nodes.iter().map(|node| u64::from(node.votes)).sum();
-        // Without tracking, such a cluster forgets at a restart that it has grown.
+        // If fewer votes are expected than are listed, a restart without tracking would forget that the cluster has
+        // grown.
         let needs_tracking = u64::from(settings.quorum.expected_votes) < listed_votes;
         let exposes_key =
             self.inline_key().is_some() && settings.crypto.cipher == "none" && !settings.crypto.is_none();
@@ -70,7 +71,8 @@ impl Conf {
         found
     }
 
-    /// Corosync 2 took a ring's addresses from `bindnetaddr`, also beside a nodelist.
+    /// Finds an interface whose link has no addresses in the nodelist. Corosync 2 took a ring's addresses from
+    /// `bindnetaddr` even if there was a nodelist.
     fn link_without_addresses(&self, settings: &Settings) -> Option<Ignored> {
         const PATH: &str = "totem.interface.bindnetaddr";
         let is_unused = |link| !settings.nodes.is_empty() && settings.link(link).is_none();

@@ -1,7 +1,7 @@
-//! A nodelist with entries that have an IPv4 address and no name.
+//! Supports nodelists with entries that have an IPv4 address but no name.
 //!
-//! Such nodes go by their host names, which only they know. They exchange them as nodes without a nodelist do
-//! (see [`Found`]), and the file in force lists those whose names are known.
+//! Such nodes use their host names, which the other nodes cannot know in advance. They exchange the names through
+//! node discovery (see [`Found`]), and the file in force lists the nodes whose names are known.
 
 use crate::discovery::FOUND;
 use crate::settings::node_id;
@@ -9,7 +9,7 @@ use crate::{Callers, Conf, Found, Node, Search, Section, Transport, defaults};
 use std::net::Ipv4Addr;
 
 impl Conf {
-    /// The search among the listed addresses; `None` where the file gives every node a name.
+    /// The discovery settings for the listed addresses; `None` if the file gives every node a name.
     pub(crate) fn name_search(&self) -> Option<Search> {
         let entries = || self.root().sections("nodelist").flat_map(|list| list.sections("node"));
         if entries().all(|node| node.get("name").is_some()) {
@@ -22,7 +22,7 @@ impl Conf {
         Some(Search { link: 0, network: *members.first()?, port, ttl: 1, callers: Callers::Members(members) })
     }
 
-    /// This file with the names and IDs of the nodes that were found. The other entries stay as they are.
+    /// This file with the names and IDs of the nodes that were discovered. The other entries stay as they are.
     pub(crate) fn with_names(&self, found: &Found) -> Conf {
         let settings = self.settings();
         let mut conf = self.clone();
@@ -44,7 +44,8 @@ impl Conf {
         found.nodes.iter().find(|node| node.id == id)
     }
 
-    /// As [`with_names`](Self::with_names), without the other entries: a node cannot be a member before it has a name.
+    /// Like [`with_names`](Self::with_names), but omits the other entries: a node cannot be a member before it has a
+    /// name.
     pub(crate) fn with_named_only(&self, found: &Found) -> Conf {
         let settings = self.settings();
         let mut conf = self.with_names(found);
@@ -89,7 +90,7 @@ mod tests {
         let settings = conf.settings();
         assert!(is_valid(&conf) && conf.searches().is_empty());
         assert_eq!(settings.node("a").unwrap().id, 0x4000_0201);
-        // Stored in the CIB, so it must never change.
+        // The id is stored in the CIB, so its derivation must never change.
         assert_eq!(settings.node("b.example").unwrap().id, 1_756_508_549);
         assert!(!is_valid(&file("knet", &["ring0_addr: 192.0.2.1\nname: a"])));
         assert!(!is_valid(&file("udpu", &["ring0_addr: fd00::1\nname: a"])));

@@ -1,13 +1,13 @@
-//! The section `quorum.device`: the witness that the nodes ask for a vote, and the times that follow from it.
+//! Reads the section `quorum.device`, which configures the witness, and derives the timeouts that depend on it.
 
 use crate::settings::yes;
 use crate::{Conf, Problem, Section, Severity, TieBreaker};
 use std::ops::RangeInclusive;
 
-/// The heartbeats that corosync-qnetd accepts. The shortest is our default.
+/// The heartbeat intervals that corosync-qnetd accepts. The shortest is our default.
 const HEARTBEAT_MS: RangeInclusive<u64> = 1000..=120_000;
 const TIME_MS: RangeInclusive<u64> = 1..=u32::MAX as u64;
-/// For the witness's decision, and the view that follows it.
+/// The time allowed for the witness's decision and the view that follows it.
 const DECISION_MS: u64 = 500;
 const COMMANDS_MAX: usize = 32;
 
@@ -20,7 +20,7 @@ pub enum Algorithm {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tls {
     Off,
-    /// Unless the witness does not offer it.
+    /// TLS is used if the witness offers it.
     On,
     Required,
 }
@@ -32,27 +32,27 @@ pub struct Witness {
     /// 4 or 6; `None` for either.
     pub ip_version: Option<u8>,
     pub tls: Tls,
-    /// Fewer than those of the nodes, so that a whole cluster never needs them.
+    /// Always less than the sum of the nodes' votes, so that a complete cluster has quorum without the witness.
     pub votes: u32,
     pub algorithm: Algorithm,
-    /// A list has exactly one node.
+    /// A `Nodes` list has exactly one entry.
     pub tie_breaker: TieBreaker,
     pub keep_active: bool,
     /// The witness drops a node that is silent for 1.5 times this.
     pub heartbeat_ms: u64,
     pub connect_timeout_ms: u64,
-    /// `None` if they are off or have no command.
+    /// `None` if heuristics are off or have no command.
     pub heuristics: Option<Heuristics>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heuristics {
     pub commands: Vec<String>,
-    /// For the run after a change of members.
+    /// The timeout of the run after a membership change.
     pub sync_timeout_ms: u64,
-    /// For regular runs.
+    /// The timeout of regular runs.
     pub timeout_ms: u64,
-    /// `None`: there are no regular runs.
+    /// The interval of regular runs; `None` if there are none.
     pub interval_ms: Option<u64>,
 }
 
@@ -76,7 +76,7 @@ impl Conf {
         read(self, self.device()?).ok()
     }
 
-    /// Why the embedded engine cannot use the quorum device.
+    /// The reason why the embedded engine cannot use the configured quorum device.
     pub fn witness_problem(&self) -> Option<Problem> {
         let device = self.device()?;
         let message = format!("the quorum device cannot be used: {}", read(self, device).err()?);

@@ -1,4 +1,4 @@
-//! Any text: no panic, and what is read is written unchanged.
+//! Property tests: no text causes a panic, and a parsed file is written back unchanged.
 
 use proptest::prelude::*;
 use rhapsody_conf::Conf;
@@ -15,8 +15,8 @@ fn line() -> impl Strategy<Value = String> {
     ]
 }
 
-/// Lines with more on them are written as several.
-fn has_one_thing(line: &str) -> bool {
+/// Whether a line has a single token. Other lines are written back as several lines.
+fn has_one_token(line: &str) -> bool {
     let line = line.trim();
     let name = line.strip_suffix('{').unwrap_or_default().trim();
     let opens = !name.is_empty() && !name.contains(|c: char| c.is_whitespace() || matches!(c, '{' | '}'));
@@ -31,7 +31,7 @@ proptest! {
         let text = lines.join("\n") + if end { "\n" } else { "" };
         if let Ok(conf) = Conf::parse(&text) {
             let written = conf.to_text();
-            if lines.iter().all(|line| has_one_thing(line)) {
+            if lines.iter().all(|line| has_one_token(line)) {
                 prop_assert_eq!(&written, &text.replace("\r\n", "\n"));
             }
             let canonical = conf.canonical();

@@ -1,4 +1,4 @@
-//! Reading, editing, meaning, checking and building, on small files.
+//! Tests parsing, editing, settings, checks and setup on small files.
 
 use rhapsody_conf::{Conf, Setup, SetupNode, Severity, TieBreaker, Transport};
 
@@ -47,7 +47,7 @@ fn an_untouched_file_is_written_as_it_was_read() {
 }
 
 #[test]
-fn values_mean_what_corosync_takes_them_for() {
+fn values_are_read_as_corosync_reads_them() {
     let settings = Conf::parse(FILE).unwrap().settings();
     assert_eq!(settings.cluster_name.as_deref(), Some("linuxha"));
     assert_eq!(settings.token_ms, 2000);
@@ -109,7 +109,7 @@ fn an_edit_changes_only_its_lines() {
 }
 
 #[test]
-fn sections_come_and_go() {
+fn sections_are_added_and_removed() {
     let mut conf = Conf::parse(FILE).unwrap();
     let list = conf.root_mut().sections_mut("nodelist").next().unwrap();
     assert_eq!(list.remove_sections("node", |n| n.get("name") == Some("a")), 1);
@@ -301,8 +301,8 @@ nodelist {
 "
     ));
     assert!(text.contains("provider: corosync_votequorum\n    auto_tie_breaker: 1\n    wait_for_all: 1\n}"));
-    let said: Vec<_> = Conf::parse(&text).unwrap().check().iter().map(ToString::to_string).collect();
-    assert!(said.is_empty(), "{said:?}");
+    let messages: Vec<_> = Conf::parse(&text).unwrap().check().iter().map(ToString::to_string).collect();
+    assert!(messages.is_empty(), "{messages:?}");
     let consensus = |value| Conf::parse(&text.replace("14000", value)).unwrap().consensus_ms();
     assert_eq!([consensus("14000"), consensus("0"), consensus("")], [14_000, 14_400, 14_400]);
 }

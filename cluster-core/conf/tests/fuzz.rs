@@ -1,4 +1,4 @@
-//! Broken files. A second in `cargo test`; RHAPSODY_FUZZ_SECONDS=N for N.
+//! Fuzzes the parser with damaged files. It runs for one second, or for `RHAPSODY_FUZZ_SECONDS`.
 
 use rhapsody_conf::Conf;
 use std::time::{Duration, Instant};

@@ -1,11 +1,12 @@
-//! The real Corosync, where it is installed, takes what we build and refuses what we refuse.
+//! Checks that the real Corosync, if it is installed, accepts the files that we build and refuses those that we
+//! refuse.
 
 use rhapsody_conf::{Conf, Found, Node, Setup, SetupNode, Severity};
 use std::path::PathBuf;
 use std::process::Command;
 
-/// None when there is no corosync here.
-fn corosync_takes(name: &str, text: &str) -> Option<bool> {
+/// Returns `None` if Corosync is not installed.
+fn corosync_accepts(name: &str, text: &str) -> Option<bool> {
     let dir = std::env::temp_dir().join(format!("rhapsody-conf-{}-{name}", std::process::id()));
     std::fs::create_dir_all(&dir).ok()?;
     let (file, key): (PathBuf, PathBuf) = (dir.join("corosync.conf"), dir.join("authkey"));
@@ -37,17 +38,17 @@ fn setup(nodes: usize) -> Setup {
 }
 
 #[test]
-fn corosync_takes_what_setup_builds() {
+fn corosync_accepts_what_setup_builds() {
     for nodes in [1, 2, 3] {
         let text = setup(nodes).build().to_text();
-        if let Some(taken) = corosync_takes(&format!("setup{nodes}"), &text) {
-            assert!(taken, "{text}");
+        if let Some(accepted) = corosync_accepts(&format!("setup{nodes}"), &text) {
+            assert!(accepted, "{text}");
         }
     }
 }
 
 #[test]
-fn corosync_takes_found_nodes_that_were_written_down() {
+fn corosync_accepts_a_discovered_nodelist() {
     let old = "totem {\n version: 2\n secauth: on\n rrp_mode: none\n interface {\n  ringnumber: 0\n  \
         bindnetaddr: 127.0.0.0\n  mcastaddr: 239.255.1.1\n  mcastport: 5407\n }\n}\namf {\n mode: disabled\n}\n";
     let mut found = Found::default();
@@ -57,8 +58,8 @@ fn corosync_takes_found_nodes_that_were_written_down() {
     }
     let mut conf = Conf::parse(old).unwrap().with_found(&found);
     conf.succeed(conf.config_version());
-    if let Some(taken) = corosync_takes("found", &conf.to_text()) {
-        assert!(taken, "{}", conf.to_text());
+    if let Some(accepted) = corosync_accepts("found", &conf.to_text()) {
+        assert!(accepted, "{}", conf.to_text());
     }
 }
 
@@ -83,9 +84,9 @@ fn corosync_refuses_what_check_refuses() {
             Err(_) => true,
             Ok(conf) => conf.check().iter().any(|p| p.severity == Severity::Error),
         };
-        assert!(refused, "we take {to:?}");
-        if let Some(taken) = corosync_takes(&format!("bad{i}"), &bad) {
-            assert!(!taken, "corosync takes {to:?}");
+        assert!(refused, "we accept {to:?}");
+        if let Some(accepted) = corosync_accepts(&format!("bad{i}"), &bad) {
+            assert!(!accepted, "corosync accepts {to:?}");
         }
     }
 }

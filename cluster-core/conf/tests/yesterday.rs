@@ -1,10 +1,10 @@
-//! Files as people wrote them for Corosync 1 and 2: nodes that find each other, old sections, comments
-//! behind values, everything on one line.
+//! Tests files in the style of Corosync 1 and 2: node discovery, obsolete sections, comments after values, and
+//! everything on one line.
 
 use rhapsody_conf::{Callers, Conf, Found, Node, Severity, Transport, in_force};
 use std::net::Ipv4Addr;
 
-/// All on one line, as it comes out of a web page.
+/// A file on a single line, as copied from a web page.
 const TWO_NODES: &str = "totem { version: 2 crypto_cipher: none crypto_hash: none interface { ringnumber: 0 \
     bindnetaddr: 192.168.0.0 mcastaddr: 239.255.1.1 mcastport: 5405 ttl: 1 } } logging { fileline: off \
     to_logfile: yes logfile: /var/log/cluster/corosync.log to_syslog: yes timestamp: on \
@@ -62,7 +62,7 @@ fn found(nodes: &[(u32, &str, &str)]) -> Found {
 }
 
 #[test]
-fn where_to_look() {
+fn discovery_settings_are_read_from_the_interface() {
     for (text, network, group, port) in [
         (TWO_NODES, [192, 168, 0, 0], [239, 255, 1, 1], 5405),
         (PLUGIN, [10, 11, 8, 0], [226, 93, 2, 1], 5407),
@@ -84,9 +84,9 @@ fn where_to_look() {
     assert_eq!(members, Callers::Members(vec![[192, 168, 0, 1].into(), [192, 168, 0, 2].into()]));
 }
 
-/// Pages put no-break and wide spaces where the author had ordinary ones.
+/// Web pages may have no-break or wide spaces where the author typed ordinary ones.
 #[test]
-fn any_layout_says_the_same() {
+fn layout_does_not_change_the_meaning() {
     let plain = Conf::parse(TWO_NODES).unwrap().canonical();
     for (from, to) in [
         (" ", "\u{a0}"),
@@ -104,7 +104,7 @@ fn any_layout_says_the_same() {
 }
 
 #[test]
-fn numbers_come_from_addresses() {
+fn node_ids_are_derived_from_addresses() {
     let address = Ipv4Addr::new(172, 16, 35, 10);
     assert_eq!(Conf::parse(PLUGIN).unwrap().derived_id(address), 739255050);
     assert_eq!(Conf::parse(TWO_NODES).unwrap().derived_id([192, 168, 0, 9].into()), 3232235529);
@@ -113,8 +113,8 @@ fn numbers_come_from_addresses() {
 }
 
 #[test]
-fn what_is_ignored_is_said_with_its_line() {
-    let said: Vec<_> = Conf::parse(PLUGIN).unwrap().check().iter().map(ToString::to_string).collect();
+fn ignored_options_are_reported_with_their_lines() {
+    let messages: Vec<_> = Conf::parse(PLUGIN).unwrap().check().iter().map(ToString::to_string).collect();
     for (line, what) in [
         (7, "`join`"),
         (8, "`vsftype`"),
@@ -125,9 +125,12 @@ fn what_is_ignored_is_said_with_its_line() {
         (35, "`service`"),
     ] {
         let line = format!("line {line}: ");
-        assert!(said.iter().any(|text| text.contains(&line) && text.contains(what)), "{what}: {said:#?}");
+        assert!(
+            messages.iter().any(|text| text.contains(&line) && text.contains(what)),
+            "{what}: {messages:#?}"
+        );
     }
-    assert_eq!(said.len(), 7, "{said:#?}");
+    assert_eq!(messages.len(), 7, "{messages:#?}");
 }
 
 #[test]
@@ -139,13 +142,14 @@ fn mistakes_are_errors() {
         ("239.255.1.1", "192.168.0.255", "no IPv4 multicast address"),
     ] {
         let problems = Conf::parse(&TWO_NODES.replace(from, to)).unwrap().check();
-        let told = |p: &rhapsody_conf::Problem| p.severity == Severity::Error && p.message.contains(part);
-        assert!(problems.iter().any(told), "{to}: {problems:?}");
+        let is_expected =
+            |p: &rhapsody_conf::Problem| p.severity == Severity::Error && p.message.contains(part);
+        assert!(problems.iter().any(is_expected), "{to}: {problems:?}");
     }
 }
 
 #[test]
-fn with_the_nodes_it_is_a_file_of_today() {
+fn discovered_nodes_give_a_file_in_the_current_format() {
     let two = found(&[(11, "a", "192.168.0.11"), (12, "b", "192.168.0.12")]);
     let text = in_force(TWO_NODES.to_owned(), Some(&two.to_text()));
     assert_eq!(
@@ -193,12 +197,12 @@ quorum {
     );
     let conf = Conf::parse(&text).unwrap();
     assert_eq!((conf.check(), conf.settings().transport), (vec![], Transport::Knet));
-    assert_eq!(in_force(text.clone(), Some(&two.to_text())), text, "a list that is there counts");
+    assert_eq!(in_force(text.clone(), Some(&two.to_text())), text, "an existing nodelist is kept");
 
     let mut conf = Conf::parse(TWO_NODES).unwrap().with_found(&two);
     assert_eq!(Found::of(&conf), Some(two));
     conf.succeed(conf.config_version());
-    assert_eq!((Found::of(&conf), conf.config_version()), (None, 3), "now they are written");
+    assert_eq!((Found::of(&conf), conf.config_version()), (None, 3), "the list is not marked as discovered");
 
     let plugin = found(&[(1, "a", "10.11.8.1")]);
     let text = in_force(PLUGIN.to_owned(), Some(&plugin.to_text()));
@@ -206,7 +210,7 @@ quorum {
 }
 
 #[test]
-fn votes_of_those_who_were_seen_count() {
+fn expected_votes_include_all_discovered_nodes() {
     let quorum = |text: &str, names: &[&str]| {
         let nodes: Vec<_> =
             names.iter().enumerate().map(|(at, name)| (at as u32 + 1, *name, *name)).collect();
@@ -221,6 +225,9 @@ fn votes_of_those_who_were_seen_count() {
     assert_eq!(quorum(PLUGIN, &["a", "b"]), (2, false));
     let without = PLUGIN.replace("provider: corosync_votequorum", "");
     let conf = Conf::parse(&without).unwrap().with_found(&found(&[(1, "a", "a"), (2, "b", "b")]));
-    assert!(conf.settings().quorum.provider.is_some(), "two that are quorate alone would be no cluster");
+    assert!(
+        conf.settings().quorum.provider.is_some(),
+        "without a provider, each node would have quorum alone"
+    );
     assert!(conf.to_text().contains("mcastport: 5407"));
 }
