@@ -1,7 +1,9 @@
+//! The error type of the parser.
+
 use rhapsody_text::typography;
 use thiserror::Error;
 
-/// Where and why a text is not an XML document we accept.
+/// The position and reason of a parse failure.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("line {line}, column {column}: {message}")]
 pub struct ParseError {

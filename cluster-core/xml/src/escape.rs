@@ -1,4 +1,4 @@
-//! Which characters XML may hold, and how the special ones are written.
+//! XML's character classes, and the escaping of special characters.
 
 /// Characters that XML 1.0 can carry at all.
 pub(crate) fn is_xml_char(c: char) -> bool {
@@ -21,7 +21,7 @@ pub(crate) fn is_name_char(c: char) -> bool {
             '0'..='9' | '-' | '.' | '\u{b7}' | '\u{300}'..='\u{36f}' | '\u{203f}'..='\u{2040}')
 }
 
-/// Can this be the name of an element or attribute?
+/// Whether the text is a valid name for an element or attribute.
 pub fn is_name(text: &str) -> bool {
     text.starts_with(is_name_start) && text.chars().all(is_name_char)
 }
@@ -65,7 +65,7 @@ pub(crate) fn push_text(out: &mut String, text: &str) {
     push_escaped(out, text, text_escape);
 }
 
-/// Bytes that may need care: everything special is ASCII, U+FFFE and U+FFFF excepted.
+/// Bytes that may need escaping or replacement. All are ASCII, except the first byte of U+FFFE and U+FFFF.
 static SPECIAL: [bool; 256] = {
     let mut special = [false; 256];
     let mut i = 0;

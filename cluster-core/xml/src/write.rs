@@ -1,20 +1,20 @@
-//! From a [`Document`] to text, without recursion.
+//! Serializes a [`Document`], without recursion.
 
 use crate::document::{Document, Element, Kind, NONE, Node, Span};
 use crate::escape::{is_blank, push_attr_value, push_text};
 
 #[derive(Clone, Copy, PartialEq)]
 enum Style {
-    /// As the user wrote it.
+    /// Preserves the source formatting.
     Kept,
-    /// Two spaces per level, whatever was there.
+    /// Indents by two spaces per level, and ignores the source formatting.
     Pretty,
     /// No white space between elements.
     Compact,
 }
 
 impl Document {
-    /// The whole document; what was not edited is written as it was read.
+    /// Serializes the whole document. Parts that were not edited are written as they were read.
     pub fn to_xml(&self) -> String {
         let mut out = String::with_capacity(self.text.len() + 256);
         out.push_str(&self.prolog);
@@ -23,7 +23,7 @@ impl Document {
         out
     }
 
-    /// `e` and what is below it, indented by two, for people; ends with a line end.
+    /// Serializes the subtree of `e` for display, indented by two spaces and with a final newline.
     pub fn write(&self, e: Element) -> String {
         let mut out = String::new();
         self.write_tree(&mut out, e, Style::Pretty);
@@ -31,7 +31,7 @@ impl Document {
         out
     }
 
-    /// `e` and what is below it without white space between elements, for the wire.
+    /// Serializes the subtree of `e` for transmission, without white space between elements.
     pub fn compact(&self, e: Element) -> String {
         let whole = e == self.root();
         let mut out = String::with_capacity(if whole { self.text.len() } else { 0 });
@@ -51,7 +51,7 @@ impl Document {
                 self.write_before(out, at, depth, style);
                 continue;
             }
-            // Up until something is to the right.
+            // Close elements until one has a next sibling.
             loop {
                 if at == top.0 {
                     return;
@@ -99,7 +99,7 @@ impl Document {
         out.push('>');
     }
 
-    /// The start tag; for a node without children the whole node.
+    /// Writes the start tag, or the whole node if it has no children.
     fn open(&self, out: &mut String, at: u32, style: Style) {
         let node = &self.nodes[at as usize];
         let content = || match style {
@@ -170,7 +170,8 @@ impl Document {
         }
     }
 
-    /// Has it text beside its children? Only the ends are looked at, to stay linear.
+    /// Whether an element has text beside its children. Only the first and last child are checked, to keep the cost
+    /// linear.
     fn is_mixed(&self, node: &Node) -> bool {
         let ends = [node.first, node.last];
         !is_blank(self.span(node.tail))

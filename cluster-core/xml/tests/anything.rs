@@ -1,4 +1,4 @@
-//! Any input: no panic, the same verdict and content as roxmltree, and stable round trips.
+//! Property tests: no input causes a panic, the results match roxmltree's, and round trips are stable.
 
 use proptest::prelude::*;
 use rhapsody_xml::{Document, Element};
@@ -43,33 +43,33 @@ fn fragment() -> impl Strategy<Value = String> {
     prop::collection::vec(pieces, 0..24).prop_map(|p| p.concat())
 }
 
-/// A flat picture of a document, the same for both libraries.
-fn picture(doc: &Document, e: Element, out: &mut Vec<String>) {
+/// Flattens a document into a form that can be compared with roxmltree's.
+fn flatten_ours(doc: &Document, e: Element, out: &mut Vec<String>) {
     out.push(format!("{} {:?} {:?}", doc.name(e), doc.attrs(e).collect::<Vec<_>>(), doc.text(e)));
     for child in doc.children(e) {
-        picture(doc, child, out);
+        flatten_ours(doc, child, out);
     }
 }
 
-fn rox_picture(node: roxmltree::Node, out: &mut Vec<String>) {
+fn flatten_roxmltree(node: roxmltree::Node, out: &mut Vec<String>) {
     let attrs: Vec<_> = node.attributes().map(|a| (a.name(), a.value())).collect();
     let text: String = node.children().filter(|c| c.is_text()).filter_map(|c| c.text()).collect();
     out.push(format!("{} {attrs:?} {text:?}", node.tag_name().name()));
     for child in node.children().filter(|c| c.is_element()) {
-        rox_picture(child, out);
+        flatten_roxmltree(child, out);
     }
 }
 
 fn check(text: &str) {
     let ours = Document::parse(text);
-    // Namespaces are a matter of roxmltree alone; DTDs it may accept.
+    // Skip inputs on which the two differ by design: roxmltree handles namespaces, and may accept DTDs.
     if !text.contains(':') && !text.contains("<!D") && !text.contains("<?xml") {
         let theirs = roxmltree::Document::parse(text);
         assert_eq!(ours.is_ok(), theirs.is_ok(), "{text:?}: {:?} / {:?}", ours.err(), theirs.err());
         if let (Ok(ours), Ok(theirs)) = (&ours, &theirs) {
             let (mut a, mut b) = (Vec::new(), Vec::new());
-            picture(ours, ours.root(), &mut a);
-            rox_picture(theirs.root_element(), &mut b);
+            flatten_ours(ours, ours.root(), &mut a);
+            flatten_roxmltree(theirs.root_element(), &mut b);
             assert_eq!(a, b, "{text:?}");
         }
     }

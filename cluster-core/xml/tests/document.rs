@@ -1,4 +1,4 @@
-//! Reading, editing and writing, on small documents.
+//! Tests reading, editing and writing on small documents.
 
 use rhapsody_xml::{Document, Element, xpath};
 
@@ -147,7 +147,7 @@ fn paths_select() {
 }
 
 #[test]
-fn what_is_not_xml_is_refused_with_its_place() {
+fn malformed_xml_is_refused_with_its_position() {
     for (text, line, column, part) in [
         ("", 1, 1, "no element"),
         ("<a>\n<b></a>", 2, 4, "`</a>`"),

@@ -1,4 +1,4 @@
-//! Broken bytes and long series of edits. A second in `cargo test`; RHAPSODY_FUZZ_SECONDS=N for N.
+//! Fuzzes with damaged input and long series of edits. Each test runs for one second, or for `RHAPSODY_FUZZ_SECONDS`.
 
 use rhapsody_xml::{Document, Element, xpath};
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ impl Random {
     }
 }
 
-/// Repeats with seeds 1, 2, ... until the time is over; says which seed failed.
+/// Runs the test with seeds 1, 2 and so on until the time is over, and reports the seed of a failure.
 fn for_a_while(test: impl Fn(&mut Random)) {
     let seconds = std::env::var("RHAPSODY_FUZZ_SECONDS").ok().and_then(|s| s.parse().ok()).unwrap_or(1);
     let end = Instant::now() + Duration::from_secs(seconds);
@@ -79,7 +79,7 @@ fn broken_paths() {
     });
 }
 
-/// What a document should look like, kept by other means.
+/// A simple tree that models the expected state of a document.
 #[derive(Debug, Clone, PartialEq)]
 struct Model {
     name: String,

@@ -1,4 +1,5 @@
-//! What a document is made of: nodes and attributes by number, names stored once, ranges of one string.
+//! The storage types of a document: nodes and attributes addressed by index, interned names, and ranges of one
+//! string.
 
 use rustc_hash::FxHashMap;
 use smol_str::SmolStr;
@@ -14,7 +15,7 @@ pub(crate) struct Span {
 
 impl Span {
     pub const EMPTY: Span = Span { off: 0, len: 0 };
-    /// "A new line and the indentation that fits here", decided when written.
+    /// Stands for a newline and the indentation for the node's depth, which the writer computes.
     pub const AUTO: Span = Span { off: NONE, len: 0 };
 
     pub fn is_auto(self) -> bool {
@@ -25,11 +26,11 @@ impl Span {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     Element,
-    /// Content in `tail`.
+    /// A comment, whose content is in `tail`.
     Comment,
-    /// Processing instruction, content in `tail`.
+    /// A processing instruction, whose content is in `tail`.
     Instruction,
-    /// In the free list, linked by `next`.
+    /// An unused slot in the free list, which is linked by `next`.
     Free,
 }
 
@@ -44,10 +45,11 @@ pub(crate) struct Node {
     pub attrs: u32,
     pub before: Span,
     pub tail: Span,
-    /// `<name a="b"` as the user wrote it, as long as nothing in it changed.
+    /// The source text of the start tag up to its closing bracket, as in `<name a="b"`. If it is empty, the writer
+    /// generates the tag.
     pub tag: Span,
     pub kind: Kind,
-    /// Written as `<a></a>` although empty.
+    /// The element is empty, but was written as `<a></a>`.
     pub explicit_end: bool,
 }
 
@@ -77,12 +79,12 @@ pub(crate) struct Attr {
     pub value: Span,
 }
 
-/// How the user wrote what would be written otherwise: CDATA, references, line ends, `</a >`.
+/// The source text of constructs that the writer would otherwise normalize: CDATA, references, line endings, `</a >`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Raw {
-    /// The sources of texts, by the offset of the text.
+    /// The source of each text, keyed by the offset of the decoded text.
     pub texts: FxHashMap<u32, Span>,
-    /// End tags, by the number of the node.
+    /// The source of end tags, keyed by the node's index.
     pub ends: FxHashMap<u32, Span>,
 }
 

@@ -10,7 +10,8 @@ impl Document {
         self.copy_before(parent, next, other, e)
     }
 
-    /// A deep copy of `e` of another document in front of `next` (which may be a comment) or last.
+    /// Copies `e` and its subtree from another document, and inserts it before `next` (which may be a comment), or
+    /// last.
     pub fn copy_before(
         &mut self,
         parent: Element,
@@ -52,7 +53,7 @@ impl Document {
     }
 
     fn copy_below(&mut self, other: &Document, e: Element, top: Element) {
-        // Explicit stack: a tree built by hand may be deeper than a parsed one.
+        // An explicit stack avoids overflow, because a tree built in code may be deeper than the parser allows.
         let mut todo = vec![(e, top)];
         while let Some((from, to)) = todo.pop() {
             for child in other.nodes(from) {

@@ -3,7 +3,7 @@
 use super::{Attr, Document, Element, Kind, NONE, Node, ROOT, Span};
 
 impl Document {
-    /// Sets or adds; a new attribute goes last.
+    /// Sets an attribute. A new attribute is added after the existing ones.
     pub fn set_attr(&mut self, e: Element, name: &str, value: &str) {
         let text = name;
         let name = self.names.intern(name);
@@ -14,11 +14,12 @@ impl Document {
             if attr.name == name {
                 if self.span(attr.value) != value {
                     self.remove_from_index(e, at);
-                    // Before the value, whose place may be a part of the tag.
+                    // Update the tag first, because `replace_text` may overwrite the old value, which can lie within
+                    // the tag's source.
                     self.retag(e, text, Some(value));
                     self.attrs[at as usize].value = self.replace_text(attr.value, value);
                     self.add_to_index(e, at);
-                    self.compact_if_worth();
+                    self.compact_if_worthwhile();
                 }
                 return;
             }
@@ -44,7 +45,7 @@ impl Document {
         self.retag(e, text, Some(value));
     }
 
-    /// True when there was one.
+    /// Removes an attribute, and returns whether it existed.
     pub fn remove_attr(&mut self, e: Element, name: &str) -> bool {
         let text = name;
         let Some(name) = self.names.find(name) else {
@@ -86,10 +87,10 @@ impl Document {
         let old = self.node(e).tail;
         let new = self.replace_text(old, text);
         self.node_mut(e).tail = new;
-        self.compact_if_worth();
+        self.compact_if_worthwhile();
     }
 
-    /// A new last child.
+    /// Appends a new child element.
     pub fn append(&mut self, parent: Element, name: &str) -> Element {
         let name = self.names.intern(name);
         let new = self.allocate(Node::new(Kind::Element, name));
@@ -97,7 +98,7 @@ impl Document {
         new
     }
 
-    /// A new child that is the `position`-th element child (at the end when there are fewer).
+    /// Inserts a new element at `position` among the child elements, or at the end if there are fewer.
     pub fn insert(&mut self, parent: Element, position: usize, name: &str) -> Element {
         let name = self.names.intern(name);
         let new = self.allocate(Node::new(Kind::Element, name));
@@ -106,7 +107,7 @@ impl Document {
         new
     }
 
-    /// Takes `e` and all below out of the document. The root stays, but loses its content.
+    /// Removes `e` and its subtree. The root cannot be removed, so it is only cleared.
     pub fn remove(&mut self, e: Element) {
         if e.0 == ROOT {
             self.clear(e);
@@ -114,7 +115,7 @@ impl Document {
         }
         self.unlink(e);
         self.free_tree(e);
-        self.compact_if_worth();
+        self.compact_if_worthwhile();
     }
 
     /// Removes all children, comments and text of `e`.
@@ -131,7 +132,7 @@ impl Document {
         node.first = NONE;
         node.last = NONE;
         node.tail = Span::EMPTY;
-        self.compact_if_worth();
+        self.compact_if_worthwhile();
     }
 
     /// Makes `e` the `position`-th element child of `parent`, counted without `e`. Moving an
@@ -147,7 +148,7 @@ impl Document {
         self.link(e, parent, next);
     }
 
-    /// As [`Document::move_to`], in front of `next` (which may be a comment) or last.
+    /// Like [`Document::move_to`], but places `e` before `next` (which may be a comment), or last.
     pub fn move_before(&mut self, e: Element, parent: Element, next: Option<Element>) {
         if next == Some(e) || self.is_within(parent, e) {
             debug_assert!(next == Some(e), "an element cannot be moved into itself");

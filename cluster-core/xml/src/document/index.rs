@@ -1,5 +1,5 @@
 //! An optional index from attribute values to elements, for callers that make thousands of lookups
-//! between edits. Lookups give the same answers without it, by walking the tree.
+//! between edits. Lookups give the same results without it, by walking the tree.
 
 use super::{Document, Element, NONE};
 use rustc_hash::FxBuildHasher;

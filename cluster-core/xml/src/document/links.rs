@@ -1,10 +1,10 @@
-//! The bookkeeping below an edit: slots, links between nodes, free lists, the text that is shared.
+//! The low-level operations behind edits: node slots, links between nodes, free lists and the shared string.
 
 use super::{Attr, Document, Element, Kind, NONE, Node, Raw, Span};
 use crate::escape;
 
 impl Document {
-    /// The node before which the `position`-th element child goes: directly behind the element
+    /// The node before which the `position`-th element child goes: directly after the element
     /// before it, so that a comment stays with the element it precedes.
     pub(super) fn slot(&self, parent: Element, position: usize) -> Option<Element> {
         let at = if position == 0 {
@@ -32,7 +32,7 @@ impl Document {
         }
     }
 
-    /// Hangs a free node in, before `next` or last, and chooses its white space.
+    /// Attaches a detached node before `next`, or last, and chooses the white space that precedes it.
     pub(super) fn link(&mut self, e: Element, parent: Element, next: Option<Element>) {
         let prev = match next {
             Some(n) => self.node(n).prev,
@@ -76,15 +76,15 @@ impl Document {
         if parent == NONE {
             return;
         }
-        // Text in front of the element is not part of it.
+        // Text that precedes the element is not part of it, so it moves to the next node.
         if !escape::is_blank(self.span(before)) {
             let kept = self.span(before).to_owned();
-            let heir = if next == NONE {
+            let following = if next == NONE {
                 self.nodes[parent as usize].tail
             } else {
                 self.nodes[next as usize].before
             };
-            let joined = kept + self.span(heir);
+            let joined = kept + self.span(following);
             let joined = self.push_text(&joined);
             if next == NONE {
                 self.nodes[parent as usize].tail = joined;
@@ -113,7 +113,7 @@ impl Document {
         node.before = Span::EMPTY;
     }
 
-    /// Forgets the white space of a subtree, because its depth may have changed.
+    /// Resets the white space of a subtree to automatic indentation, because its depth may have changed.
     pub(super) fn reindent(&mut self, top: Element) {
         let mut todo = vec![top.0];
         while let Some(at) = todo.pop() {
@@ -178,8 +178,8 @@ impl Document {
         Span { off: off as u32, len: text.len() as u32 }
     }
 
-    /// Reuses the place of the old text when the new one fits: counters and stamps that change
-    /// for ever must not make the document grow.
+    /// Overwrites the old text if the new one fits, so that counters and timestamps that change continually do not
+    /// make the document grow.
     pub(super) fn replace_text(&mut self, old: Span, new: &str) -> Span {
         self.raw.texts.remove(&old.off);
         let from = old.off as usize;
@@ -196,12 +196,12 @@ impl Document {
     }
 
     /// Rebuilds the string when more than half of a large one is unused.
-    pub(super) fn compact_if_worth(&mut self) {
+    pub(super) fn compact_if_worthwhile(&mut self) {
         self.compact_from(1 << 20);
     }
 
-    /// Frees the text of removed elements, for a document that is edited without end. It may lose the spelling of
-    /// tags and entities, so a file of a user should not be given to it.
+    /// Frees the text of removed elements, for a long-lived document. This may lose the spelling of tags and
+    /// entities, so it should not be used on a user's file.
     pub fn release_unused(&mut self) {
         self.compact_from(1 << 12);
     }

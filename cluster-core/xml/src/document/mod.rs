@@ -1,7 +1,7 @@
-//! The arena: nodes, attributes and one string that all texts are ranges of.
+//! The [`Document`] type: an arena of nodes and attributes, whose texts are all ranges of one string.
 //!
-//! Text is kept as in lxml: what stands before a node belongs to that node (`before`), what stands
-//! before an end tag belongs to the element (`tail`). So white space costs no nodes.
+//! Text is stored much as in lxml. The text before a node belongs to that node (`before`), and the text before an end
+//! tag belongs to the element (`tail`). So white space needs no nodes of its own.
 
 mod arena;
 mod copy;
@@ -16,7 +16,7 @@ pub(crate) use index::Index;
 pub use read::{Children, Descendants};
 use smol_str::SmolStr;
 
-/// A handle into one [`Document`]; meaningless in any other, and dead once removed.
+/// A handle into one [`Document`]. It is invalid in any other document, and after its element is removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Element(pub(crate) u32);
 
@@ -28,15 +28,15 @@ pub struct Document {
     pub(crate) nodes: Vec<Node>,
     pub(crate) attrs: Vec<Attr>,
     pub(crate) names: Names,
-    /// What stands before and after the root element, as written.
+    /// The source text before and after the root element.
     pub(crate) prolog: SmolStr,
     pub(crate) epilog: SmolStr,
-    /// How the first line ends, and so every one that is added.
+    /// The line ending of the first line, which is also used for added lines.
     pub(crate) line_end: &'static str,
     pub(crate) raw: Raw,
     pub(crate) free_nodes: u32,
     pub(crate) free_attrs: u32,
-    /// Bytes of `text` that nothing refers to any more.
+    /// The number of unused bytes in `text`.
     pub(crate) garbage: usize,
     pub(crate) index: Index,
     pub(crate) revision: u64,
@@ -64,14 +64,14 @@ impl Document {
         }
     }
 
-    /// Bytes held, without what the allocator adds.
+    /// The allocated bytes, without the allocator's overhead.
     pub fn memory(&self) -> usize {
         self.text.capacity()
             + self.nodes.capacity() * size_of::<Node>()
             + self.attrs.capacity() * size_of::<Attr>()
     }
 
-    /// Grows with every edit: the same number means that the document was not changed in between.
+    /// A counter that every edit increases. If it is unchanged, so is the document.
     pub fn revision(&self) -> u64 {
         self.revision
     }
@@ -93,7 +93,7 @@ impl Document {
         node
     }
 
-    /// A text as it was written.
+    /// The source of a text, if the writer would spell it differently.
     pub(crate) fn source(&self, text: Span) -> Option<&str> {
         self.raw.texts.get(&text.off).filter(|_| text.len > 0).map(|source| self.span(*source))
     }

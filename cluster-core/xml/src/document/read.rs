@@ -84,7 +84,7 @@ impl Document {
         Descendants { doc: self, top: e.0, next: e.0 }
     }
 
-    /// Is `e` inside of `ancestor` (or the same)?
+    /// Whether `e` is `ancestor` or one of its descendants.
     pub fn is_within(&self, e: Element, ancestor: Element) -> bool {
         let mut at = Some(e);
         while let Some(x) = at {
@@ -127,7 +127,7 @@ impl Document {
         out
     }
 
-    /// Is there more than white space directly in `e`?
+    /// Whether `e` directly contains text other than white space.
     pub fn has_text(&self, e: Element) -> bool {
         let node = self.node(e);
         if node.kind == Kind::Element && !escape::is_blank(self.span(node.tail)) {
@@ -146,7 +146,7 @@ impl Document {
         })
     }
 
-    /// The content of a comment met in [`Document::nodes`].
+    /// The content of a node from [`Document::nodes`], if it is a comment.
     pub fn comment(&self, e: Element) -> Option<&str> {
         let node = self.node(e);
         (node.kind == Kind::Comment).then(|| self.span(node.tail))
@@ -202,7 +202,8 @@ impl Iterator for Descendants<'_> {
             let here = self.next;
             let nodes = &self.doc.nodes;
             let node = &nodes[here as usize];
-            // Preorder by links: down, else right, else up until something is to the right.
+            // Preorder traversal: go to the first child, or else to the next sibling of the nearest node that has
+            // one.
             self.next = if node.first != NONE {
                 node.first
             } else {

@@ -1,12 +1,12 @@
-//! Start tags as the user wrote them: an attribute is changed in its place, the others keep their
-//! quotes, references and line breaks.
+//! Edits the source text of start tags. An attribute is changed in place, so the others keep their quotes, references
+//! and line breaks.
 
 use super::{Document, Element, Span};
 use crate::escape::{is_space, push_attr_value};
 use std::ops::Range;
 
 impl Document {
-    /// Writes the new value (None: nothing) over the old one in the source of the start tag.
+    /// Updates an attribute in the source of the start tag. `None` removes it.
     pub(super) fn retag(&mut self, e: Element, name: &str, value: Option<&str>) {
         self.revision += 1;
         let tag = self.node(e).tag;
@@ -22,7 +22,7 @@ impl Document {
     }
 }
 
-/// None where the place is not found.
+/// Returns the edited tag, or `None` if the attribute to remove is not in it.
 fn edited(tag: &str, name: &str, value: Option<&str>) -> Option<String> {
     let found = attributes(tag).find(|found| &tag[found.name.clone()] == name);
     let (before, written, after) = match (found, value) {
@@ -52,11 +52,11 @@ fn edited(tag: &str, name: &str, value: Option<&str>) -> Option<String> {
 
 struct Found {
     name: Range<usize>,
-    /// Without the quotes.
+    /// The range of the value, without the quotes.
     value: Range<usize>,
 }
 
-/// The attributes of `<name a="b"`; the tag was parsed, so that it is well formed.
+/// The attributes in the source of a start tag. The tag has been parsed, so it is known to be well formed.
 fn attributes(tag: &str) -> impl Iterator<Item = Found> {
     let bytes = tag.as_bytes();
     let past = |from: usize, is: fn(u8) -> bool| {
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_attribute_is_another_one() {
+    fn only_the_edited_attribute_changes() {
         let tag = "<cib  a='1'\n  b = \"&#65;'\" ab='x>=y'";
         check(tag, "a", Some("2"), "<cib  a='2'\n  b = \"&#65;'\" ab='x>=y'");
         check(tag, "b", Some("\"&"), "<cib  a='1'\n  b = \"&quot;&amp;\" ab='x>=y'");

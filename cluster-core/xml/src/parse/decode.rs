@@ -1,10 +1,10 @@
-//! What a range of the source means: references resolved, line ends made one.
+//! Decodes source text: resolves references and normalizes line endings.
 
 use super::{Fail, Parser};
 use crate::escape::is_xml_char;
 
 impl Parser<'_> {
-    /// Appends the meaning of a source range to `extra`.
+    /// Appends a decoded source range to `extra`. With `value`, white space is normalized as in attribute values.
     pub(super) fn decode(
         &mut self,
         from: usize,

@@ -1,4 +1,4 @@
-//! From text to a [`Document`], in one pass and without recursion.
+//! Parses text into a [`Document`], in one pass and without recursion.
 
 mod decode;
 mod tag;
@@ -13,7 +13,7 @@ use smol_str::SmolStr;
 pub const MAX_DEPTH: usize = 256;
 /// Longer texts are refused.
 pub const MAX_BYTES: usize = 512 << 20;
-/// More attributes in one element are refused (looking for duplicates costs their square).
+/// An element with more attributes is refused, because the check for duplicates is quadratic.
 pub const MAX_ATTRIBUTES: usize = 1024;
 
 impl Document {
@@ -33,7 +33,7 @@ impl Document {
             extra: String::new(),
             nodes: Vec::new(),
             attrs: Vec::new(),
-            alike: Vec::new(),
+            last_attrs_by_name: Vec::new(),
             names: Names::default(),
             raw: Raw::default(),
         };
@@ -68,21 +68,21 @@ impl Document {
     }
 }
 
-/// Offset and message; line and column are only counted when needed.
+/// An error's offset and message. Its line and column are computed only when it is reported.
 type Fail = (usize, String);
 
 struct Parser<'a> {
     src: &'a str,
     pos: usize,
-    /// Texts that differ from their source (entities, line ends); its offsets begin at `src.len()`.
+    /// Decoded texts that differ from their source. Spans address them with offsets that begin at `src.len()`.
     extra: String,
     nodes: Vec<Node>,
     attrs: Vec<Attr>,
     names: Names,
     raw: Raw,
-    /// The first attribute of the last element of each name: elements of one name mostly have the
-    /// same attributes in the same order.
-    alike: Vec<u32>,
+    /// For each element name, the first attribute of its most recent element. Elements of one name mostly have the
+    /// same attributes in the same order, so this predicts the attribute names.
+    last_attrs_by_name: Vec<u32>,
 }
 
 impl<'a> Parser<'a> {
@@ -144,8 +144,8 @@ impl<'a> Parser<'a> {
             (b < 0x20 && !is_space(b))
                 || (b == 0xef && matches!(bytes.get(i + 1..i + 3), Some([0xbf, 0xbe | 0xbf])))
         };
-        // A quick look without branches decides whether the exact one is needed, and counts what
-        // there can be at most, so that nothing has to grow later.
+        // A branch-free pass decides whether the exact check is needed. It also counts upper bounds for nodes and
+        // attributes, so that the arenas rarely have to grow.
         let (mut suspicious, mut tags, mut equals) = (false, 0, 0);
         for chunk in bytes.chunks(128) {
             let (mut odd, mut less, mut equal) = (0u8, 0u8, 0u8);
@@ -162,13 +162,13 @@ impl<'a> Parser<'a> {
             self.pos = i;
             return self.fail("a character that XML does not allow");
         }
-        // A hostile text may consist of these two alone; a real one has a value with each.
+        // Cap the reservation, because hostile input may consist only of `<` and `=`.
         self.nodes.reserve_exact(tags.min(bytes.len() / 16));
         self.attrs.reserve_exact(equals.min(bytes.len() / 8));
         Ok(())
     }
 
-    /// White space, comments and processing instructions outside of the root.
+    /// Skips white space, comments and processing instructions outside of the root.
     fn misc(&mut self) -> Result<(), Fail> {
         loop {
             self.skip_space();
@@ -184,7 +184,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Past `<!-- ... -->`; gives the content.
+    /// Consumes `<!-- ... -->`, and returns the content.
     fn comment(&mut self) -> Result<Span, Fail> {
         let from = self.pos + 4;
         match self.src.get(from..).and_then(|s| s.find("--")) {
@@ -200,7 +200,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Past `<? ... ?>`; gives the content.
+    /// Consumes `<? ... ?>`, and returns the content.
     fn instruction(&mut self) -> Result<Span, Fail> {
         let from = self.pos + 2;
         let rest = self.src.get(from..).unwrap_or("");
@@ -246,8 +246,8 @@ fn span(off: usize, len: usize) -> Span {
     Span { off: off as u32, len: len as u32 }
 }
 
-/// The encoding that an XML declaration names, if the text cannot be in it: it has come as UTF-8,
-/// and others would read what we write in the encoding that is named.
+/// The encoding that an XML declaration names, if it is neither UTF-8 nor ASCII. Such a document is refused, because
+/// we write UTF-8 and other programs would read it in the declared encoding.
 fn other_encoding(declaration: &str) -> Option<&str> {
     let value = declaration.split_once("encoding")?.1.trim_start().strip_prefix('=')?.trim_start();
     let quote = value.chars().next().filter(|c| matches!(c, '"' | '\''))?;

@@ -1,10 +1,10 @@
-//! Start tags and their attributes.
+//! Parses start tags and their attributes.
 
 use super::{Fail, MAX_ATTRIBUTES, Parser, span};
 use crate::document::{Attr, Kind, NONE, Node, Span};
 
 impl Parser<'_> {
-    /// `<name a="b"` and `>` or `/>`; true for the latter.
+    /// Parses a start tag. Returns its node, and whether the tag ends with `/>`.
     pub(super) fn start_tag(&mut self) -> Result<(Node, bool), Fail> {
         let from = self.pos;
         self.pos += 1;
@@ -13,7 +13,7 @@ impl Parser<'_> {
         let mut node = Node::new(Kind::Element, element_name);
         let mut last = NONE;
         let first = self.attrs.len();
-        let mut guess = self.alike.get(element_name as usize).copied().unwrap_or(NONE);
+        let mut guess = self.last_attrs_by_name.get(element_name as usize).copied().unwrap_or(NONE);
         loop {
             let spaced = self.skip_space();
             match self.peek() {
@@ -39,7 +39,8 @@ impl Parser<'_> {
             }
             let at = self.pos;
             let name = match self.guessed(guess) {
-                // As long as the guesses hold, names are as different as those of the last one.
+                // While the predictions hold, the names are those of an earlier element, so they need no check for
+                // duplicates.
                 Some((name, next)) => {
                     guess = next;
                     name
@@ -75,7 +76,7 @@ impl Parser<'_> {
         }
     }
 
-    /// The name and what follows it in the last element of the same name, if it stands here.
+    /// Consumes the predicted attribute name if it is next in the source. Returns the name and the next prediction.
     fn guessed(&mut self, guess: u32) -> Option<(u32, u32)> {
         let attr = self.attrs.get(guess as usize)?;
         let name = self.names.get(attr.name).as_bytes();
@@ -89,10 +90,10 @@ impl Parser<'_> {
 
     fn remember(&mut self, name: u32, attrs: u32) {
         let at = name as usize;
-        if at >= self.alike.len() {
-            self.alike.resize(at + 1, NONE);
+        if at >= self.last_attrs_by_name.len() {
+            self.last_attrs_by_name.resize(at + 1, NONE);
         }
-        self.alike[at] = attrs;
+        self.last_attrs_by_name[at] = attrs;
     }
 
     fn attr_value(&mut self) -> Result<Span, Fail> {
@@ -103,7 +104,7 @@ impl Parser<'_> {
         self.pos += 1;
         let from = self.pos;
         let bytes = self.rest().as_bytes();
-        // `plain`: the value is its own source.
+        // A plain value needs no decoding, so its span can point into the source.
         let mut plain = true;
         let mut len = 0;
         loop {
@@ -118,7 +119,7 @@ impl Parser<'_> {
                     return self.fail("`<` in a value must be written as `&lt;`");
                 }
                 Some(b'&' | b'\t' | b'\n' | b'\r') => plain = false,
-                // The other quote.
+                // This is the other kind of quote, which is an ordinary character here.
                 Some(_) => {}
             }
             len += 1;
@@ -134,7 +135,7 @@ impl Parser<'_> {
     }
 }
 
-/// Bytes of a value that mean nothing but themselves.
+/// Bytes that have no special meaning in an attribute value.
 static PLAIN: [bool; 256] = {
     let mut plain = [true; 256];
     let special = b"\"'<&\t\n\r";

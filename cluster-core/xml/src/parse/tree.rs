@@ -1,16 +1,16 @@
-//! Elements in elements, with the text between them.
+//! Parses nested elements and the text between them.
 
 use super::{Fail, MAX_DEPTH, Parser, span};
 use crate::document::{Kind, NONE, Node, Span};
 use crate::escape::is_blank;
 
 impl Parser<'_> {
-    /// The root element with everything in it. `open` is implied by the parents of the nodes.
+    /// Parses the root element and its content. The nodes' parent links serve as the stack of open elements.
     pub(super) fn tree(&mut self) -> Result<(), Fail> {
         let mut current = NONE;
         let mut depth = 0;
         let mut pending = Span::EMPTY;
-        // Where the source of `pending` begins; later than `pending` itself never.
+        // The offset at which the source of `pending` begins.
         let mut source = None;
         loop {
             if current != NONE {
@@ -90,7 +90,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Remembers how a text was written, where it would be written otherwise.
+    /// Records the source of a text if the writer would spell it differently.
     fn keep(&mut self, text: Span, from: Option<usize>, end: usize) {
         let Some(from) = from.filter(|_| text.len > 0) else { return };
         let plain = text == span(from, end - from);
@@ -118,7 +118,7 @@ impl Parser<'_> {
         index
     }
 
-    /// Text up to the next `<`, joined to what is already pending.
+    /// Parses the text up to the next `<`, and joins it to `pending`.
     fn character_data(&mut self, pending: Span) -> Result<Span, Fail> {
         let from = self.pos;
         let Some(len) = self.rest().find('<') else {
@@ -158,7 +158,7 @@ impl Parser<'_> {
         Ok(span(base + off, self.extra.len() - off))
     }
 
-    /// Line ends of a comment or instruction.
+    /// Normalizes the line endings of a comment or processing instruction.
     fn lines(&mut self, content: Span) -> Span {
         let from = content.off as usize;
         let raw = &self.src[from..from + content.len as usize];

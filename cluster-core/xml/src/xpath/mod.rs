@@ -1,7 +1,7 @@
 //! The part of XPath 1.0 that patches, ACLs and queries of a CIB use: unions of absolute paths; steps with `//`, `.`,
-//! `..` and all axes of elements but `following` and `preceding`; predicates with positions, `=` and `!=` of attributes,
-//! `name()`, `contains`, `starts-with`, relative paths, `and`, `or` and `not`. A trailing `/@attr` selects the elements
-//! that have it. Everything else is an error: an ACL must not be taken for another one.
+//! `..` and all axes of elements but `following` and `preceding`; predicates with positions, `=` and `!=` of
+//! attributes, `name()`, `contains`, `starts-with`, relative paths, `and`, `or` and `not`. A trailing `/@attr`
+//! selects the elements that have it. Everything else is an error: a misread path would change the meaning of an ACL.
 
 mod parse;
 
@@ -18,10 +18,10 @@ pub struct XpathError {
     pub message: &'static str,
 }
 
-/// What an element must fulfil.
+/// A predicate that an element must satisfy.
 #[derive(Debug, Clone, PartialEq)]
 enum Test {
-    /// The path leads from it to an element that has this, and it fits.
+    /// The relative path leads to an element that has the value, and the value passes the comparison if there is one.
     Has(Vec<Step>, Value, Option<(Comparison, String)>),
     Position(usize),
     Last,
@@ -59,10 +59,10 @@ enum Axis {
 
 #[derive(Debug, Clone, PartialEq)]
 struct Step {
-    /// `//` before it.
+    /// The step is preceded by `//`.
     deep: bool,
     axis: Axis,
-    /// None is `*`.
+    /// `None` stands for `*`.
     name: Option<String>,
     tests: Vec<Test>,
 }
@@ -75,7 +75,7 @@ pub struct Xpath {
     only_descends: bool,
 }
 
-/// `None` is the document above the root element.
+/// A context node. `None` is the document node above the root element.
 type Place = Option<Element>;
 
 /// The selected elements in document order.
@@ -99,7 +99,8 @@ pub fn path_of(doc: &Document, e: Element) -> String {
 }
 
 impl Xpath {
-    /// It has no axes and no paths in predicates, with which the time may grow with the square of the document.
+    /// Whether the expression has neither axes nor paths in predicates. With those, evaluation may take time
+    /// quadratic in the size of the document.
     pub fn only_descends(&self) -> bool {
         self.only_descends
     }
@@ -126,7 +127,7 @@ fn follow(doc: &Document, from: Place, path: &[Step]) -> Vec<Place> {
             }
         }
         if step.deep || step.axis != Axis::Child {
-            // Several contexts reach the same element.
+            // Several contexts may reach the same element.
             let mut seen = FxHashSet::default();
             next.retain(|place| seen.insert(*place));
         }
@@ -135,7 +136,7 @@ fn follow(doc: &Document, from: Place, path: &[Step]) -> Vec<Place> {
     current
 }
 
-/// The nearest first, as positions count.
+/// The nodes on an axis, nearest first, which is the order in which positions are counted.
 fn along(doc: &Document, from: Place, axis: Axis) -> Vec<Place> {
     let above = || successors(Some(from), |place| place.map(|e| doc.parent(e)));
     let below = || {

@@ -1,4 +1,4 @@
-//! From the text of an XPath to its steps.
+//! Parses an XPath expression into steps.
 
 use super::{Axis, Comparison, Step, Test, Value, Xpath, XpathError};
 
@@ -13,7 +13,7 @@ const AXES: [(&str, Axis); 9] = [
     ("following-sibling::", Axis::FollowingSibling),
     ("preceding-sibling::", Axis::PrecedingSibling),
 ];
-/// Paths in predicates of paths in predicates, and so on: each multiplies the work.
+/// The maximum nesting of paths within predicates. Each level multiplies the work.
 const PATHS_DEEP_MAX: usize = 2;
 
 impl Xpath {
@@ -99,12 +99,12 @@ impl<'a> Parser<'a> {
         Ok(steps)
     }
 
-    /// Whether it is `//`.
+    /// Consumes `/` or `//`, and returns whether it was `//`.
     fn slashes(&mut self) -> Option<bool> {
         self.eat("//").then_some(true).or_else(|| self.eat("/").then_some(false))
     }
 
-    /// And the attribute that they end with.
+    /// Parses steps, and the trailing attribute name if there is one.
     fn steps(&mut self, mut deep: bool) -> Result<(Vec<Step>, Option<String>), XpathError> {
         let mut steps = Vec::new();
         loop {
@@ -221,7 +221,8 @@ impl<'a> Parser<'a> {
         Ok(Test::Has(path, value, wanted))
     }
 
-    /// The arguments of a function of two texts. Of several elements it would take the first alone.
+    /// Parses the arguments of `contains` or `starts-with`. Paths are refused, because XPath would test only their
+    /// first match.
     fn call(&mut self, how: Comparison) -> Result<Test, XpathError> {
         let (path, value) = self.value()?;
         let Some(value) = value.filter(|_| path.is_empty()) else {
@@ -230,11 +231,11 @@ impl<'a> Parser<'a> {
         self.expect(",", "`,` is expected")?;
         let text = self.literal()?;
         self.expect(")", "`)` is expected")?;
-        // It is in every text, also in that of an attribute that is not there.
+        // Every text contains the empty string, even the value of a missing attribute.
         Ok(if text.is_empty() { Test::All(Vec::new()) } else { Test::Has(path, value, Some((how, text))) })
     }
 
-    /// A relative path, and what is looked at where it leads.
+    /// Parses a relative path, and the name or attribute that is tested at its end.
     fn value(&mut self) -> Result<(Vec<Step>, Option<Value>), XpathError> {
         if self.eat("name()") || self.eat("local-name()") {
             return Ok((Vec::new(), Some(Value::Name)));
