@@ -1,7 +1,9 @@
-//! `cargo run -p rhapsody-sim --example seed -- FROM [COUNT] [first]`: runs runs; of a single one it prints
-//! the log. With `first` they are drawn without the topics, as the runs of old are known.
-//! With `witness`, seeds without a quorum device are skipped, and likewise with `watchdogs`, `consensus` and `slowness`.
-//! With `act=WORDS`, only seeds run that have an act with these words in its name.
+//! Runs a range of seeds: `cargo run -p rhapsody-sim --example seed -- FROM [COUNT] [FILTER...]`. For a single seed
+//! it prints the log.
+//!
+//! - `first` generates the plans without topics, like the oldest entries of `named.txt`.
+//! - `witness`, `watchdogs`, `consensus` and `slowness` skip the seeds whose plan lacks that feature.
+//! - `act=WORDS` runs only the seeds that have an act with these words in its name.
 
 use rhapsody_sim::{Plan, run, tally::Tally};
 

@@ -1,5 +1,7 @@
-//! `cargo run --release -p rhapsody-sim --example size -- [NODES] [RESOURCES] [STICKINESS]`: a large cluster at rest
-//! loses a node. Prints how long a new view takes, how much is sent for it, and the longest step of a node.
+//! Measures how a large idle cluster handles the loss of a node: the time until a new view, the bytes sent for it,
+//! and the longest step of a node.
+//!
+//! `cargo run --release -p rhapsody-sim --example size -- [NODES] [RESOURCES] [STICKINESS]`
 
 use rhapsody_cib::nvpair;
 use rhapsody_sim::Plan;
@@ -7,32 +9,33 @@ use rhapsody_sim::checks::Checks;
 use rhapsody_sim::world::{Event, World};
 use std::time::Duration;
 
-/// Simulated milliseconds for so many probes and starts, and for a view.
+/// Limits in simulated milliseconds: for the initial probes and starts, and for a new view.
 const SETTLE_MS: u64 = 600_000;
 const VIEW_MS: u64 = 20_000;
-/// To look whether so large a cluster has settled takes longer than the cluster itself.
-const LOOK_MS: u64 = 500;
+/// The interval between checks of whether the cluster has settled. At this size, a check costs more than the
+/// simulation.
+const POLL_MS: u64 = 500;
 
 fn main() {
     let mut sizes = std::env::args().skip(1).filter_map(|word| word.parse().ok());
     let (nodes, resources) = (sizes.next().unwrap_or(16), sizes.next().unwrap_or(300));
-    // With none, the loss of one node moves most resources of the others, too.
+    // Without stickiness, the loss of one node also moves most resources of the others.
     measure(nodes, resources, sizes.next().unwrap_or(1));
 }
 
-/// Of the new view and of the recovery: simulated milliseconds, and bytes sent.
+/// Returns the simulated milliseconds and the bytes sent, first for the new view and then for the recovery.
 fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2] {
     let mut plan = Plan { nodes, fencing: true, policy: "stop", token_ms: 1000, ..Plan::first(1) };
     plan.resources = (1..=resources).map(|number| format!("r{number}")).collect();
     plan.properties.push(("stonith-action", "off".to_owned()));
-    plan.writes_beats = true;
+    plan.encodes_heartbeats = true;
     let mut world = World::new(1, plan, false);
     world.longest_step = Some(Duration::ZERO);
     (0..nodes).for_each(|m| world.at(m as u64, Event::Boot { m }));
-    run(&mut world, SETTLE_MS, LOOK_MS, |world| Checks::settled(world).is_ok());
+    run(&mut world, SETTLE_MS, POLL_MS, |world| Checks::settled(world).is_ok());
     println!("{nodes} nodes with {resources} resources");
     let mut since = (0, 0);
-    tell(&mut world, &mut since, "from power-on until all runs");
+    print_phase(&mut world, &mut since, "from power-on until all runs");
     let is_idle = |world: &World| {
         let idle = |m: usize| world.machines[m].process.as_ref().is_some_and(|p| p.node().belief().idle);
         world.dc().is_some_and(idle)
@@ -45,10 +48,11 @@ fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2]
     });
     let asked = world.now;
     run(&mut world, VIEW_MS, 10, |world| world.now > asked + 20 && is_idle(world));
-    tell(&mut world, &mut since, "a change of the configuration");
+    print_phase(&mut world, &mut since, "a change of the configuration");
 
     let old = view(&world);
-    // Freed now, its memory would be tidied up in the steps of the others, who share an allocator with it only here.
+    // Keep the process allocated. In the simulation all nodes share an allocator, so freeing it would slow down the
+    // timed steps of the others.
     let _lost = world.machines[0].process.take();
     world.power_off(0, "size");
     run(&mut world, VIEW_MS, 1, |world| {
@@ -57,13 +61,13 @@ fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2]
             now.is_some_and(|now| now.counter > old && now.counter == view(world))
         })
     });
-    let new_view = tell(&mut world, &mut since, "from the loss of the coordinator to a new view");
+    let new_view = print_phase(&mut world, &mut since, "from the loss of the coordinator to a new view");
     run(&mut world, VIEW_MS, 10, is_idle);
-    [new_view, tell(&mut world, &mut since, "from there until all runs again")]
+    [new_view, print_phase(&mut world, &mut since, "from there until all runs again")]
 }
 
-/// What has happened since this time and this count of bytes.
-fn tell(world: &mut World, since: &mut (u64, u64), what: &str) -> (u64, u64) {
+/// Prints and returns the time and the bytes sent since `since`, and resets `since`.
+fn print_phase(world: &mut World, since: &mut (u64, u64), what: &str) -> (u64, u64) {
     let (time, bytes) = std::mem::replace(since, (world.now, world.sent_bytes));
     println!(
         "{what}: {} ms, {:.2} MB sent, the longest step of a node {:.1} ms",
@@ -78,13 +82,13 @@ fn view(world: &World) -> u64 {
     world.machines[1].process.as_ref().and_then(|p| p.node().view_id()).map_or(0, |id| id.counter)
 }
 
-/// Until `over`, for so long at most.
-fn run(world: &mut World, for_ms: u64, look_ms: u64, over: impl Fn(&World) -> bool) {
-    let (end, mut look_at) = (world.now + for_ms, world.now);
+/// Runs until `is_done` returns true, for at most `for_ms`.
+fn run(world: &mut World, for_ms: u64, poll_ms: u64, is_done: impl Fn(&World) -> bool) {
+    let (end, mut poll_at) = (world.now + for_ms, world.now);
     while world.now < end && world.step() {
-        if world.now >= look_at {
-            look_at = world.now + look_ms;
-            if over(world) {
+        if world.now >= poll_at {
+            poll_at = world.now + poll_ms;
+            if is_done(world) {
                 return;
             }
         }
@@ -92,7 +96,8 @@ fn run(world: &mut World, for_ms: u64, look_ms: u64, over: impl Fn(&World) -> bo
     println!("not within {} s: {:?}", for_ms / 1000, Checks::settled(world).err());
 }
 
-/// The whole status from each member would be 33 MB. To switch on 32 nodes with 1000 resources takes minutes.
+/// Sending each member's whole status would take 33 MB. The test is smaller than 32 nodes with 1000 resources,
+/// because starting those takes minutes.
 #[test]
 fn a_large_cluster_has_a_new_view_in_time_and_says_little() {
     let [(view_ms, view_bytes), (recovery_ms, recovery_bytes)] = measure(16, 300, 1);

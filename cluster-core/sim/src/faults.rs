@@ -1,12 +1,12 @@
-//! How the first kinds of faults begin and end.
+//! Starts and ends the basic faults, which are those of `Plan::first`.
 
 use crate::checks::Checks;
-use crate::plan::Planned;
+use crate::plan::PlannedFault;
 use crate::tally::Fault;
 use crate::world::{Event, FenceMode, World};
 use rhapsody_node::Peer;
 
-/// A fault begins.
+/// Starts the plan's fault with this index.
 pub fn begin(world: &mut World, index: usize) {
     if world.end_of_faults {
         return;
@@ -14,7 +14,7 @@ pub fn begin(world: &mut World, index: usize) {
     let planned = world.plan.faults[index].clone();
     let (m, other) = (planned.machine, planned.other);
     let nodes = world.plan.nodes;
-    world.say(m, || format!("---- {:?} for {} ms", planned.fault, planned.lasts));
+    world.log_line(m, || format!("---- {:?} for {} ms", planned.fault, planned.lasts));
     world.checks.fault_at(world.now, planned.lasts);
     let network = matches!(
         planned.fault,
@@ -22,8 +22,8 @@ pub fn begin(world: &mut World, index: usize) {
     );
     let until = world.now + planned.lasts;
     match planned.fault {
-        Fault::PowerCutAll => (0..nodes).for_each(|i| world.checks.hurt(Some(i), until + 8000)),
-        _ => world.checks.hurt((!network).then_some(m), until + 2000),
+        Fault::PowerCutAll => (0..nodes).for_each(|i| world.checks.mark_disturbed(Some(i), until + 8000)),
+        _ => world.checks.mark_disturbed((!network).then_some(m), until + 2000),
     }
     match planned.fault {
         Fault::Delay | Fault::Loss | Fault::Duplicate | Fault::Reorder => disturb_network(world, &planned),
@@ -64,7 +64,7 @@ pub fn begin(world: &mut World, index: usize) {
         }
         Fault::DiskSlow => world.machines[m].disk.slow_until = world.now + planned.lasts + 3000,
         Fault::DiskRefused => {
-            // A full disk is seldom alone.
+            // Disks often fill up on all nodes together.
             let all = world.rng.percent(50);
             let until = world.now + planned.lasts + 3000;
             for i in (0..nodes).filter(|i| all || *i == m) {
@@ -102,8 +102,8 @@ pub fn begin(world: &mut World, index: usize) {
     world.after(planned.lasts, Event::FaultEnd(index));
 }
 
-/// What a fault does to the network, if anything.
-fn disturb_network(world: &mut World, planned: &Planned) {
+/// Applies a fault's effect on the network, if it has one.
+fn disturb_network(world: &mut World, planned: &PlannedFault) {
     let (m, other, nodes) = (planned.machine, planned.other, world.plan.nodes);
     match planned.fault {
         Fault::Delay | Fault::Loss | Fault::Duplicate | Fault::Reorder => {
@@ -142,8 +142,8 @@ fn disturb_network(world: &mut World, planned: &Planned) {
     }
 }
 
-/// The operator changes corosync.conf: the token, or how much a vote weighs. Where he cannot reach a
-/// machine its file stays as it is.
+/// An administrator changes the token or one node's votes in corosync.conf. Machines that are off, and some others at
+/// random, keep their old file.
 fn reconfigure(world: &mut World, m: usize, other: usize) {
     let newest =
         world.machines.iter().map(|machine| &machine.corosync).max_by_key(|corosync| corosync.version);
@@ -153,7 +153,7 @@ fn reconfigure(world: &mut World, m: usize, other: usize) {
     if corosync.quorum.two_node || world.rng.percent(40) {
         corosync.token_ms = if corosync.token_ms == 300 { 1000 } else { 300 };
     } else {
-        // One vote more or less, so that a majority before and one after always share a node.
+        // Change only one vote, so that the old and the new majority always share a node.
         let of = |peer: &&mut Peer| peer.id as usize == other + 1;
         let Some(peer) = corosync.nodes.iter_mut().find(of) else { return };
         peer.votes = if peer.votes == 1 { 2 } else { 1 };
@@ -167,11 +167,11 @@ fn reconfigure(world: &mut World, m: usize, other: usize) {
         }
     }
     let version = corosync.version;
-    world.say(m, || format!("corosync.conf {version}: {:?} {:?}", corosync.token_ms, corosync.nodes));
+    world.log_line(m, || format!("corosync.conf {version}: {:?} {:?}", corosync.token_ms, corosync.nodes));
     world.drive(m, rhapsody_node::Input::Reload { id: 0, corosync: Box::new(corosync) });
 }
 
-/// A fault that lasts is over.
+/// Ends the plan's fault with this index.
 pub fn end(world: &mut World, index: usize) {
     let planned = world.plan.faults[index].clone();
     let m = planned.machine;
@@ -187,8 +187,8 @@ pub fn end(world: &mut World, index: usize) {
                 world.tally.count(Fault::TwoNodeMerge);
             }
             world.network.heal();
-            world.say(m, || format!("---- {:?} is over", planned.fault));
-            // The others last as long as they were to.
+            world.log_line(m, || format!("---- {:?} is over", planned.fault));
+            // Healing has cleared all network faults, so reapply those that are still active.
             for other in world.plan.faults.clone() {
                 if !world.end_of_faults && (other.at..other.at + other.lasts).contains(&world.now) {
                     disturb_network(world, &other);
@@ -212,7 +212,7 @@ pub fn start_again(world: &mut World, m: usize) {
     }
 }
 
-/// The operator repairs everything.
+/// Ends all faults, and repairs and starts all machines.
 pub fn end_all(world: &mut World) {
     world.end_of_faults = true;
     world.network.heal();
@@ -229,14 +229,14 @@ pub fn end_all(world: &mut World) {
             start_again(world, m);
         }
     }
-    world.say(0, || "---- no more faults".to_owned());
+    world.log_line(0, || "---- no more faults".to_owned());
 }
 
-/// Each world ends with a crash that nothing else is near, so that any stop or start comes of it (S8).
+/// Crashes a process at the end of a run. No other fault is active, so any stop or start is caused by the crash (S8).
 pub fn last_crash(world: &mut World) {
     let m = world.rng.below(world.plan.nodes as u64) as usize;
     let executor_too = world.rng.percent(30);
-    world.say(m, || "---- the last crash".to_owned());
+    world.log_line(m, || "---- the last crash".to_owned());
     Checks::last_crash(world, m);
     world.kill_process(m, executor_too);
     let (back, boot) = (world.rng.between(10, 100), world.machines[m].boot);

@@ -1,7 +1,7 @@
-//! A hash of everything that the nodes of a run put out, to show that a refactoring changes no behaviour.
+//! A hash of all effects of the nodes in a run, to show that a refactoring changes no behaviour.
 //!
-//! With `RHAPSODY_HASHES=FILE`, each run without a planted bug appends `SEED HASH` to the file. With `RHAPSODY_TRACE=1`
-//! as well, every output is printed to stderr, so that `diff` finds where two builds diverge.
+//! With `RHAPSODY_HASHES=FILE`, each run without a planted bug appends `SEED HASH` to the file. With
+//! `RHAPSODY_TRACE=1` as well, every effect is printed to stderr, so that `diff` finds where two builds diverge.
 
 use rhapsody_node::driver::Effect;
 use std::fs::OpenOptions;
@@ -31,8 +31,8 @@ impl Fingerprint {
                 Effect::Persist(seq, document) => {
                     self.write(&format!("persist {seq} {}", document.xml), &document.meta);
                 }
-                Effect::Schedule(request, picture, _, now) => {
-                    let input = picture.clone().write().to_xml();
+                Effect::Schedule(request, snapshot, _, now) => {
+                    let input = snapshot.clone().write().to_xml();
                     self.write(&format!("schedule {request} {now}"), input.as_bytes());
                 }
                 Effect::Spent(_) => self.write("spent", &[]),

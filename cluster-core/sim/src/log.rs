@@ -1,4 +1,4 @@
-//! What happened, for a reader at three in the morning. Kept only when somebody wants to read it.
+//! The readable log of a run. Lines are formatted and stored only if `keep` is set.
 
 #[derive(Debug, Default)]
 pub struct Log {
@@ -6,7 +6,7 @@ pub struct Log {
     pub lines: Vec<String>,
 }
 
-/// Lines kept at most; a run that writes more is broken anyway.
+/// The maximum number of lines. A run that logs more is broken anyway.
 const LINES_MAX: usize = 200_000;
 
 impl Log {

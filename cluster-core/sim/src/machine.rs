@@ -12,58 +12,60 @@ pub struct Machine {
     pub id: NodeId,
     pub name: String,
     pub powered: bool,
-    /// Whether there is electricity at each of its power supplies.
+    /// Whether each of its two power supplies has power.
     pub supplies: [bool; 2],
-    /// A device without a power supply has cut it off from its storage.
-    pub shut_out: bool,
-    /// Counts power-ons; events of an earlier boot are void.
+    /// A fabric fencing device has cut it off from its storage.
+    pub fabric_fenced: bool,
+    /// Identifies the current boot. Events of an earlier boot are ignored.
     pub boot: u64,
     pub booted_at: u64,
-    /// Nothing runs here until then.
+    /// The whole machine is paused until this time.
     pub paused_until: u64,
-    /// Only the node process stalls until then.
+    /// Only the node process is paused until this time.
     pub process_paused_until: u64,
-    /// What the node takes for each input, and when it is done with those that wait.
+    /// The time that the node needs for each input; `busy_until` is when it will have processed the queued ones.
     pub step_ms: u64,
     pub busy_until: Option<u64>,
-    /// Until then its heartbeats say what they did when the process began.
+    /// Until this time, its heartbeats keep the content that they had when the process started.
     pub advertises_from: u64,
     pub wall_skew: i64,
     pub process: Option<Process>,
-    /// It dies when it has said so many words about the next result.
+    /// The node process dies after this many effects of the next operation result.
     pub dies_after: Option<usize>,
-    /// What the last process did for its resources when it died; in mid-sentence also before that sentence.
+    /// The resource states of the last process when it died. If it died within a step, those from before the step are
+    /// included.
     pub tended: Vec<BTreeMap<String, Tended>>,
-    /// Counts node processes.
-    pub life: u64,
-    /// Of the last one, as a file says: the next is above it, and no earlier than the clock.
+    /// Identifies the current node process. It increases at each start and exit, and events for an earlier process
+    /// are ignored.
+    pub process_id: u64,
+    /// The last incarnation, as stored in a file. The next one is higher, and not below the clock.
     pub incarnation: u64,
-    /// The operator wants the cluster to run here.
+    /// The administrator wants the cluster to run on this machine.
     pub enabled: bool,
     pub disk: Disk,
     pub watchdog: crate::world::Watchdog,
-    /// The versions that its program understands of the others.
+    /// The protocol versions that its program supports.
     pub speaks: Versions,
-    /// Its corosync.conf.
+    /// The corosync.conf on its disk.
     pub corosync: CorosyncConf,
-    // What the executor keeps.
+    // The executor's state, which survives a crash of the node process.
     pub remembered: BTreeMap<String, Vec<u8>>,
     pub running: BTreeMap<OperationId, Running>,
     pub unreported: Vec<Executed>,
     pub purposes: BTreeMap<OperationId, Purpose>,
     /// The executor reports nothing until it is replaced.
     pub executor_stalls: bool,
-    /// No agent can be started until then.
+    /// No agent can be spawned before this time.
     pub spawns_from: u64,
-    /// Services that are active (or may be), by resource.
+    /// The resources whose services are, or may be, active.
     pub active: BTreeSet<String>,
     /// Services whose start has timed out, until the next call of their agent has ended.
     pub half_started: BTreeSet<String>,
-    /// What the cluster has stopped, and nobody has started since.
+    /// The resources that the cluster has stopped and not started since.
     pub stopped: BTreeSet<String>,
     /// Its last `migrate_to` has reached the target.
     pub sends_guest: bool,
-    /// What they were started with.
+    /// The `value` parameter with which each resource was started.
     pub values: BTreeMap<String, String>,
     /// When a heartbeat or data of each peer last arrived at a process that could read it.
     pub heard: BTreeMap<usize, u64>,
@@ -74,13 +76,13 @@ pub struct Machine {
 pub struct Process {
     pub driver: Driver,
     pub links: PeerLinks,
-    /// By peer: the process that has completed the handshake.
+    /// For each peer, the process that has completed the handshake.
     pub sessions: BTreeMap<usize, (crate::world::Sender, Incumbent)>,
     /// The earliest wake-up that is scheduled.
     pub wake_at: u64,
-    /// When the node wants to be called, by its own clock.
+    /// The node's next deadline, by its own clock.
     pub deadline: u64,
-    /// Its CIB when it was last looked at, under the key that this had.
+    /// The CIB and its key at the last check.
     pub known: Option<((u64, u64, u64, u64), CibSnapshot)>,
 }
 
@@ -93,7 +95,7 @@ impl Process {
 pub struct Running {
     pub operation: Operation,
     pub begun: u64,
-    /// The executor that ran it is gone: nobody will see how it ends.
+    /// The executor that started it has died, so its result will be lost.
     pub unseen: bool,
     pub rc: Option<i32>,
 }
@@ -101,36 +103,36 @@ pub struct Running {
 #[derive(Default)]
 pub struct Disk {
     pub stored: Option<Document>,
-    /// The one before it.
+    /// The previous configuration.
     pub older: Option<Document>,
-    /// The newest file was damaged; the one before is read instead.
+    /// The newest file was damaged, so the previous one is read instead.
     pub lost: bool,
     /// The version of the damaged file.
     pub missed: Option<(u64, u64)>,
-    /// It was emptied for a cluster to which its machine is added.
+    /// The disk was erased in order to add the machine to a cluster.
     pub added: bool,
     /// Its corosync.conf was written manually, not by a command.
     pub edited: bool,
-    /// Written but not synced.
+    /// The number of writes that are not yet synced.
     pub pending: usize,
-    /// Node process and number of the newest write that is done.
+    /// The node process and the sequence number of the newest completed write.
     written: (u64, u64),
     pub slow_until: u64,
-    /// No write ends before this.
+    /// No write completes before this time.
     pub stalled_until: u64,
     pub refuses_until: u64,
-    /// So many more writes have room on it.
+    /// The number of further writes that fit on the disk; `None` means unlimited.
     pub room: Option<u32>,
 }
 
 impl Disk {
-    /// As the store does: an earlier write is done with a later one, and the same configuration with
-    /// other notes takes the place of the one there.
+    /// Completes a write as the real store does. A later write supersedes an earlier one, and the same configuration
+    /// with different persistent state replaces the current file.
     pub fn put(&mut self, write: (u64, u64), document: Document) {
         if write < self.written {
             return;
         }
-        self.take_back(write, &document);
+        self.roll_back(write, &document);
         self.written = write;
         let same = self.stored.as_ref().is_some_and(|stored| stored.xml == document.xml);
         let before = self.stored.replace(document);
@@ -140,8 +142,9 @@ impl Disk {
         (self.lost, self.missed) = (false, None);
     }
 
-    /// A version above the one that is to be written was withdrawn. To remove it needs no room.
-    pub fn take_back(&mut self, write: (u64, u64), next: &Document) {
+    /// Removes a stored version that is above the one being written, because it was rolled back. That needs no free
+    /// space.
+    pub fn roll_back(&mut self, write: (u64, u64), next: &Document) {
         let version = |document: &Document| (document.admin_epoch, document.epoch);
         if write >= self.written && self.stored.as_ref().is_some_and(|stored| version(stored) > version(next))
         {
@@ -149,14 +152,14 @@ impl Disk {
         }
     }
 
-    /// Whether a write that begins now has room.
-    pub fn takes_room(&mut self) -> bool {
+    /// Uses up the room for one write, and returns whether there was any.
+    pub fn claim_room(&mut self) -> bool {
         let has_room = self.room != Some(0);
         self.room = self.room.map(|room| room.saturating_sub(1));
         has_room
     }
 
-    /// The newest file is not as it was written; the one before is read at the next start.
+    /// Damages the newest file, so that the previous one is read at the next start.
     pub fn damage(&mut self) {
         self.missed = self.stored.as_ref().map(|stored| (stored.admin_epoch, stored.epoch));
         self.stored = self.older.take();
@@ -175,7 +178,7 @@ impl Machine {
             name: format!("n{}", index + 1),
             powered: false,
             supplies: [true; 2],
-            shut_out: false,
+            fabric_fenced: false,
             boot: 0,
             booted_at: 0,
             paused_until: 0,
@@ -187,7 +190,7 @@ impl Machine {
             process: None,
             dies_after: None,
             tended: Vec::new(),
-            life: 0,
+            process_id: 0,
             incarnation: 0,
             enabled: true,
             disk: Disk { stored: Some(document), ..Disk::default() },
@@ -210,7 +213,7 @@ impl Machine {
         }
     }
 
-    /// From its next process on it has the next version, beside others that do not.
+    /// Gives the machine the next protocol version, which takes effect with its next process.
     pub fn upgrade(&mut self) {
         self.speaks = Versions(SPEAKS.0, SPEAKS.1 + 1);
     }

@@ -1,15 +1,15 @@
-//! The network between the machines: each direction of each link by itself.
+//! The network between the machines. Each direction of each link has its own faults.
 
 use crate::rng::Rng;
 use crate::tally::{Fault, Tally};
 use std::collections::BTreeMap;
 
-/// Heartbeats fit, and the longest datagrams do not.
+/// Heartbeats fit into this MTU, but the longest datagrams do not.
 const SMALL_MTU: usize = 1100;
 
 #[derive(Debug, Clone, Default)]
 pub struct Link {
-    /// Nothing passes.
+    /// All packets are dropped.
     pub cut: bool,
     pub drops_heartbeats: bool,
     pub loss_percent: u64,
@@ -28,14 +28,14 @@ pub struct Uplink {
 }
 
 impl Uplink {
-    /// Of Ethernet, IP, UDP and the encryption.
+    /// The overhead of Ethernet, IP, UDP and encryption.
     const HEADER_BYTES: u64 = 114;
 
     pub fn new(kbit_per_s: u64, queue_ms: u64) -> Uplink {
         Uplink { kbit_per_s, queue_ms, free_at_us: 0 }
     }
 
-    /// After how many milliseconds the packet has left; `None` if it is dropped.
+    /// Returns the milliseconds until the packet has been sent; `None` if it is dropped.
     pub fn enqueue(&mut self, now: u64, bytes: usize) -> Option<u64> {
         let sent_us =
             self.free_at_us.max(now * 1000) + (bytes as u64 + Self::HEADER_BYTES) * 8000 / self.kbit_per_s;
@@ -49,9 +49,9 @@ impl Uplink {
 pub struct Network {
     pub uplinks: BTreeMap<usize, Uplink>,
     links: BTreeMap<(usize, usize), Link>,
-    /// There is a second network, slower by so many milliseconds. What [`Link`] says is true of both.
+    /// The additional delay of the second network, if there is one. The faults in [`Link`] apply to both networks.
     pub second_ms: Option<u64>,
-    /// A machine whose cable to the first network is out.
+    /// A machine whose cable to the first network is unplugged.
     pub unplugged: Option<usize>,
     /// A machine whose path through the first network drops long datagrams.
     pub small_mtu: Option<usize>,
@@ -78,7 +78,7 @@ impl Network {
         self.links.get(&(from, to)).is_some_and(|link| link.drops_heartbeats)
     }
 
-    /// What the network of this number adds to the delay. `None` if it is missing, or loses the packet.
+    /// The delay that this network adds. `None` if the network does not exist, or drops the packet.
     pub fn detour_ms(&self, network: usize, ends: [usize; 2], bytes: impl Fn() -> usize) -> Option<u64> {
         if network > 0 {
             return self.second_ms;
@@ -88,7 +88,7 @@ impl Network {
         (!is_lost).then_some(0)
     }
 
-    /// After how many milliseconds copies of this packet arrive.
+    /// The delays after which a packet and its duplicate arrive; `None` for a copy that does not arrive.
     pub fn carry(&self, rng: &mut Rng, tally: &mut Tally, from: usize, to: usize) -> [Option<u64>; 2] {
         let default = Link::default();
         let link = self.links.get(&(from, to)).unwrap_or(&default);

@@ -1,4 +1,4 @@
-//! What is in a run and what happens there, from its seed.
+//! Generates the cluster and the faults of a run from its seed.
 
 use crate::rng::Rng;
 use crate::tally::Fault;
@@ -9,7 +9,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::mpsc::Sender;
 
-/// One run.
+/// The cluster of one run, and the events that are planned for it.
 #[derive(Debug, Clone)]
 pub struct Plan {
     pub nodes: usize,
@@ -21,41 +21,41 @@ pub struct Plan {
     pub token_ms: u64,
     pub consensus_ms: u64,
     pub resources: Vec<String>,
-    pub faults: Vec<Planned>,
+    pub faults: Vec<PlannedFault>,
     /// When each machine is switched on.
     pub power_on: Vec<u64>,
     pub clients: Vec<u64>,
     pub bug: Option<Bug>,
-    /// What the [`topics`](crate::topics) have happen.
+    /// The events that the [`topics`](crate::topics) have added.
     pub acts: Vec<Act>,
-    /// What there is to fence with.
+    /// The fence devices.
     pub rack: Rack,
     pub watchdogs: Option<Watchdogs>,
-    /// More properties of the cluster.
+    /// Additional cluster properties.
     pub properties: Vec<(&'static str, String)>,
-    /// More in `<resources>` and in `<constraints>`, as XML.
+    /// Additional XML for `<resources>` and for `<constraints>`.
     pub more_resources: String,
     pub constraints: String,
     /// The agent can reload all parameters but `state` and `value`.
     pub reloads: bool,
-    /// Heartbeats travel as bytes. To write and read them takes longer than all else, so most runs do without.
-    pub writes_beats: bool,
-    /// When all has settled a process crashes, which nothing may come of (S8).
+    /// Heartbeats are serialized. That costs more than all other work together, so most runs skip it.
+    pub encodes_heartbeats: bool,
+    /// After the cluster has settled, a process crashes, which must have no effect on resources (S8).
     pub ends_with_a_crash: bool,
-    /// Who listens gets all that the nodes send.
+    /// Receives a copy of everything that the nodes send.
     pub listener: Option<Sender<Sent>>,
 }
 
-/// A datagram on its way.
+/// A serialized heartbeat or datagram.
 #[derive(Debug, Clone)]
 pub struct Sent {
     pub beat: bool,
     pub bytes: Vec<u8>,
 }
 
-/// One fault.
+/// A basic fault, with its time and the machines that it affects.
 #[derive(Debug, Clone)]
-pub struct Planned {
+pub struct PlannedFault {
     pub at: u64,
     pub lasts: u64,
     pub fault: Fault,
@@ -63,7 +63,7 @@ pub struct Planned {
     pub other: usize,
 }
 
-/// Something that a topic has happen.
+/// An event that a topic or scenario has added to a plan.
 #[derive(Clone)]
 pub struct Act {
     pub at: u64,
@@ -77,7 +77,7 @@ impl fmt::Debug for Act {
     }
 }
 
-/// Faults happen between these times; before the first the cluster comes up.
+/// Faults happen between these times. The cluster starts up before the first.
 pub const FIRST_MS: u64 = 6_000;
 pub const LAST_MS: u64 = 30_000;
 
@@ -111,26 +111,26 @@ const KINDS: [Fault; 26] = [
 ];
 
 impl Plan {
-    /// The world of a seed: what [`Plan::first`] draws, and what the topics add.
+    /// The complete plan of a seed: that of [`Plan::first`], with the additions of all topics.
     pub fn new(seed: u64) -> Plan {
         Plan::with_topics(seed, usize::MAX)
     }
 
-    /// As it was drawn when there were only so many.
+    /// The plan with only the first `topics` topics, which reproduces a run from when there were that many.
     pub fn with_topics(seed: u64, topics: usize) -> Plan {
         let mut plan = Plan { ends_with_a_crash: true, ..Plan::first(seed) };
         crate::topics::draw(&mut plan, seed, topics);
         plan
     }
 
-    /// The first kinds of faults. Nothing is drawn again here: runs that once failed are known by
-    /// these seeds. What is new is a [topic](crate::topics).
+    /// The plan with only the basic faults. Its random draws must not change, because `named.txt` identifies failed
+    /// runs by their seeds. Add new faults as a [topic](crate::topics).
     pub fn first(seed: u64) -> Plan {
         let mut rng = Rng::new(seed);
         let nodes = *rng.pick(&[2, 2, 3, 3, 5]);
         let fencing = seed.is_multiple_of(2);
         let two_node = nodes == 2 && rng.percent(70);
-        // A two_node pair without fencing and without waiting is two clusters; with either it is one.
+        // With `two_node`, either fencing or `wait_for_all` is needed to keep the nodes from forming two clusters.
         let wait_for_all = if two_node && fencing && rng.percent(20) {
             Some(false)
         } else if nodes > 2 && rng.percent(25) {
@@ -141,11 +141,11 @@ impl Plan {
         let quorum = QuorumConfig { two_node, wait_for_all, ..QuorumConfig::default() };
         let policy = *rng.pick(&["stop", "stop", "stop", "freeze", "demote"]);
         let policy = if rng.percent(7) { "ignore" } else { policy };
-        let mut faults: Vec<Planned> = (0..rng.between(3, 6))
+        let mut faults: Vec<PlannedFault> = (0..rng.between(3, 6))
             .map(|_| {
                 let machine = rng.below(nodes as u64) as usize;
                 let other = (machine + 1 + rng.below(nodes as u64 - 1) as usize) % nodes;
-                Planned {
+                PlannedFault {
                     at: rng.between(FIRST_MS, LAST_MS - 4000),
                     lasts: *rng.pick(&[100, 400, 800, 1300, 2500, 6000]),
                     fault: *rng.pick(&KINDS),
@@ -155,42 +155,48 @@ impl Plan {
             })
             .collect();
         if fencing && rng.percent(50) {
-            // A device that misbehaves matters when somebody has to be fenced.
+            // A faulty fence device matters only if a node has to be fenced, so crash one.
             let at = rng.between(FIRST_MS, 15_000);
             let fault =
                 *rng.pick(&[Fault::FenceSlow, Fault::FenceFailed, Fault::FenceHung, Fault::FenceLied]);
             let machine = rng.below(nodes as u64) as usize;
-            faults.push(Planned { at, lasts: 8000, fault, machine, other: 0 });
-            faults.push(Planned { at: at + 200, lasts: 800, fault: Fault::MachineCrash, machine, other: 0 });
+            faults.push(PlannedFault { at, lasts: 8000, fault, machine, other: 0 });
+            faults.push(PlannedFault {
+                at: at + 200,
+                lasts: 800,
+                fault: Fault::MachineCrash,
+                machine,
+                other: 0,
+            });
         }
         if rng.percent(20) {
-            // Crashes of single processes with nothing else near: nothing may stop or start (S8).
+            // Isolated crashes of single processes, which must not stop or start any resource (S8).
             faults = [8_000, 16_000, 24_000]
                 .map(|at| {
                     let fault = *rng.pick(&[Fault::NodeCrash, Fault::NodeCrash, Fault::ExecutorCrash]);
                     let machine = rng.below(nodes as u64) as usize;
-                    Planned { at: at + rng.below(1000), lasts: 100, fault, machine, other: 0 }
+                    PlannedFault { at: at + rng.below(1000), lasts: 100, fault, machine, other: 0 }
                 })
                 .to_vec();
         }
         let clients: Vec<u64> = (0..rng.between(3, 8)).map(|_| rng.between(3000, LAST_MS)).collect();
         for fault in faults.iter_mut().filter(|f| matches!(f.fault, Fault::PowerCutAll | Fault::MachineCrash))
         {
-            // Often just when somebody's change is on its way to the disks.
+            // Often cut the power just while a change is being written to the disks.
             if rng.percent(50) {
                 fault.at = *rng.pick(&clients) + rng.between(1, 14);
             }
         }
-        // With numbers of their own: the runs are otherwise those from before there was this.
+        // A separate generator leaves the other draws of a seed unaffected.
         let mut own = Rng::new(seed ^ 0xC0F);
         for _ in 0..*own.pick(&[0, 0, 1, 1, 2]) {
             let machine = own.below(nodes as u64) as usize;
             let at = own.between(FIRST_MS, LAST_MS - 4000);
-            // Often just when something else goes wrong.
+            // Often coincide with another fault.
             let near = faults[own.below(faults.len() as u64) as usize].at;
             let at = if own.percent(50) { near + own.below(400) } else { at };
             let other = own.below(nodes as u64) as usize;
-            faults.push(Planned { at, lasts: 100, fault: Fault::Reconfigured, machine, other });
+            faults.push(PlannedFault { at, lasts: 100, fault: Fault::Reconfigured, machine, other });
         }
         faults.sort_by_key(|f| f.at);
         let together = rng.percent(60);
@@ -215,7 +221,7 @@ impl Plan {
             more_resources: String::new(),
             constraints: String::new(),
             reloads: false,
-            writes_beats: seed.is_multiple_of(11),
+            encodes_heartbeats: seed.is_multiple_of(11),
             ends_with_a_crash: false,
             listener: None,
         }
@@ -227,7 +233,7 @@ impl Plan {
         self.acts.push(Act { at, name, does: Arc::new(does) });
     }
 
-    /// One more resource, with one meta attribute, that likes to be on a node.
+    /// Adds a resource that has one meta attribute and prefers `node`.
     pub fn add_resource(&mut self, id: &str, (name, value): (&str, &str), node: &str) {
         self.more_resources += &format!(
             "<primitive id='{id}' class='ocf' provider='heartbeat' type='Dummy'><meta_attributes id='{id}-a'>\
@@ -236,7 +242,8 @@ impl Plan {
         self.constraints += &format!("<rsc_location id='{id}-l' rsc='{id}' node='{node}' score='100'/>");
     }
 
-    /// The longest silence that a node with this token may overlook: `consensus` and a margin of 100 ms more.
+    /// The longest silence that a node with this token may overlook: the token, `consensus`, and a margin of up to
+    /// 100 ms.
     pub fn tolerated_ms(&self, token_ms: u64) -> u64 {
         token_ms + self.consensus_ms + self.consensus_ms.min(100)
     }

@@ -1,4 +1,4 @@
-//! The one source of chance: splitmix64.
+//! The simulation's only source of randomness, a splitmix64 generator.
 
 #[derive(Debug, Clone)]
 pub struct Rng(u64);
@@ -16,7 +16,7 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// From 0 to `n` - 1.
+    /// A number from 0 to `n` - 1.
     pub fn below(&mut self, n: u64) -> u64 {
         if n == 0 { 0 } else { self.roll() % n }
     }

@@ -1,4 +1,4 @@
-//! One run from power-on to its end.
+//! Executes one run, from power-on until the cluster has settled or an invariant is violated.
 
 use crate::checks::Checks;
 use crate::plan::{LAST_MS, Plan};
@@ -14,9 +14,10 @@ pub struct Report {
     pub lasted_ms: u64,
     pub events: u64,
     pub acknowledged: usize,
-    /// Fifths of a second in which nothing but the crash of a process was wrong (S8 was looked at).
+    /// The number of periodic checks, 200 ms apart, at which a process crash was the only fault, so that S8 was
+    /// checked.
     pub undisturbed: u64,
-    /// What happened, if it was asked for.
+    /// The log, if it was requested.
     pub log: Vec<String>,
 }
 
@@ -25,15 +26,15 @@ pub struct Failure {
     pub violations: Vec<String>,
 }
 
-/// After the last fault everything must have settled within this time. Not a multiple of 20 s: then somebody makes a
-/// change, and that would be told instead of the reason.
+/// The cluster must have settled within this time after the last fault. It is not a multiple of 20 s, because changes
+/// are made at those times, and the failure would then report such a change instead of the real reason.
 const SETTLE_MS: u64 = 125_000;
-/// And stay so.
+/// The cluster must stay settled for this long.
 const CALM_MS: u64 = 1_000;
-/// By then the checks have seen what the last fault has begun.
+/// The time that the checks need to notice the effects of the last fault.
 const NOTICED_MS: u64 = 200;
 
-/// Runs one run. With `log` the readable log of a failure is kept (slower).
+/// Executes a plan. With `log`, the report includes the readable log, which is slower.
 pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
     let mut world = World::new(seed, plan, log);
     let head = format!(
@@ -60,7 +61,7 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
     world.at(0, Event::Check);
     world.at(LAST_MS, Event::EndOfFaults);
     for after in [10_000, 40_000, 80_000] {
-        world.at(LAST_MS + after, Event::Tidy);
+        world.at(LAST_MS + after, Event::FinalCleanup);
     }
     let mut events = 0;
     loop {
@@ -73,12 +74,12 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         }
         if world.now > LAST_MS + NOTICED_MS
             && world.checks.calm_for(world.now) >= CALM_MS
-            && world.insisting == 0
+            && world.waiting_clients == 0
             && world.now > world.checks.fence_acts_at
             && Checks::settled(&world).is_ok()
         {
             if !std::mem::take(&mut world.plan.ends_with_a_crash) {
-                Checks::finally(&mut world);
+                Checks::changes_survive(&mut world);
                 break;
             }
             crate::faults::last_crash(&mut world);

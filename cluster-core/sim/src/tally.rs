@@ -1,4 +1,4 @@
-//! How often each kind of fault happened.
+//! Counts how often each kind of fault and each act has happened.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -34,7 +34,7 @@ pub enum Fault {
     TwoNodeSplit,
     TwoNodeMerge,
     OrderlyLeave,
-    /// A new corosync.conf, on most machines, and one of them asked to take it.
+    /// A new corosync.conf is copied to most machines, and one of them is asked to reload it.
     Reconfigured,
 }
 
@@ -74,7 +74,7 @@ pub const ALL: [Fault; 30] = [
 #[derive(Debug, Clone, Default)]
 pub struct Tally {
     faults: BTreeMap<Fault, u64>,
-    /// What the topics had happen.
+    /// The counts of the topics' acts, by name.
     acts: BTreeMap<&'static str, u64>,
 }
 
@@ -100,7 +100,7 @@ impl Tally {
         self.faults.get(&fault).copied().unwrap_or(0)
     }
 
-    /// What never happened.
+    /// The faults and acts that never happened.
     pub fn missing(&self) -> Vec<String> {
         let faults = ALL.into_iter().filter(|fault| self.of(*fault) == 0).map(|fault| format!("{fault:?}"));
         let acts = crate::topics::names().filter(|name| !self.acts.contains_key(name)).map(str::to_owned);

@@ -1,6 +1,6 @@
-//! `cluster check` predicts the loss of a node in a generated cluster, and the simulation then cuts its power.
+//! Compares the prediction of `cluster check` for the loss of a node with the simulation, on generated clusters.
 //!
-//! `RHAPSODY_PREDICTIONS=n` compares more clusters, and `RHAPSODY_SEED=n` one.
+//! `RHAPSODY_PREDICTIONS=n` sets the number of clusters, and `RHAPSODY_SEED=n` selects a single one.
 
 use rhapsody_node::QuorumConfig;
 use rhapsody_protocol::Request;
@@ -75,7 +75,7 @@ fn generate(seed: u64, rng: &mut Rng) -> Plan {
     }
     for number in 0..rng.below(7) {
         let (resource, node) = (*rng.pick(&resources), 1 + rng.below(nodes as u64));
-        // Only later ones depend on earlier ones, so that there is no cycle.
+        // Resources depend only on those with a lower number, so there is no cycle.
         let (first, then) = *rng.pick(&[("r1", "r2"), ("r1", "r3"), ("r2", "r3")]);
         let score = *rng.pick(&["INFINITY", "-INFINITY", "50"]);
         plan.constraints += &match rng.below(6) {
@@ -88,7 +88,7 @@ fn generate(seed: u64, rng: &mut Rng) -> Plan {
     plan
 }
 
-/// A machine that goes off stays off, as the prediction assumes.
+/// Runs the simulation. A machine that loses power stays off, as the prediction assumes.
 fn settle(world: &mut World, duration_ms: u64) {
     let end = world.now + duration_ms;
     world.later(duration_ms, |_| {});
@@ -104,13 +104,13 @@ fn settle(world: &mut World, duration_ms: u64) {
     }
 }
 
-/// What really runs. A promoted instance is there twice, the second time with its role.
+/// The services that are running. A promoted instance has a second entry, with its role.
 fn active(world: &World) -> BTreeSet<String> {
     let all = world.machines.iter().flat_map(|machine| machine.active.iter().cloned());
     all.filter(|id| id != "pill" && world.plan.rack.devices.iter().all(|device| device.id != id)).collect()
 }
 
-/// Whether a service is lost, or the difference.
+/// Returns whether a service was lost, or a description of how the prediction and the simulation differ.
 fn compare(seed: u64) -> Result<bool, String> {
     let rng = &mut Rng::new(seed ^ 0x5EED);
     let mut world = World::new(seed, generate(seed, rng), false);
@@ -130,7 +130,7 @@ fn compare(seed: u64) -> Result<bool, String> {
         _ => {}
     }
     settle(&mut world, SETTLE_MS);
-    // As the daemon does.
+    // Report witness problems in a node attribute, as the daemon does.
     for m in 0..nodes {
         let status = world.machines[m].process.as_ref().and_then(|process| process.node().witness_status());
         if let Some(problem) = status.and_then(|status| status.problem) {

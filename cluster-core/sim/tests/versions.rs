@@ -1,5 +1,5 @@
-//! Nodes of several versions in one cluster. In a debug build those of the next one also say what
-//! today's does not know: a field more in everything, and messages of another kind.
+//! Tests clusters with nodes of several protocol versions. In a debug build, nodes of the next version also send data
+//! that the current one does not know: an extra field in everything, and messages of a new kind.
 
 use rhapsody_node::QuorumConfig;
 use rhapsody_node::format::{SPEAKS, Versions};
@@ -9,7 +9,7 @@ use rhapsody_sim::plan::Plan;
 use rhapsody_sim::world::{Event, World};
 use rhapsody_sim::{Report, run};
 
-/// With fencing, and nothing goes wrong of itself.
+/// A plan with fencing and without random faults.
 fn quiet(seed: u64, nodes: usize) -> Plan {
     Plan {
         nodes,
@@ -22,21 +22,21 @@ fn quiet(seed: u64, nodes: usize) -> Plan {
     }
 }
 
-fn holds(seed: u64, report: &Report) {
-    let told = report.log[report.log.len().saturating_sub(150)..].join("\n");
-    assert!(report.failure.is_none(), "seed {seed}: {:#?}\n{told}", report.failure);
+fn assert_passed_without_fencing(seed: u64, report: &Report) {
+    let tail = report.log[report.log.len().saturating_sub(150)..].join("\n");
+    assert!(report.failure.is_none(), "seed {seed}: {:#?}\n{tail}", report.failure);
     let fenced: Vec<&String> = report.log.iter().filter(|line| line.contains("POWER OFF (fenced)")).collect();
-    assert!(fenced.is_empty(), "seed {seed}: {fenced:?}\n{told}");
+    assert!(fenced.is_empty(), "seed {seed}: {fenced:?}\n{tail}");
 }
 
-/// All members of a view agree on the version that is spoken in it.
-fn speaks(plan: &mut Plan, at: u64, version: u16) {
+/// Checks at time `at` that all three nodes are in a view that uses protocol `version`.
+fn expect_version(plan: &mut Plan, at: u64, version: u16) {
     plan.act(at, "look", move |world| {
         for m in 0..world.plan.nodes {
             let belief = world.machines[m].process.as_ref().map(|process| process.node().belief());
-            let spoken = belief.and_then(|belief| belief.view).map(|view| (view.members.len(), view.version));
-            if spoken != Some((3, version)) {
-                Checks::fail(world, format!("n{}: {spoken:?} in place of version {version}", m + 1));
+            let in_use = belief.and_then(|belief| belief.view).map(|view| (view.members.len(), view.version));
+            if in_use != Some((3, version)) {
+                Checks::fail(world, format!("n{}: {in_use:?} in place of version {version}", m + 1));
             }
         }
     });
@@ -48,46 +48,46 @@ fn a_cluster_is_upgraded_one_node_after_the_other() {
         let mut plan = quiet(seed, 3);
         for m in 0..3 {
             let at = 3_000 + 8_800 * m as u64;
-            speaks(&mut plan, at, SPEAKS.1);
+            expect_version(&mut plan, at, SPEAKS.1);
             plan.act(at + 10, "upgrade", move |world| {
                 world.machines[m].upgrade();
                 world.request(m, Request::Detach);
             });
         }
-        // Everybody has it: from here on it is spoken.
-        speaks(&mut plan, 29_900, SPEAKS.1 + 1);
+        // All nodes are upgraded, so the view uses the new version.
+        expect_version(&mut plan, 29_900, SPEAKS.1 + 1);
         let report = run(seed, plan, true);
-        holds(seed, &report);
+        assert_passed_without_fencing(seed, &report);
         let detached = report.log.iter().filter(|line| line.ends_with("detached")).count();
         assert_eq!(detached, 3, "seed {seed}");
     }
 }
 
-/// How the node goes whose next program is of a version that the others do not understand.
+/// How a node goes down before it returns with an incompatible version.
 #[derive(Debug, Clone, Copy)]
-enum Goes {
-    InOrder,
+enum Departure {
+    CleanShutdown,
     Detached,
-    /// Its process is killed, and all that it ran runs on.
+    /// Its process is killed, and its resources keep running.
     Killed,
-    /// Together with all others, and nobody knows what ran there.
+    /// All nodes lose power, so no node knows what ran there.
     WithoutPower,
 }
 
-fn replace_program(world: &mut World, m: usize, goes: Goes) {
-    match goes {
-        Goes::InOrder => {
+fn replace_program(world: &mut World, m: usize, departure: Departure) {
+    match departure {
+        Departure::CleanShutdown => {
             world.request(m, Request::Stop);
         }
-        Goes::Detached => {
+        Departure::Detached => {
             world.request(m, Request::Detach);
         }
-        Goes::Killed => {
+        Departure::Killed => {
             world.kill_process(m, false);
             let boot = world.machines[m].boot;
             world.after(50, Event::StartProcess { m, boot });
         }
-        Goes::WithoutPower => {
+        Departure::WithoutPower => {
             for other in 0..world.plan.nodes {
                 world.power_off(other, "no power");
                 world.after(100, Event::Boot { m: other });
@@ -96,16 +96,16 @@ fn replace_program(world: &mut World, m: usize, goes: Goes) {
     }
 }
 
-/// A node goes, and comes back with a program that the others do not understand. They go on without it until
-/// it has the right one.
-fn refuse(seed: u64, nodes: usize, goes: Goes, other: Versions) {
+/// A node goes down and returns with an incompatible version. The others continue without it until it has a
+/// compatible one.
+fn refuse(seed: u64, nodes: usize, departure: Departure, other: Versions) {
     let mut plan = quiet(seed, nodes);
     let m = seed as usize % nodes;
     plan.act(8_000, "replace", move |world| {
         world.machines[m].speaks = other;
-        replace_program(world, m, goes);
+        replace_program(world, m, departure);
     });
-    // Who left in order is started again.
+    // Start the node again, in case it shut down cleanly.
     plan.act(12_000, "start", move |world| {
         let machine = &mut world.machines[m];
         machine.enabled = true;
@@ -117,27 +117,29 @@ fn refuse(seed: u64, nodes: usize, goes: Goes, other: Versions) {
         let members: Vec<usize> = (0..nodes).map(|m| view(m).map_or(0, |view| view.members.len())).collect();
         let mut expected = vec![nodes - 1; nodes];
         expected[m] = 0;
-        // After a power cut a two-node cluster has no quorum until both understand each other.
-        let waits = nodes == 2 && matches!(goes, Goes::WithoutPower);
+        // After a power cut a two-node cluster has no quorum until both versions are compatible.
+        let waits = nodes == 2 && matches!(departure, Departure::WithoutPower);
         if members != expected && !waits {
             Checks::fail(world, format!("views of {members:?} members"));
         }
         world.machines[m].speaks = SPEAKS;
-        replace_program(world, m, Goes::Killed);
+        replace_program(world, m, Departure::Killed);
     });
     let report = run(seed, plan, true);
-    println!("{nodes} nodes, {goes:?}, {other}");
-    holds(seed, &report);
-    assert!(report.log.iter().any(|line| line.contains("refused: ")), "{goes:?}, seed {seed}");
+    println!("{nodes} nodes, {departure:?}, {other}");
+    assert_passed_without_fencing(seed, &report);
+    assert!(report.log.iter().any(|line| line.contains("refused: ")), "{departure:?}, seed {seed}");
 }
 
 #[test]
 fn incompatible_node_is_refused_and_not_fenced() {
-    for goes in [Goes::InOrder, Goes::Detached, Goes::Killed, Goes::WithoutPower] {
+    for departure in
+        [Departure::CleanShutdown, Departure::Detached, Departure::Killed, Departure::WithoutPower]
+    {
         for (seed, nodes) in (1..=6).flat_map(|seed| [(seed, 2), (seed, 3)]) {
-            refuse(seed, nodes, goes, Versions(SPEAKS.1 + 1, SPEAKS.1 + 2));
-            if matches!(goes, Goes::InOrder | Goes::Detached) {
-                refuse(seed, nodes, goes, Versions(0, 0));
+            refuse(seed, nodes, departure, Versions(SPEAKS.1 + 1, SPEAKS.1 + 2));
+            if matches!(departure, Departure::CleanShutdown | Departure::Detached) {
+                refuse(seed, nodes, departure, Versions(0, 0));
             }
         }
     }
@@ -149,11 +151,11 @@ fn a_lost_node_that_returns_with_version_0_is_fenced() {
     let mut plan = quiet(1, 2);
     plan.act(8_000, "replace", |world| {
         world.machines[1].speaks = Versions(0, 0);
-        replace_program(world, 1, Goes::Killed);
+        replace_program(world, 1, Departure::Killed);
     });
     plan.act(28_000, "restore", |world| {
         world.machines[1].speaks = SPEAKS;
-        replace_program(world, 1, Goes::Killed);
+        replace_program(world, 1, Departure::Killed);
     });
     let report = run(1, plan, true);
     assert!(report.failure.is_none(), "{:#?}", report.failure);

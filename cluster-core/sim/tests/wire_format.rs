@@ -1,4 +1,4 @@
-//! What each version says to the others is on record, and this one understands all of it.
+//! Records sample messages of each released version, and checks that this version still decodes all of them.
 
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::wire::Message;
@@ -14,10 +14,10 @@ fn file(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("testdata/spoken/{version}.json"))
 }
 
-/// What is longer has more of the same.
-const LONGEST: usize = 3500;
+/// Longer messages are not recorded, because they only repeat the same structures.
+const RECORD_BYTES_MAX: usize = 3500;
 
-/// As much of the ordered channel as one needs who only listens.
+/// The fields of the reliable channel's packets that are needed to reassemble messages.
 #[derive(Deserialize)]
 struct Packet {
     f: u64,
@@ -33,8 +33,8 @@ struct Segment {
     b: serde_bytes::ByteBuf,
 }
 
-/// All messages, whole, and all beats of a run.
-fn overhear(seed: u64) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
+/// Captures all reassembled messages and all heartbeats of a run.
+fn capture(seed: u64) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
     let (listener, sent) = channel();
     rhapsody_sim::run(seed, Plan { listener: Some(listener), ..Plan::new(seed) }, false);
     let mut beats = Vec::new();
@@ -56,13 +56,13 @@ fn overhear(seed: u64) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
     (messages, beats)
 }
 
-/// What a message says, as this version understands it. JSON has no pairs as keys: a status with the history
-/// of a fencing is left out, and that is on record as it is told.
+/// Decodes a message to JSON. JSON has no tuple keys, so a status with a fencing history is skipped; that history is
+/// recorded in the message that reports it.
 fn message(bytes: &[u8]) -> Option<Value> {
     serde_json::from_slice(&Message::read(bytes)?.to_json()).ok()
 }
 
-/// The same of a heartbeat: the rows that are known from it.
+/// Decodes a heartbeat to JSON: the connectivity rows that a receiver learns from it.
 fn beat(bytes: &[u8]) -> Option<Value> {
     let peer = |id| Peer { id, name: format!("n{id}"), votes: 1 };
     let mut heartbeat = Heartbeat::new(&Config {
@@ -80,7 +80,7 @@ fn beat(bytes: &[u8]) -> Option<Value> {
         cores: 1,
         bug: None,
     });
-    // Whose it is says the packet around it.
+    // The sender's id is in the enclosing packet, so any id will do here.
     heartbeat.receive(1, 5, bytes);
     let mut rows = heartbeat.changed(1)?.rows;
     rows.remove(&99);
@@ -91,53 +91,53 @@ fn read(kind: &str, bytes: &[u8]) -> Option<Value> {
     if kind == "beat" { beat(bytes) } else { message(bytes) }
 }
 
-/// What has no names of fields in it, but of nodes, resources and the like.
+/// The maps whose keys are names of nodes, resources and the like, and not of fields.
 const MAPS: [&str; 8] =
     ["attributes", "cleaned", "members", "ops", "params", "parts", "resources", "tickets"];
 
-/// The names of all fields and variants in it, each with the one around it.
-fn names(value: &Value, around: &str, found: &mut BTreeSet<String>) {
+/// Collects the names of all fields and variants in a value, each with the name of its parent.
+fn names(value: &Value, parent: &str, found: &mut BTreeSet<String>) {
     match value {
         Value::Object(map) => map.iter().for_each(|(name, value)| {
-            let name = if MAPS.contains(&around) { "" } else { name };
-            found.insert(format!("{around}/{name}"));
+            let name = if MAPS.contains(&parent) { "" } else { name };
+            found.insert(format!("{parent}/{name}"));
             names(value, name, found);
         }),
-        Value::Array(list) => list.iter().for_each(|value| names(value, around, found)),
+        Value::Array(list) => list.iter().for_each(|value| names(value, parent, found)),
         // A variant without fields.
         Value::String(text) if text.starts_with(|c: char| c.is_ascii_uppercase()) => {
-            found.insert(format!("{around}={text}"));
+            found.insert(format!("{parent}={text}"));
         }
         _ => {}
     }
 }
 
-/// The shortest in which everything is said that was said.
+/// Selects a small set of short messages that covers every field and variant in `all`.
 fn examples(kind: &str, mut all: Vec<Vec<u8>>) -> Vec<Value> {
     all.sort_by_key(Vec::len);
     all.dedup();
     all.retain(|bytes| {
-        // In a build with bugs there are nodes that say what this version does not.
+        // In a debug build, simulated nodes of a later version send fields that this version does not have.
         let later = bytes.windows(5).any(|word| word == b"later");
-        bytes.len() <= LONGEST && !later
+        bytes.len() <= RECORD_BYTES_MAX && !later
     });
-    let mut said = BTreeSet::new();
+    let mut covered = BTreeSet::new();
     let mut chosen = Vec::new();
     for bytes in all {
-        let Some(says) = read(kind, &bytes) else { continue };
+        let Some(decoded) = read(kind, &bytes) else { continue };
         let mut found = BTreeSet::new();
-        names(&says, "", &mut found);
-        if !found.is_subset(&said) {
-            said.extend(found.iter().cloned());
-            chosen.push((bytes, says, found));
+        names(&decoded, "", &mut found);
+        if !found.is_subset(&covered) {
+            covered.extend(found.iter().cloned());
+            chosen.push((bytes, decoded, found));
         }
     }
     let mut kept: Vec<Value> = Vec::new();
-    for (at, (bytes, says, found)) in chosen.iter().enumerate() {
+    for (at, (bytes, decoded, found)) in chosen.iter().enumerate() {
         let later: BTreeSet<&String> = chosen[at + 1..].iter().flat_map(|(.., found)| found).collect();
         if !found.iter().all(|name| later.contains(name)) {
             let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-            kept.push(json!({"kind": kind, "says": says, "bytes": hex}));
+            kept.push(json!({"kind": kind, "says": decoded, "bytes": hex}));
         }
     }
     kept
@@ -150,7 +150,7 @@ fn this_version_is_on_record() {
     if std::env::var_os("RHAPSODY_RECORD").is_some() {
         let (mut messages, mut beats) = (Vec::new(), Vec::new());
         for seed in 1..=100 {
-            let (more, beat) = overhear(seed);
+            let (more, beat) = capture(seed);
             messages.extend(more);
             beats.extend(beat);
         }
@@ -161,11 +161,11 @@ fn this_version_is_on_record() {
     assert!(path.exists(), "{} is missing: see above", path.display());
 }
 
-/// Everything that was said then is said now. Fields may have come; those that have gone are no longer
-/// needed by the version before.
-fn agrees(then: &Value, now: &Value) -> Result<(), String> {
+/// Checks that every recorded value is still decoded in the same way. New fields are allowed. A field may be missing
+/// only if its recorded value is empty.
+fn is_compatible(then: &Value, now: &Value) -> Result<(), String> {
     static NOTHING: Value = Value::Null;
-    // What says nothing may be left out.
+    // Empty and default values may be omitted.
     let empty = |value: &Value| match value {
         Value::Null | Value::Bool(false) => true,
         Value::Number(number) => number.as_u64() == Some(0),
@@ -177,10 +177,10 @@ fn agrees(then: &Value, now: &Value) -> Result<(), String> {
     match (then, now) {
         (Value::Object(then), Value::Object(now)) => then.iter().try_for_each(|(name, value)| {
             let now = now.get(name).unwrap_or(&NOTHING);
-            agrees(value, now).map_err(|at| format!("{name}/{at}"))
+            is_compatible(value, now).map_err(|at| format!("{name}/{at}"))
         }),
         (Value::Array(then), Value::Array(now)) if then.len() == now.len() => {
-            then.iter().zip(now).try_for_each(|(then, now)| agrees(then, now))
+            then.iter().zip(now).try_for_each(|(then, now)| is_compatible(then, now))
         }
         _ if then == now || (empty(then) && empty(now)) => Ok(()),
         _ => Err(format!(": {then} has become {now}")),
@@ -193,12 +193,14 @@ fn messages_of_earlier_versions_are_understood() {
         let path = entry.unwrap().path();
         let record: Vec<Value> = serde_json::from_str(&std::fs::read_to_string(&path).unwrap()).unwrap();
         assert!(!record.is_empty());
-        for said in record {
-            let (kind, hex) = (said["kind"].as_str().unwrap(), said["bytes"].as_str().unwrap());
+        for sample in record {
+            let (kind, hex) = (sample["kind"].as_str().unwrap(), sample["bytes"].as_str().unwrap());
             let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap();
             let bytes: Vec<u8> = (0..hex.len()).step_by(2).map(byte).collect();
-            let now = read(kind, &bytes).unwrap_or_else(|| panic!("{}: unreadable: {said}", path.display()));
-            agrees(&said["says"], &now).unwrap_or_else(|at| panic!("{}: {kind} {at}", path.display()));
+            let now =
+                read(kind, &bytes).unwrap_or_else(|| panic!("{}: unreadable: {sample}", path.display()));
+            is_compatible(&sample["says"], &now)
+                .unwrap_or_else(|at| panic!("{}: {kind} {at}", path.display()));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! There is one configuration, and what was acknowledged stays (S3).
+//! Checks that there is only one configuration, and that acknowledged changes survive (S3).
 
 use super::Checks;
 use crate::world::World;
@@ -13,11 +13,11 @@ impl Checks {
             return;
         }
         let belief = process.node().belief();
-        // The halves of a two-node cluster may each be quorate: there one version has one digest in one view.
-        let alone = world.checks.two_node || world.checks.ignore || world.checks.by_order;
-        let alone = alone || world.checks.given_up.contains(&belief.config);
+        // If several partitions may have quorum, as with `two_node`, a version has one digest only within a view.
+        let alone = world.checks.two_node || world.checks.ignore || world.checks.votes_overridden;
+        let alone = alone || world.checks.reusable_versions.contains(&belief.config);
         let alone = alone || !world.checks.unrecorded.is_empty();
-        // A witness knows only acknowledged versions, so a side with other members may give a later one again.
+        // A witness knows only acknowledged versions, so a partition with other members may reuse a later version.
         let alone = alone
             || (world.plan.quorum.device.is_some() && belief.config > world.checks.highest_acknowledged);
         let view = belief.view.as_ref().filter(|_| alone).map(|view| view.id).unwrap_or_default();
@@ -30,15 +30,15 @@ impl Checks {
         }
     }
 
-    /// Whoever keeps what he made of a CIB finds out by its key that this has changed.
-    pub(super) fn key_tells_changes(world: &mut World, m: usize) {
+    /// Checks that the CIB's key changes whenever its content does, because callers cache results by that key.
+    pub(super) fn key_reflects_changes(world: &mut World, m: usize) {
         let Some(process) = &mut world.machines[m].process else { return };
         let now = (process.node().cib_key(), process.node().picture());
         let known = process.known.take();
-        let is_stale = |(key, picture): (_, CibSnapshot)| {
+        let is_stale = |(key, snapshot): (_, CibSnapshot)| {
             key == now.0
-                && !picture.is_like(&now.1)
-                && picture.write().to_xml() != process.node().cib().to_xml()
+                && !snapshot.is_like(&now.1)
+                && snapshot.write().to_xml() != process.node().cib().to_xml()
         };
         let is_stale = known.is_some_and(is_stale);
         process.known = Some(now);
@@ -58,8 +58,8 @@ impl Checks {
         world.checks.acknowledged.push(marker);
     }
 
-    /// Call it before a disk loses data. What `lms` let this node acknowledge alone has no other copy
-    /// (docs/known-limits.md).
+    /// Must be called before a disk loses data. A change that `lms` let this node acknowledge alone has no other
+    /// copy, so it may be lost (docs/known-limits.md).
     pub fn before_damage(world: &mut World, m: usize) {
         let is_lms = world
             .plan
@@ -80,8 +80,8 @@ impl Checks {
         }
     }
 
-    /// Somebody is told that his change is on too few disks: then it is not in force where he asked.
-    /// (A part that was cut off with it in that moment may still bring it back with the merge.)
+    /// Called when a change is refused. It must not be in force on the node that received the request. A partition
+    /// that was cut off with the change at that moment may still bring it back in a merge.
     pub fn refused(world: &mut World, m: usize, marker: &str) {
         world.checks.refused.insert(marker.to_owned());
         let there = world.machines[m]
@@ -93,50 +93,54 @@ impl Checks {
         }
     }
 
-    /// What somebody is told of the disks is true, of that of the node that he asked at least.
+    /// Called when the outcome of a change is uncertain. The response must not claim that the responding node's own
+    /// disk lacks the change if the disk has it.
     pub fn uncertain(world: &mut World, m: usize, marker: &str, text: &str) {
         let blames =
             text.split("not on disk on").nth(1).is_some_and(|rest| rest.contains(&format!("n{}", m + 1)));
-        // A slow one may have it, and not have said so.
+        // A disk with a pending write may have the change without having reported it.
         if blames && world.machines[m].disk.pending == 0 && world.machines[m].disk.has(marker) {
             Self::fail(world, format!("S3: {marker} is on the disk of n{}, but: {text}", m + 1));
         }
     }
 
-    /// Of a two-node cluster no half can have acknowledged anything beside the other.
+    /// Whether this is a two-node cluster in which fencing must have prevented both halves from acknowledging
+    /// changes.
     fn fences_in_time(world: &World) -> bool {
         use crate::tally::Fault::{FenceFailed, FenceHung, FenceSlow};
         let wrong = [FenceFailed, FenceHung, FenceSlow].iter().any(|f| world.tally.of(*f) > 0);
         let devices = &world.plan.rack.devices;
         let sound =
             devices.iter().all(|d| d.only_from.is_none() && d.late_ms == 0 && !d.disabled && !d.broken);
-        let was_away = world.machines.iter().any(|machine| machine.speaks != rhapsody_node::format::SPEAKS);
-        // Who begins without having seen the other depends on fencing it at once.
+        let was_upgraded =
+            world.machines.iter().any(|machine| machine.speaks != rhapsody_node::format::SPEAKS);
+        // A node that starts without having seen its peer depends on fencing it at once.
         let waits = world.checks.waits && !world.checks.ignore;
-        let is_pair = world.plan.fencing && world.plan.nodes == 2;
-        is_pair && !world.checks.has_lied && (waits || (!was_away && sound && !wrong))
+        let is_fenced_two_node = world.plan.fencing && world.plan.nodes == 2;
+        is_fenced_two_node && !world.checks.had_false_fencing && (waits || (!was_upgraded && sound && !wrong))
     }
 
-    /// After everything has settled: what was acknowledged is there.
-    pub fn finally(world: &mut World) {
+    /// Checks, after the cluster has settled, that all acknowledged changes are present and no refused one has
+    /// returned.
+    pub fn changes_survive(world: &mut World) {
         let Some(process) = &world.machines[0].process else { return };
         let text = process.node().configuration().to_xml();
-        // The halves of a two-node cluster may both have worked, unless one of them was fenced in time.
+        // Both halves of a two-node cluster may have accepted changes, unless one of them was fenced in time.
         let halves = (world.checks.two_node || world.checks.ignore) && !Self::fences_in_time(world)
-            || world.checks.by_order;
+            || world.checks.votes_overridden;
         let missing: Vec<String> = world
             .checks
             .acknowledged
             .iter()
             .filter(|marker| {
                 let name = format!("name=\"{marker}\"");
-                let kept = || world.kept.iter().any(|k| k.contains(&name));
+                let kept = || world.lost_documents.iter().any(|k| k.contains(&name));
                 !(text.contains(&name) || (halves || world.checks.unrecorded.contains(*marker)) && kept())
             })
             .cloned()
             .collect();
         let is_back = |marker: &&String| text.contains(&format!("name=\"{marker}\""));
-        for marker in world.checks.gone.iter().filter(is_back).cloned().collect::<Vec<_>>() {
+        for marker in world.checks.must_stay_refused.iter().filter(is_back).cloned().collect::<Vec<_>>() {
             Self::fail(world, format!("S3: {marker} was refused and came back"));
         }
         for marker in missing {

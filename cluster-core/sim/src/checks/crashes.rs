@@ -1,7 +1,7 @@
-//! A new node process goes on where the last one ended (S8).
+//! Checks that a restarted node process resumes the state of the previous one (S8).
 //!
-//! Amid other faults nobody can say what a stop came of. But if a crash changes nothing of what a node knows and does,
-//! no stop comes of it: that is judged at every crash, whatever else goes wrong.
+//! Among other faults, a stop cannot be attributed to a crash. But a crash that leaves the node's state of each
+//! resource unchanged cannot cause a stop. That can be checked at every crash, whatever other faults are active.
 
 use super::Checks;
 use crate::world::World;
@@ -9,12 +9,12 @@ use rhapsody_node::Tended;
 use std::collections::BTreeSet;
 
 impl Checks {
-    /// Directly after its start.
-    pub fn goes_on(world: &mut World, m: usize) {
+    /// Called directly after a node process has started.
+    pub fn state_survives_crash(world: &mut World, m: usize) {
         let machine = &mut world.machines[m];
         let before = std::mem::take(&mut machine.tended);
-        // Who is declared fenced pretends that a stop has not failed, to try it again; its next process does so again.
-        let is_judged = !before.is_empty() && !world.checks.lied.contains_key(&m);
+        // A node that is declared fenced ignores a failed stop in order to retry it. Its next process does so again.
+        let is_judged = !before.is_empty() && !world.checks.falsely_fenced.contains_key(&m);
         let Some(process) = machine.process.as_ref().filter(|_| is_judged) else { return };
         let (now, nothing) = (process.node().tended(), Tended::default());
         let ids: BTreeSet<&String> = before.iter().chain([&now]).flat_map(|all| all.keys()).collect();

@@ -1,4 +1,4 @@
-//! A node that is known to be fenced is not fenced again before it has been back.
+//! Checks that a node which is known to be fenced is not fenced again before it has rejoined.
 
 use super::Checks;
 use crate::world::World;

@@ -1,4 +1,4 @@
-//! Who rests has nothing to do (L2).
+//! Checks that an idle DC has no work left (L2).
 
 use super::Checks;
 use crate::topics::arrangements::is_clone;
@@ -6,17 +6,17 @@ use crate::world::World;
 use rhapsody_cib::Cib;
 use rhapsody_transition::ActionKind;
 
-/// So long after a DC has come to rest it is asked.
-const REST_MS: u64 = 3000;
+/// The check runs this long after a DC has become idle.
+const IDLE_MS: u64 = 3000;
 
 impl Checks {
-    /// It asks for a plan: its rest is over, however soon the next one begins.
-    pub fn plans(&mut self, m: usize) {
+    /// Called when the DC runs the scheduler. That ends its idle period, however soon the next one begins.
+    pub fn schedule_requested(&mut self, m: usize) {
         self.idle_since[m] = None;
     }
 
-    /// L2: for what a DC at rest knows, the scheduler has no plan.
-    pub fn rests_with_reason(world: &mut World, m: usize) {
+    /// L2: the scheduler finds no action in the CIB of an idle DC.
+    pub fn idle_dc_has_no_work(world: &mut World, m: usize) {
         let machine = &world.machines[m];
         let is_awake = world.now >= machine.paused_until.max(machine.process_paused_until);
         let idle = machine.process.as_ref().is_some_and(|process| {
@@ -29,33 +29,33 @@ impl Checks {
             *since = None;
             return;
         }
-        // Once in each rest: a plan is long work.
-        if now != *since.get_or_insert(now) + REST_MS {
+        // Check only once in each idle period, because scheduling is expensive.
+        if now != *since.get_or_insert(now) + IDLE_MS {
             return;
         }
         let Some(process) = &world.machines[m].process else { return };
         let work = work(world, m);
-        let is_excused = |cib: &Cib| takes_two_plans(cib) || runs_twice(world, cib);
+        let is_excused = |cib: &Cib| needs_two_transitions(cib) || runs_twice(world, cib);
         if !work.is_empty() && !is_excused(&process.node().cib()) {
             Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
         }
     }
 }
 
-/// What the scheduler would have this machine order now.
+/// The actions that the scheduler would compute for this machine's current CIB.
 pub(super) fn work(world: &World, m: usize) -> Vec<String> {
     let Some(process) = &world.machines[m].process else { return Vec::new() };
     let options = rhapsody_scheduler::Options {
         now: i64::try_from(world.clock(m).wall_ms / 1000).unwrap_or(i64::MAX),
         ..rhapsody_scheduler::Options::default()
     };
-    let plan = rhapsody_scheduler::schedule(&process.node().to_plan_for().write(), &options).transition;
-    // Who is detached is asked for nothing.
+    let transition = rhapsody_scheduler::schedule(&process.node().to_plan_for().write(), &options).transition;
+    // Actions on detached nodes are ignored, because those nodes are not sent any.
     let members = process.node().belief().view.map(|view| view.members).unwrap_or_default();
     let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
-    let work = plan.actions.iter().filter(|action| {
-        // A monitor that has failed in maintenance is cancelled by every plan. And every plan tells agents
-        // of a stop or start that is blocked, as crm_simulate does.
+    let work = transition.actions.iter().filter(|action| {
+        // Every transition cancels a monitor that has failed in maintenance. Every transition also notifies agents of
+        // a blocked stop or start, as in crm_simulate.
         action.kind != ActionKind::Pseudo
             && !matches!(action.task.as_str(), "cancel" | "notify")
             && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
@@ -64,8 +64,9 @@ pub(super) fn work(world: &World, m: usize) -> Vec<String> {
     work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect()
 }
 
-/// After a split without fencing. While one copy is in maintenance or its node away, each plan restarts what is
-/// ordered after it, also when that machine is off by now and the DC cannot know.
+/// Whether a resource runs twice after a split without fencing. While one copy is in maintenance or its node is
+/// detached, every transition restarts the resources that are ordered after it. That continues even if that machine
+/// is off, because the DC cannot know.
 fn runs_twice(world: &World, cib: &Cib) -> bool {
     let known = |id: &String| {
         let last = format!("{id}_last_0");
@@ -80,12 +81,14 @@ fn runs_twice(world: &World, cib: &Cib) -> bool {
         && all.any(|id| !is_clone(id) && copies(id) > 1)
 }
 
-/// The scheduler has more to say after its own transition. Who failed to be promoted, or to be reloaded as such,
-/// is passed over by one plan only.
+/// Whether the scheduler is expected to find more work after its own transition. There are two such cases.
 ///
-/// And a history keeps the last failure and the last operation: where that is a demote, the restart between
-/// the two is not seen, and the next plan has another one.
-fn takes_two_plans(cib: &Cib) -> bool {
+/// An instance whose promotion failed, or whose reload failed in the promoted role, is skipped by only one
+/// transition.
+///
+/// A history keeps only the last failure and the last operation. If the latter is a demote, the restart between the
+/// two is not visible, so the next transition has another one.
+fn needs_two_transitions(cib: &Cib) -> bool {
     cib.descendants(cib.root()).filter(|e| cib.name(*e) == "lrm_resource").any(|history| {
         let task = |slot| {
             let op =

@@ -1,4 +1,4 @@
-//! The promises, checked from outside.
+//! The checkers of the invariants in docs/internals/protocol.md, and the facts about a run that they share.
 
 mod agents;
 mod configuration;
@@ -16,71 +16,75 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub struct Checks {
     pub violations: Vec<String>,
-    /// Markers of changes that somebody was told are safe.
+    /// The markers of the changes that were acknowledged to a client.
     pub acknowledged: Vec<String>,
-    /// Those that needed the vote of a witness that forgets. The other side may replace them (docs/witness.md).
+    /// The acknowledged changes that needed the vote of a witness without storage. The other side may replace them
+    /// (docs/witness.md).
     pub unrecorded: BTreeSet<String>,
-    /// The highest (admin_epoch, epoch) among them.
+    /// The highest `(admin_epoch, epoch)` that was acknowledged.
     pub highest_acknowledged: (u64, u64),
-    /// Of those that he was told are not made.
+    /// The markers of the changes that were refused.
     pub refused: BTreeSet<String>,
-    /// Of these none may come back: nobody was cut off with them.
-    pub gone: Vec<String>,
-    /// Machines that are held for off and are not, and since when: a device has lied, or a person.
-    /// What runs there counts again when they have come back in another incarnation.
-    lied: BTreeMap<usize, u64>,
-    /// There was such a machine.
-    pub has_lied: bool,
-    /// The latest failures of each action on each machine.
+    /// Refused changes that must never return, because no node was cut off with them.
+    pub must_stay_refused: Vec<String>,
+    /// Machines that are considered off but are running, and since when. A device or an administrator has wrongly
+    /// confirmed their fencing. Their resources are checked again once they rejoin with a new incarnation.
+    falsely_fenced: BTreeMap<usize, u64>,
+    /// Some machine was falsely fenced during this run.
+    pub had_false_fencing: bool,
+    /// The times of the latest failures of each action on each machine.
     failed_at: BTreeMap<String, Vec<u64>>,
-    /// By each machine, since the last view with somebody new.
+    /// For each machine, the nodes that it has seen fenced since the last view with a new member.
     known_fenced: Vec<BTreeSet<String>>,
     views: Vec<ViewId>,
-    /// In this boot the machine has been in a view with all nodes, or with one that had.
+    /// Since its boot, the machine has been in a view with all nodes, or with a node that had been.
     has_waited: Vec<bool>,
-    /// The last such view with its incarnations: that one may be gone before another member has installed it.
+    /// The last such view with its incarnations. It is kept because the node that had seen all others may be gone
+    /// before another member has installed the view.
     waited_in: Option<(ViewId, BTreeMap<u32, u64>)>,
-    /// Stood still for longer than token and has not been in a new view since.
+    /// The machine was paused for longer than the token, and has not installed a new view since.
     late: Vec<bool>,
     paused_at: Vec<Option<u64>>,
-    /// When it last went on after a time of which its clocks tell nothing.
+    /// When the machine last resumed from a pause during which its clocks stood still.
     unaware_at: Vec<Option<u64>>,
-    /// Went in order, or is new: there is no reason to fence it.
-    pub spared: BTreeSet<usize>,
-    /// Process crashes that nothing else disturbs: machine, from, to.
+    /// Machines that shut down cleanly or are new, so that there is no reason to fence them.
+    pub must_not_be_fenced: BTreeSet<usize>,
+    /// Process crashes with a quick restart, as (machine, start, end of the observed period).
     crashes: Vec<(usize, u64, u64)>,
-    /// The one at the end of the world has happened, and nothing was left to do before it.
+    /// The crash at the end of the run has happened, and the cluster had no work left before it.
     pub crashed_last: bool,
     faults: Vec<(u64, u64)>,
-    /// (view where there may be two, version) -> digest, of quorate nodes.
+    /// The digest that quorate nodes held for each version. The key includes the view only if several partitions may
+    /// have quorum.
     digests: BTreeMap<(ViewId, (u64, u64)), String>,
-    /// Versions that may have a second digest.
-    given_up: BTreeSet<(u64, u64)>,
+    /// Versions that may be reused, and so may have a second digest.
+    reusable_versions: BTreeSet<(u64, u64)>,
     token_ms: u64,
     fencing: bool,
     waits: bool,
     two_node: bool,
     ignore: bool,
-    /// last_man_standing, auto_tie_breaker, a witness: less than a majority may be quorate.
-    shrinks: bool,
-    /// Quorum was given to a part that may know less than the rest, by an operator.
-    by_order: bool,
+    /// Less than a majority may have quorum, because of `last_man_standing`, `auto_tie_breaker` or a witness.
+    allows_minority_quorum: bool,
+    /// An administrator has given quorum to a partition that may know less than the rest.
+    votes_overridden: bool,
     reconfigured_at: u64,
-    /// Without quorum nothing is started (freeze goes on with what its partition had).
+    /// The policy forbids starts without quorum. `freeze` does not, because it recovers the partition's own
+    /// resources.
     no_starts: bool,
     pub calm_since: Option<u64>,
-    /// When the last device that was asked does its work, also if nobody waits for it any more.
+    /// When the last fencing request takes effect, even if no node is waiting for it any longer.
     pub fence_acts_at: u64,
-    /// Since when two parts without a common member believe in their quorum.
+    /// Since when two partitions without a common member have both claimed quorum.
     split_since: Option<u64>,
-    /// When something last went wrong with the machine, or with the whole network.
-    hurt_at: Vec<u64>,
-    network_hurt_at: u64,
-    /// Moments in which nothing but the crash of a process was wrong.
+    /// The end of the latest fault of each machine, and of the network.
+    disturbed_until: Vec<u64>,
+    network_disturbed_until: u64,
+    /// The number of periodic checks at which a process crash was the only fault.
     pub undisturbed: u64,
     /// The number of the view before the last step.
     pub view_before: u64,
-    /// Since when each machine has coordinated and had nothing to do.
+    /// Since when each machine has been an idle DC.
     idle_since: Vec<Option<u64>>,
 }
 
@@ -93,9 +97,9 @@ impl Checks {
             unrecorded: BTreeSet::new(),
             highest_acknowledged: (0, 0),
             refused: BTreeSet::new(),
-            gone: Vec::new(),
-            lied: BTreeMap::new(),
-            has_lied: false,
+            must_stay_refused: Vec::new(),
+            falsely_fenced: BTreeMap::new(),
+            had_false_fencing: false,
             failed_at: BTreeMap::new(),
             known_fenced: vec![BTreeSet::new(); n],
             views: vec![ViewId::default(); n],
@@ -104,35 +108,35 @@ impl Checks {
             late: vec![false; n],
             paused_at: vec![None; n],
             unaware_at: vec![None; n],
-            spared: BTreeSet::new(),
+            must_not_be_fenced: BTreeSet::new(),
             crashes: Vec::new(),
             crashed_last: false,
             faults: Vec::new(),
             digests: BTreeMap::new(),
-            given_up: BTreeSet::new(),
+            reusable_versions: BTreeSet::new(),
             token_ms: plan.token_ms,
             fencing: plan.fencing,
             waits: plan.quorum.waits_for_all(),
             two_node: plan.quorum.two_node,
             ignore: plan.policy == "ignore",
-            shrinks: plan.quorum.last_man_standing
+            allows_minority_quorum: plan.quorum.last_man_standing
                 || plan.quorum.auto_tie_breaker
                 || plan.quorum.device.is_some(),
-            by_order: false,
+            votes_overridden: false,
             reconfigured_at: 0,
             no_starts: !matches!(plan.policy, "ignore" | "freeze"),
             calm_since: None,
             fence_acts_at: 0,
             split_since: None,
-            hurt_at: vec![0; n],
-            network_hurt_at: 0,
+            disturbed_until: vec![0; n],
+            network_disturbed_until: 0,
             undisturbed: 0,
             view_before: 0,
             idle_since: vec![None; n],
         }
     }
 
-    /// A promise is broken.
+    /// Records a violation of an invariant.
     pub fn fail(world: &mut World, what: String) {
         if world.checks.violations.len() < 20 {
             let now = world.now;
@@ -141,29 +145,29 @@ impl Checks {
         }
     }
 
-    /// A fault that is about this machine (or, without one, about the network) is on until `until`.
-    pub fn hurt(&mut self, machine: Option<usize>, until: u64) {
+    /// Records that a fault affects this machine, or with `None` the network, until `until`.
+    pub fn mark_disturbed(&mut self, machine: Option<usize>, until: u64) {
         match machine {
-            Some(m) => self.hurt_at[m] = self.hurt_at[m].max(until),
-            None => self.network_hurt_at = self.network_hurt_at.max(until),
+            Some(m) => self.disturbed_until[m] = self.disturbed_until[m].max(until),
+            None => self.network_disturbed_until = self.network_disturbed_until.max(until),
         }
     }
 
-    /// Somebody says that this machine is off, and it is not.
-    pub fn lied_about(&mut self, m: usize, now: u64) {
-        self.lied.insert(m, now);
-        self.has_lied = true;
+    /// Records that the machine was confirmed as fenced although it is running.
+    pub fn mark_falsely_fenced(&mut self, m: usize, now: u64) {
+        self.falsely_fenced.insert(m, now);
+        self.had_false_fencing = true;
     }
 
-    /// An operator has ended the waiting for all nodes.
+    /// Records that an administrator has cancelled `wait_for_all`.
     pub fn unblocked(&mut self) {
         self.waits = false;
     }
 
-    /// An operator has said how many votes are left: a few nodes may be quorate.
-    pub fn ordered(&mut self) {
-        self.shrinks = true;
-        self.by_order = true;
+    /// Records that an administrator has lowered the expected votes, so that a minority may have quorum.
+    pub fn override_votes(&mut self) {
+        self.allows_minority_quorum = true;
+        self.votes_overridden = true;
     }
 
     pub fn booted(&mut self, m: usize) {
@@ -172,7 +176,7 @@ impl Checks {
     }
 
     pub fn powered_off(&mut self, m: usize) {
-        self.lied.remove(&m);
+        self.falsely_fenced.remove(&m);
         self.has_waited[m] = false;
         self.late[m] = false;
         self.paused_at[m] = None;
@@ -180,15 +184,15 @@ impl Checks {
         self.views[m] = ViewId::default();
     }
 
-    /// A version that is lost with the power and was never acknowledged may be given again.
+    /// A version that is lost in a power cut and was never acknowledged may be reused.
     pub fn forget_versions_above(&mut self, stored: (u64, u64)) {
         let safe = stored.max(self.highest_acknowledged);
-        self.given_up.extend(self.digests.keys().map(|key| key.1).filter(|version| *version > safe));
+        self.reusable_versions.extend(self.digests.keys().map(|key| key.1).filter(|version| *version > safe));
     }
 
-    /// All are without power, and no disk has a later version than this one. Disks that took nothing do not know
-    /// the numbers of the last views either, so that even a view's version may be given again.
-    pub fn forget_what_nobody_has(&mut self, newest: (u64, u64)) {
+    /// Called when all machines are off and no disk has a later version than `newest`. Disks that missed writes do
+    /// not know the last view numbers either, so a version may be reused even within the same view number.
+    pub fn forget_unstored_versions(&mut self, newest: (u64, u64)) {
         let safe = newest.max(self.highest_acknowledged);
         self.digests.retain(|(_, version), _| *version <= safe);
     }
@@ -204,20 +208,20 @@ impl Checks {
 
     pub fn resumed(&mut self, m: usize, now: u64) {
         if let Some(since) = self.paused_at[m].take() {
-            // Its own measure begins at its last deadline, a heartbeat at most after the pause began.
+            // The node measures a pause from its last deadline, which is at most one heartbeat after the pause began.
             if now - since > self.token_ms + self.token_ms / 10 + 30 {
                 self.late[m] = true;
             }
         }
     }
 
-    /// It goes on as if no time had passed, and has `token` to find out.
-    pub fn unaware(&mut self, m: usize, now: u64) {
+    /// Records that the machine resumes as if no time had passed. It has one token period to detect the pause.
+    pub fn resumed_from_freeze(&mut self, m: usize, now: u64) {
         self.paused_at[m] = None;
         self.unaware_at[m] = Some(now);
     }
 
-    /// Another token is on its way to the machines: what is lenient counts.
+    /// Records a new token timeout. While it spreads to the machines, the checks use the longer one.
     pub fn reconfigured(&mut self, now: u64, token_ms: u64) {
         self.reconfigured_at = now;
         self.token_ms = self.token_ms.max(token_ms);
@@ -234,12 +238,13 @@ impl Checks {
     }
 
     pub fn last_crash(world: &mut World, m: usize) {
-        // A shutdown that is blocked is cancelled by the crash, and resources may come back.
+        // The crash cancels a blocked shutdown, so resources may start again.
         let leaves = world.machines[m].process.as_ref().is_some_and(|process| {
             let cib = process.node().cib();
             cib.descendants(cib.root()).any(|e| cib.attr(e, "name") == Some("shutdown"))
         });
-        // A stop whose failure was told by a process that died then is done once more, unknown to the DC.
+        // If a process dies right after it has reported a failed stop, the stop is repeated without the DC's
+        // knowledge.
         let mut running = world.machines.iter().flat_map(|machine| machine.running.values());
         let stops = running.any(|running| running.operation.task == "stop");
         world.checks.crashed_last =
@@ -247,7 +252,7 @@ impl Checks {
         world.checks.calm_since = None;
     }
 
-    /// S8: the crash alone, with nothing else wrong near it, stops and starts nothing.
+    /// Whether a process crash is the only recent fault. Such a crash must stop and start nothing (S8).
     fn undisturbed(world: &World, now: u64) -> bool {
         let checks = &world.checks;
         let Some((_, from, _)) = checks.crashes.iter().find(|(_, from, to)| (*from..*to).contains(&now))
@@ -258,22 +263,22 @@ impl Checks {
         checks.faults.iter().filter(near).count() == 1 && checks.calm_since.is_some_and(|at| at + 500 < *from)
     }
 
-    /// Machines that nothing has been wrong with for a while.
+    /// The machines that no fault has affected recently.
     fn healthy(world: &World) -> Vec<usize> {
         let checks = &world.checks;
         let calm = 10_000;
-        if world.now < checks.network_hurt_at + calm {
+        if world.now < checks.network_disturbed_until + calm {
             return Vec::new();
         }
         (0..world.plan.nodes)
-            .filter(|m| world.now > checks.hurt_at[*m] + calm && world.machines[*m].is_up())
-            .filter(|m| !checks.lied.contains_key(m))
+            .filter(|m| world.now > checks.disturbed_until[*m] + calm && world.machines[*m].is_up())
+            .filter(|m| !checks.falsely_fenced.contains_key(m))
             .collect()
     }
 
     pub fn periodic(world: &mut World) {
         if world.network.has_cuts() {
-            world.checks.hurt(None, world.now);
+            world.checks.mark_disturbed(None, world.now);
         }
         for m in 0..world.plan.nodes {
             Self::quorum_is_real(world, m);
@@ -284,12 +289,12 @@ impl Checks {
         }
         if world.now.is_multiple_of(1000) {
             for m in 0..world.plan.nodes {
-                Self::key_tells_changes(world, m);
+                Self::key_reflects_changes(world, m);
             }
         }
         for m in 0..world.plan.nodes {
             Self::same_configuration(world, m);
-            Self::rests_with_reason(world, m);
+            Self::idle_dc_has_no_work(world, m);
         }
         if Self::undisturbed(world, world.now) {
             world.checks.undisturbed += 1;

@@ -1,10 +1,10 @@
-//! Views go forward, and one part of the cluster has quorum (S2).
+//! Checks that views only advance, and that only one partition has quorum (S2).
 
 use super::Checks;
 use crate::world::World;
 
 impl Checks {
-    /// A watchdog's timeout resets no machine of a majority that nothing is wrong with.
+    /// Checks that a watchdog timeout resets no machine of a healthy majority.
     pub fn reset_has_a_reason(world: &mut World, m: usize) {
         let healthy = Self::healthy(world);
         if healthy.contains(&m) && Self::is_majority(world, m, &healthy) {
@@ -12,8 +12,8 @@ impl Checks {
         }
     }
 
-    /// After each step of a node.
-    pub fn look(world: &mut World, m: usize) {
+    /// Checks a node's view and quorum after each of its steps.
+    pub fn after_step(world: &mut World, m: usize) {
         let Some(process) = &world.machines[m].process else { return };
         let Some(id) = process.node().view_id() else { return };
         let quorate = process.node().is_quorate();
@@ -27,7 +27,8 @@ impl Checks {
                 Self::fail(world, format!("n{} went back from view {old} to {}", m + 1, view.id));
                 return;
             }
-            // By a new corosync.conf it takes a majority of the old one too, and with `wait_for_all` all.
+            // With a new corosync.conf, quorum also needs a majority of the old one. With `wait_for_all` it needs all
+            // nodes.
             let needs_more = view.quorum.waiting && (view.corosync > 1 || world.plan.quorum.waits_for_all());
             let me = world.machines[m].id;
             let is_listed =
@@ -45,21 +46,26 @@ impl Checks {
                 return;
             }
             let checks = &mut world.checks;
-            if quorate && view.members.keys().any(|id| checks.lied.contains_key(&(*id as usize - 1))) {
-                // Who was not fenced after all tells the others that a node is down which has long been back.
+            if quorate
+                && view.members.keys().any(|id| checks.falsely_fenced.contains_key(&(*id as usize - 1)))
+            {
+                // A falsely fenced node may report another node as down that is running again. Treat that one as
+                // falsely fenced too.
                 let cib = process.node().cib();
                 let states = cib.status().into_iter().flat_map(|status| cib.children(status));
                 let down: Vec<_> = states.filter(|e| cib.attr(*e, "expected") == Some("down")).collect();
                 for (other, machine) in world.machines.iter().enumerate() {
                     let is_down = down.iter().any(|e| cib.attr(*e, "uname") == Some(&machine.name));
                     if is_down && !view.members.contains_key(&machine.id) && !machine.active.is_empty() {
-                        checks.lied.entry(other).or_insert(world.now);
+                        checks.falsely_fenced.entry(other).or_insert(world.now);
                     }
                 }
             }
             if quorate && view.members.len() > 1 {
-                let life = |m: &usize| view.members.get(&(*m as u32 + 1)).copied();
-                checks.lied.retain(|m, since| life(m).is_none_or(|life| life <= *since));
+                let incarnation_of = |m: &usize| view.members.get(&(*m as u32 + 1)).copied();
+                checks
+                    .falsely_fenced
+                    .retain(|m, since| incarnation_of(m).is_none_or(|incarnation| incarnation <= *since));
             }
             let all = process.node().corosync().nodes.iter().all(|peer| view.members.contains_key(&peer.id));
             let has_waited = view.members.keys().any(|id| checks.has_waited[*id as usize - 1]);
@@ -76,17 +82,17 @@ impl Checks {
         }
     }
 
-    /// S2: nobody believes in a quorum whose last packet is older than `token` plus `consensus`.
+    /// S2: no node claims a quorum whose last packet is older than `token` plus `consensus`.
     pub(super) fn quorum_is_real(world: &mut World, m: usize) {
         let now = world.now;
         let machine = &world.machines[m];
-        // What it finds out in the first moment after a pause it finds out in time.
+        // A node gets a short grace period after a pause to notice that it has lost quorum.
         let paused = machine.paused_until.max(machine.process_paused_until);
         let Some(process) = &machine.process else { return };
         let token = process.node().corosync().token_ms;
         let grace = if paused > 0 { rhapsody_node::heartbeat::grace_ms(token) + 20 } else { 0 };
         let token = world.plan.tolerated_ms(token);
-        // Who just got a shorter token has heard the others in time by the longer one.
+        // After the token has been shortened, packets that were in time by the longer one still count.
         let shortened = now < world.checks.reconfigured_at + world.plan.tolerated_ms(world.checks.token_ms);
         let unaware = world.checks.unaware_at[m].is_some_and(|at| now <= at + token + 20);
         if now < paused + grace || unaware || shortened {
@@ -95,7 +101,7 @@ impl Checks {
         let heard = machine.heard.iter().filter(|(_, at)| now.saturating_sub(**at) <= token + 20);
         let heard: Vec<usize> = heard.map(|(peer, _)| *peer).chain([m]).collect();
         let quorate = process.node().is_quorate();
-        // Its view counts by the one before, and is given up.
+        // The node's view is based on the previous corosync.conf, and is about to be abandoned.
         let is_between_files = || {
             process
                 .node()
@@ -103,8 +109,9 @@ impl Checks {
                 .view
                 .is_some_and(|view| view.corosync != process.node().corosync().version)
         };
-        // Where fewer than half are enough, that is for a view to say: it has none with those who are gone.
-        if world.checks.two_node || world.checks.shrinks {
+        // If a minority can have quorum, counting votes proves nothing. Check instead that no member of the view is
+        // long silent.
+        if world.checks.two_node || world.checks.allows_minority_quorum {
             let view = process.node().belief().view.filter(|_| quorate && now > paused + 3 * token);
             let is_gone =
                 |id: &u32| machine.heard.get(&(*id as usize - 1)).is_some_and(|at| now > at + 3 * token);
@@ -117,7 +124,7 @@ impl Checks {
         }
     }
 
-    /// By the votes of the corosync.conf that is in force on machine `m`.
+    /// Whether `machines` have a majority of the votes in the corosync.conf that is in force on machine `m`.
     pub(super) fn is_majority(world: &World, m: usize, machines: &[usize]) -> bool {
         let Some(process) = &world.machines[m].process else { return false };
         let peers = &process.node().corosync().nodes;
@@ -127,8 +134,8 @@ impl Checks {
         votes > (peers.iter().map(|peer| peer.votes).sum::<u32>() + device) / 2
     }
 
-    /// Two parts without a common member do not both believe in their quorum, whatever
-    /// corosync.conf each of them counts by; for a moment one may not know yet.
+    /// Checks that two partitions without a common member do not both claim quorum, whichever corosync.conf each
+    /// uses. One of them may take the tolerated silence to notice.
     pub(super) fn one_quorum(world: &mut World) {
         if world.checks.two_node || world.checks.ignore {
             return;

@@ -4,12 +4,12 @@ use super::Checks;
 use crate::world::World;
 use rhapsody_node::Operation;
 
-/// Backoff allows six attempts in this time. New views and cleanups begin it again.
+/// Backoff allows six attempts in this time. New views and cleanups reset it, so the limit is higher.
 const WINDOW_MS: u64 = 4000;
 const ATTEMPTS_MAX: usize = 16;
 
 impl Checks {
-    /// An agent has answered with an error.
+    /// Called when an agent has returned an error.
     pub fn action_failed(world: &mut World, m: usize, operation: &Operation) {
         let notice = ["type", "operation"]
             .iter()

@@ -1,10 +1,10 @@
-//! When faults end, everything comes to rest and runs (L1).
+//! Checks that the cluster settles with all resources running once the faults have ended (L1).
 
 use super::Checks;
 use crate::world::World;
 
 impl Checks {
-    /// L1: everybody is in, agrees, and everything runs once.
+    /// L1: all nodes are members of the same view and agree, and each resource runs exactly once.
     pub fn settled(world: &World) -> Result<(), String> {
         let mut first: Option<rhapsody_node::Belief> = None;
         for (m, machine) in world.machines.iter().enumerate() {

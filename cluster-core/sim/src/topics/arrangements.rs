@@ -1,6 +1,6 @@
-//! Groups, clones and a promotable clone that is told of what happens, in some order with the others.
+//! Adds a group, a clone and a promotable clone with notifications, and constraints between them and other resources.
 //!
-//! A member of a group needs those before it: it starts after them, on their node, and they stop after it.
+//! A member of a group depends on the members before it: it starts after them, on their node, and stops before them.
 
 use super::Topic;
 use crate::checks::Checks;
@@ -16,20 +16,21 @@ pub const TOPIC: Topic =
     Topic { acts: &["resources in groups and clones"], draw, repair: |_: &mut World| {} };
 
 const GROUP: [&str; 3] = ["g1", "g2", "g3"];
-/// One on each node.
+/// A clone with one instance on each node.
 const CLONE: &str = "everywhere";
 const PROMOTABLE: &str = "database";
-/// What is active where the instance is promoted.
+/// The entry in `Machine::active` that marks the promoted instance.
 const PROMOTED: &str = "database, promoted";
 
-/// Where the constraint of this id is there: while one of these does that, the last does not start on its machine.
+/// The orders that are checked, as (constraint id, first resources, their action, then resource). If the plan has the
+/// constraint, the last resource must not start on a machine while one of the first runs that action there.
 const ORDERS: [(&str, &[&str], &str, &str); 4] = [
     ("k1", &[CLONE], "start", GROUP[0]),
     ("k4", &GROUP, "start", "r1"),
     ("k6", &[PROMOTABLE], "promote", GROUP[0]),
     ("k7", &["r3"], "start", GROUP[0]),
 ];
-/// More constraints, for where agents are slow.
+/// Additional constraints for runs with slow agents.
 pub const AFTER_PROMOTION: &str =
     "<rsc_order id='k6' first='database-c' first-action='promote' then='g' then-action='start'/>";
 pub const AFTER_ANOTHER: &str = "<rsc_order id='k7' first='r3' then='g'/>";
@@ -52,7 +53,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     plan.act(1, "resources in groups and clones", |_| {});
 }
 
-/// Without constraints.
+/// Adds the group and the clones, without constraints.
 pub fn add(plan: &mut Plan) {
     let members: String = GROUP.iter().map(|id| primitive(id, "")).collect();
     let clone = |id: &str, meta: &str, operations: &str| {
@@ -90,19 +91,19 @@ fn primitive(id: &str, operations: &str) -> String {
     )
 }
 
-/// It may run on several machines.
+/// Whether the resource may run on several machines.
 pub fn is_clone(rsc: &str) -> bool {
     rsc == CLONE || rsc == PROMOTABLE
 }
 
-/// With `demote` instances that can be promoted run on without quorum, and a failed one is recovered.
+/// With `no-quorum-policy=demote`, promotable instances keep running without quorum, and a failed one is recovered.
 pub fn stays_unpromoted(world: &World, operation: &Operation) -> bool {
     world.plan.policy == "demote" && operation.resource.id == PROMOTABLE && operation.task == "start"
 }
 
-// ---- what the agent does
+// The following functions model the agent.
 
-/// Directly before it runs.
+/// Called directly before the agent runs. It checks the order of operations (S10).
 pub fn executes(world: &mut World, m: usize, operation: &Operation) {
     let (rsc, task) = (operation.resource.id.as_str(), operation.task.as_str());
     if let Some(at) = GROUP.iter().position(|id| *id == rsc) {
@@ -139,7 +140,7 @@ pub fn executes(world: &mut World, m: usize, operation: &Operation) {
     }
 }
 
-/// After it ran with success.
+/// Called after the agent has succeeded. Returns an exit code that replaces 0, if any.
 pub fn succeeds(machine: &mut Machine, operation: &Operation) -> Option<i32> {
     if operation.resource.id != PROMOTABLE {
         return None;
@@ -152,29 +153,29 @@ pub fn succeeds(machine: &mut Machine, operation: &Operation) -> Option<i32> {
     None
 }
 
-/// An agent says after its start that it could be promoted.
+/// After its start, the agent sets its promotion score.
 pub fn after(world: &mut World, m: usize, operation: &Operation) {
     if operation.resource.id == PROMOTABLE && operation.task == "start" {
-        say_score(world, m);
+        set_score(world, m);
     }
 }
 
-/// Again where no node process hears it, as real ones do with each monitor.
-fn say_score(world: &mut World, m: usize) {
+/// Retries while no node process is running, much as real agents set the score at each monitor.
+fn set_score(world: &mut World, m: usize) {
     if world.machines[m].process.is_some() {
         let (name, value) = (format!("master-{PROMOTABLE}"), Some((10 - m).to_string()));
         world.request(m, Request::SetAttribute { node: None, name, value, dampen_ms: None });
     } else if world.machines[m].active.contains(PROMOTABLE) {
         world.later(1000, move |world| {
             if world.machines[m].active.contains(PROMOTABLE) {
-                say_score(world, m);
+                set_score(world, m);
             }
         });
     }
 }
 
 impl Checks {
-    /// The group is on one machine, the clones are on all, one of them is promoted.
+    /// Checks that the group is on one machine, the clones are on all, and one instance is promoted.
     pub fn arranged(world: &World) -> Result<(), String> {
         if !world.plan.more_resources.contains(CLONE) {
             return Ok(());

@@ -26,7 +26,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         let at = rng.pick(&plan.faults).at.saturating_sub(rng.below(3000)).clamp(FIRST_MS, LAST_MS - 4000);
         let (action, m) = (*rng.pick(&actions), rng.below(plan.nodes as u64) as usize);
         let defect = *rng.pick(&[Defect::Fails, Defect::Fails, Defect::Hangs, Defect::Slow]);
-        // The cluster has to settle although notifications fail for good.
+        // The cluster has to settle even if notifications fail permanently.
         let until = if (action, defect) == ("notify", Defect::Fails) {
             u64::MAX
         } else {

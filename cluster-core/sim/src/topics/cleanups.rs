@@ -1,4 +1,4 @@
-//! People who clean up and refresh just while something goes wrong.
+//! Administrators run cleanups and refreshes while a fault is active.
 
 use super::Topic;
 use crate::plan::Plan;

@@ -1,5 +1,5 @@
-//! A machine stalls and does not notice: its clocks stalled too, as while a hypervisor takes a
-//! snapshot or moves it to another host.
+//! A machine stalls without noticing, because its clocks stall too. That happens while a hypervisor takes a snapshot
+//! or migrates it.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
@@ -9,13 +9,13 @@ use crate::world::World;
 pub const TOPIC: Topic = Topic { acts: &["clocks stand still"], draw, repair: |_: &mut World| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // In the stories of `configuration` nothing else goes wrong.
+    // A plan without basic faults is a scripted scenario, which must not be disturbed.
     if plan.faults.is_empty() || !rng.percent(20) {
         return;
     }
     let m = rng.below(plan.nodes as u64) as usize;
     let lasts = *rng.pick(&[200, 700, 1200, 2500, 7000]);
-    // Often when it is in the middle of something.
+    // Often stall while the cluster is handling another fault.
     let at = match plan.faults.first() {
         Some(fault) if rng.percent(50) => fault.at + rng.below(1500),
         _ => rng.between(FIRST_MS, LAST_MS - 8000),

@@ -1,6 +1,6 @@
-//! What may cost an acknowledged change, or give two parts of a cluster a quorum.
+//! Sequences of faults that could lose an acknowledged change, or give quorum to two partitions.
 //!
-//! Each is a story: by chance alone its steps would meet once in ten thousand runs.
+//! Each is a scripted scenario, because by chance its steps would coincide in only one of ten thousand runs.
 
 use super::Topic;
 use crate::checks::Checks;
@@ -31,22 +31,33 @@ pub const TOPIC: Topic = Topic {
     repair: |_| {},
 };
 
-type Story = fn(&mut Plan, &mut Rng);
+type Scenario = fn(&mut Plan, &mut Rng);
 
-const STORIES: [Story; 13] = [
-    sleeper, one_disk, damaged, votes, last_man, given_up, frozen, nap, partner, unblocked, survivor, panics,
-    full,
+const SCENARIOS: [Scenario; 13] = [
+    paused_during_change,
+    change_on_one_disk,
+    damaged_file,
+    votes_raised_in_split,
+    last_man_standing_survives,
+    dropped_nodes_meet,
+    frozen_with_failed_probe,
+    paused_while_others_die,
+    peer_dies_during_change,
+    unblocked_with_older_copy,
+    lowered_expected_votes,
+    quorum_lost_with_suicide,
+    full_disks,
 ];
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if rng.percent(16) {
-        // Nothing else goes wrong meanwhile.
+        // No basic faults happen in these runs.
         plan.faults.clear();
-        rng.pick(&STORIES)(plan, rng);
+        rng.pick(&SCENARIOS)(plan, rng);
     }
 }
 
-/// A cluster of so many nodes, which come up together.
+/// Configures a cluster whose nodes all boot together.
 fn cluster(plan: &mut Plan, nodes: usize, fencing: bool) {
     plan.nodes = nodes;
     plan.fencing = fencing;
@@ -55,7 +66,7 @@ fn cluster(plan: &mut Plan, nodes: usize, fencing: bool) {
     plan.power_on = vec![0; nodes];
 }
 
-/// The numbers below `n` in any order.
+/// The numbers below `n` in random order.
 fn shuffled(n: usize, rng: &mut Rng) -> Vec<usize> {
     let mut rest: Vec<usize> = (0..n).collect();
     (0..n).map(|_| rest.swap_remove(rng.below(rest.len() as u64) as usize)).collect()
@@ -65,8 +76,8 @@ fn boot_after(world: &mut World, m: usize, ms: u64) {
     world.after(ms, Event::Boot { m });
 }
 
-/// One disk has room for a change, and none to take it back; then that node is switched off.
-fn full(plan: &mut Plan, rng: &mut Rng) {
+/// Only one disk has room for a change, and it has none for the rollback. Then that node loses power.
+fn full_disks(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     plan.clients.clear();
     plan.act(rng.between(8000, 10_000), "refused on full disks", |world| {
@@ -76,7 +87,10 @@ fn full(plan: &mut Plan, rng: &mut Rng) {
         }
         let marker = world.change(m, |_| {});
         world.later(1500, move |world| {
-            world.checks.gone.extend(marker.filter(|marker| world.checks.refused.contains(marker)));
+            world
+                .checks
+                .must_stay_refused
+                .extend(marker.filter(|marker| world.checks.refused.contains(marker)));
             world.power_off(m, "crash");
             boot_after(world, m, 3000);
         });
@@ -84,14 +98,14 @@ fn full(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// Who slept through a change meets the only one who knows it.
-fn sleeper(plan: &mut Plan, rng: &mut Rng) {
+/// A node that was paused during a change resumes when only one other node that has the change is left.
+fn paused_during_change(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     let (token, at) = (plan.token_ms, rng.between(8000, 10_000));
     let order = shuffled(3, rng);
-    let (sleeper, maker) = (order[0], order[1]);
+    let (paused, maker) = (order[0], order[1]);
     plan.act(at, "a change while one sleeps", move |world| {
-        world.pause(sleeper, 4 * token + 4000, false);
+        world.pause(paused, 4 * token + 4000, false);
         world.later(2 * token + 300, move |world| drop(world.change(maker, |_| {})));
         world.later(2 * token + 900, move |world| {
             world.power_off(maker, "crash");
@@ -100,16 +114,16 @@ fn sleeper(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// A DC alone has a change on disk; after a power cut the others go on without it.
-fn one_disk(plan: &mut Plan, rng: &mut Rng) {
+/// Only the DC has a change on disk. After a power cut, the others continue without it.
+fn change_on_one_disk(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     plan.clients = vec![3000, 4000];
-    let guest = rng.below(3) as usize;
+    let rebooted = rng.below(3) as usize;
     for n in 0..3 {
-        // Views pass in which nothing is changed.
+        // Reboots raise the view number while the configuration stays the same.
         plan.act(6000 + 3000 * n, "a change on one disk only", move |world| {
-            world.power_off(guest, "crash");
-            boot_after(world, guest, 300);
+            world.power_off(rebooted, "crash");
+            boot_after(world, rebooted, 300);
         });
     }
     plan.act(rng.between(15_000, 15_500), "a change on one disk only", |world| {
@@ -129,8 +143,8 @@ fn one_disk(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// Of two nodes that have a change one loses it, and meets the third, who never had it.
-fn damaged(plan: &mut Plan, rng: &mut Rng) {
+/// One of the two nodes that have a change loses it to disk damage, and then meets the third, which never had it.
+fn damaged_file(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     plan.clients = vec![3000, 4000];
     let order = shuffled(3, rng);
@@ -151,8 +165,8 @@ fn damaged(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// One node is cut off and gets a corosync.conf by which its votes are enough.
-fn votes(plan: &mut Plan, rng: &mut Rng) {
+/// One node is cut off, and gets a corosync.conf in which its own votes are enough for quorum.
+fn votes_raised_in_split(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     let (m, token) = (rng.below(3) as usize, plan.token_ms);
     let (when, restart) = (rng.below(2 * token), rng.percent(50));
@@ -186,8 +200,8 @@ fn shrinking(plan: &mut Plan) {
     };
 }
 
-/// last_man_standing: the cluster loses all nodes but one, and that one works.
-fn last_man(plan: &mut Plan, rng: &mut Rng) {
+/// With `last_man_standing`, the cluster loses all nodes but one, which must keep quorum.
+fn last_man_standing_survives(plan: &mut Plan, rng: &mut Rng) {
     shrinking(plan);
     let step = plan.token_ms + 2500;
     let mut victims = shuffled(3, rng);
@@ -198,7 +212,7 @@ fn last_man(plan: &mut Plan, rng: &mut Rng) {
             world.later(step - 100, |world| {
                 let works =
                     world.machines[0].process.as_ref().is_some_and(|process| process.node().is_quorate());
-                // Another topic may have stopped one.
+                // Another topic may have stopped a node.
                 if !works && world.machines.iter().all(|machine| machine.enabled) {
                     Checks::fail(world, "last_man_standing: n1 has no quorum".to_owned());
                 }
@@ -207,8 +221,9 @@ fn last_man(plan: &mut Plan, rng: &mut Rng) {
     }
 }
 
-/// n4 is cut off and given up; then n3 is, and finds n4: two of four, or of three.
-fn given_up(plan: &mut Plan, rng: &mut Rng) {
+/// n4 is cut off and dropped from the expected votes. Then n3 is cut off and meets n4. The two have two of four
+/// votes, or two of three.
+fn dropped_nodes_meet(plan: &mut Plan, rng: &mut Rng) {
     shrinking(plan);
     let (token, wait) = (plan.token_ms, rng.below(2000));
     plan.act(rng.between(7000, 8000), "given up and met again", move |world| {
@@ -225,7 +240,7 @@ fn given_up(plan: &mut Plan, rng: &mut Rng) {
 }
 
 /// no-quorum-policy=freeze: a node that was fenced comes back alone, and its probes fail.
-fn frozen(plan: &mut Plan, rng: &mut Rng) {
+fn frozen_with_failed_probe(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, true);
     plan.policy = "freeze";
     let m = rng.below(3) as usize;
@@ -238,8 +253,8 @@ fn frozen(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// no-quorum-policy=suicide: who loses quorum stops at least, and starts nothing.
-fn panics(plan: &mut Plan, rng: &mut Rng) {
+/// With `no-quorum-policy=suicide`, a node that loses quorum must at least stop its resources, and start none.
+fn quorum_lost_with_suicide(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, true);
     plan.policy = "suicide";
     let m = rng.below(3) as usize;
@@ -251,8 +266,8 @@ fn panics(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// All others die, and the last one stalls for a time, but not for as long as `token`.
-fn nap(plan: &mut Plan, rng: &mut Rng) {
+/// All other nodes die, and the last one stalls for less than the token.
+fn paused_while_others_die(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     let (m, token) = (rng.below(3) as usize, plan.token_ms);
     plan.act(rng.between(7000, 9000), "asleep while all die", move |world| {
@@ -264,8 +279,8 @@ fn nap(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// A DC has a change on disk and loses the only other node.
-fn partner(plan: &mut Plan, rng: &mut Rng) {
+/// The DC has written a change to its disk when it loses the only other node.
+fn peer_dies_during_change(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 2, false);
     let after = rng.between(1, 25);
     plan.act(rng.between(7000, 9000), "the partner dies in a change", move |world| {
@@ -279,25 +294,25 @@ fn partner(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// Of a two-node cluster one works on alone, while the other one sleeps. Then that one is alone, and an operator tells
-/// it to work. It changes nothing, so that nothing may be lost when the first comes back.
-fn unblocked(plan: &mut Plan, rng: &mut Rng) {
+/// One node of a two-node cluster makes a change while its peer is off. Then the peer starts alone, and an
+/// administrator unblocks it. It makes no change, so nothing may be lost when the first node returns.
+fn unblocked_with_older_copy(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 2, false);
     plan.clients = vec![3000, 4000];
     let (works, token) = (rng.below(2) as usize, plan.token_ms);
-    let sleeps = 1 - works;
+    let peer = 1 - works;
     plan.act(rng.between(7000, 8000), "unblocked with the older copy", move |world| {
-        world.power_off(sleeps, "crash");
+        world.power_off(peer, "crash");
         world.later(token + 500, move |world| {
             let marker = world.change(works, |_| {});
             world.later(500, move |world| {
                 world.power_off(works, "crash");
-                boot_after(world, sleeps, 200);
+                boot_after(world, peer, 200);
                 boot_after(world, works, 6000);
             });
             world.later(3000 + token, move |world| {
                 world.checks.unblocked();
-                world.request(sleeps, Request::CancelWaitForAll);
+                world.request(peer, Request::CancelWaitForAll);
             });
             world.later(6700, move |world| {
                 let Some(marker) = marker.filter(|marker| world.checks.acknowledged.last() == Some(marker))
@@ -305,7 +320,7 @@ fn unblocked(plan: &mut Plan, rng: &mut Rng) {
                     return;
                 };
                 world.later(6000, move |world| {
-                    let process = world.machines[sleeps].process.as_ref();
+                    let process = world.machines[peer].process.as_ref();
                     if process.is_some_and(|p| !p.node().configuration().to_xml().contains(&marker)) {
                         Checks::fail(
                             world,
@@ -318,9 +333,9 @@ fn unblocked(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// Of three nodes the one that missed a change is told that the others are gone for good. They are back, and
-/// it has changed nothing. From then on all votes count again.
-fn survivor(plan: &mut Plan, rng: &mut Rng) {
+/// The one node of three that missed a change has its expected votes lowered to 1, and makes no change. When the
+/// others return, the change must survive, and all votes must count again.
+fn lowered_expected_votes(plan: &mut Plan, rng: &mut Rng) {
     cluster(plan, 3, false);
     plan.clients = vec![3000, 4000];
     let (order, token) = (shuffled(3, rng), plan.token_ms);
@@ -337,7 +352,7 @@ fn survivor(plan: &mut Plan, rng: &mut Rng) {
                 boot_after(world, alone, 200);
             });
             world.later(2500 + token, move |world| {
-                world.checks.ordered();
+                world.checks.override_votes();
                 world.request(alone, Request::ExpectedVotes { votes: 1 });
             });
             world.later(5700, move |world| {

@@ -12,8 +12,8 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     }
     let (m, lasts) = (rng.below(plan.nodes as u64) as usize, rng.between(500, 6000));
     plan.act(rng.between(FIRST_MS, LAST_MS - lasts), "a copy of a machine boots", move |world| {
-        // It takes the place of an original that falls silent.
-        world.checks.hurt(Some(m), world.now + lasts);
+        // The copy would replace the original if that fell silent.
+        world.checks.mark_disturbed(Some(m), world.now + lasts);
         world.checks.fault_at(world.now, lasts);
         world.start_copy(m, lasts);
     });

@@ -1,4 +1,4 @@
-//! Fence devices as they stand in real racks, and people who use them manually.
+//! Realistic setups of fence devices, and administrators who use them manually.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
@@ -31,7 +31,8 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if rng.percent(40) {
         let at = rng.between(FIRST_MS, LAST_MS - 6000);
         plan.act(at, "switch on by hand", move |world| {
-            // Nobody can keep a person on the other side of a split from undoing what a switch has just done.
+            // The cluster cannot prevent an administrator on the other side of a split from undoing a switch's
+            // action.
             if world.network.has_cuts() && world.plan.rack.devices.len() > 1 {
                 return;
             }
@@ -41,7 +42,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     }
 }
 
-/// A machine is cut off, and an operator believes that it is off.
+/// A machine is cut off, and an administrator wrongly confirms that it is off.
 fn confirm_by_mistake(world: &mut World, asked: usize, of: usize) {
     if asked == of {
         return;
@@ -51,26 +52,26 @@ fn confirm_by_mistake(world: &mut World, asked: usize, of: usize) {
         world.network.link(other, of).cut = true;
     }
     let now = world.now;
-    world.checks.hurt(None, now + 7000);
+    world.checks.mark_disturbed(None, now + 7000);
     world.later(5000, |world| world.network.heal());
     world.later(1300, move |world| {
         let view = world.machines[asked].process.as_ref().and_then(|p| p.node().belief().view);
         if view.is_some_and(|view| !view.members.contains_key(&(of as u32 + 1))) && world.machines[of].powered
         {
             let now = world.now;
-            world.checks.lied_about(of, now);
+            world.checks.mark_falsely_fenced(of, now);
             world.request(asked, Request::ConfirmFenced { node: format!("n{}", of + 1) });
         }
     });
 }
 
-/// Electricity is back wherever somebody has left it off.
+/// Restores the power of machines that were left switched off.
 fn repair(world: &mut World) {
-    // Who runs may be between the two switches that fence it.
+    // A running machine is left alone, because it may be between the two switches that fence it.
     for machine in world.machines.iter_mut().filter(|machine| !machine.powered) {
         machine.supplies = [true; 2];
     }
-    // A DC that dies while it uses two switches is not there to have them switched on again.
+    // If the DC dies while it is using two switches, no node switches them on again.
     world.later(20_000, |world| {
         for m in 0..world.plan.nodes {
             if !world.machines[m].powered {

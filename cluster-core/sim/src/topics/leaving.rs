@@ -1,7 +1,8 @@
-//! Operators who do not wait for a service that takes long to stop. They have its state looked at again while
-//! its node leaves: it must not begin elsewhere before it has ended there. Or they think better of it: what
-//! is being stopped is not watched as if it ran. And they stop nodes one after the other: the second is asked
-//! while the others agree on going on without the first.
+//! Administrators who do not wait for a slow stop or a shutdown.
+//!
+//! - They refresh a resource while its node shuts down. It must not start elsewhere before it has stopped there.
+//! - They cancel a standby. A resource that is being stopped must not be monitored as if it were running.
+//! - They stop two nodes in a row, the second while the others are forming a view without the first.
 
 use super::Topic;
 use super::operators::standby;
@@ -52,10 +53,10 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 }
 
 fn two_leave(plan: &mut Plan, rng: &mut Rng) {
-    // In the stories of `configuration` nobody else leaves.
-    let is_story =
-        plan.faults.is_empty() && !plan.acts.iter().any(|act| super::by_hand::TOPIC.acts.contains(&act.name));
-    if plan.nodes < 3 || is_story || !rng.percent(8) {
+    // No other node may leave in the scripted scenarios of `configuration`.
+    let is_scripted = plan.faults.is_empty()
+        && !plan.acts.iter().any(|act| super::manual_edits::TOPIC.acts.contains(&act.name));
+    if plan.nodes < 3 || is_scripted || !rng.percent(8) {
         return;
     }
     let nodes = plan.nodes;
@@ -63,7 +64,7 @@ fn two_leave(plan: &mut Plan, rng: &mut Rng) {
     let second = (first + 1 + rng.below(nodes as u64 - 1) as usize) % nodes;
     let at = rng.between(FIRST_MS, LAST_MS - 10_000);
     plan.act(at, "two leave one after the other", move |world| {
-        // Otherwise they agree within a millisecond.
+        // Without a delay, the nodes would agree on the new view within a millisecond.
         for (from, to) in (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to))) {
             let link = world.network.link(from, to);
             link.delay_ms = link.delay_ms.max(5);
@@ -73,33 +74,34 @@ fn two_leave(plan: &mut Plan, rng: &mut Rng) {
     });
 }
 
-/// `second` is asked as soon as it knows that `first` has gone, and not yet who is left.
-fn leaves_after(world: &mut World, first: usize, second: usize, patience_ms: u64) {
+/// Stops `second` as soon as it has seen `first` leave, and before it has installed the new view.
+fn leaves_after(world: &mut World, first: usize, second: usize, timeout_ms: u64) {
     let gone = world.machines[first].process.is_none();
-    let agrees = world.machines[second].process.as_ref().is_some_and(|p| p.node().view_id().is_none());
-    if !(gone && agrees) {
-        if patience_ms > 0 && !world.end_of_faults {
-            world.later(1, move |world| leaves_after(world, first, second, patience_ms - 1));
+    let is_changing_view =
+        world.machines[second].process.as_ref().is_some_and(|p| p.node().view_id().is_none());
+    if !(gone && is_changing_view) {
+        if timeout_ms > 0 && !world.end_of_faults {
+            world.later(1, move |world| leaves_after(world, first, second, timeout_ms - 1));
         }
         return;
     }
     world.request(second, Request::Stop);
-    world.later(1000, move |world| must_tell(world, second));
+    world.later(1000, move |world| must_send_status(world, second));
     world.later(4000 + 2 * world.plan.token_ms, move |world| {
         start_again(world, first);
         start_again(world, second);
     });
 }
 
-/// Whoever stays in one view tells it what has become of him.
-fn must_tell(world: &mut World, m: usize) {
+/// Checks that a node which stays in one view sends its pending status to that view (L2).
+fn must_send_status(world: &mut World, m: usize) {
     let untold = move |world: &World| {
         let node = &world.machines[m].process.as_ref()?.node();
         Some((node.view_id()?, node.untold())).filter(|(_, untold)| !untold.is_empty())
     };
     let Some(before) = untold(world) else { return };
     let since = world.now;
-    // A DC that hears nothing for so long is none any more.
+    // A DC that receives nothing for this long has lost its role.
     world.later(2 * world.plan.token_ms + 500, move |world| {
         let has_run = world.machines[m].paused_until.max(world.machines[m].process_paused_until) < since;
         if has_run && untold(world).as_ref() == Some(&before) {
@@ -117,7 +119,7 @@ fn refresh(world: &mut World, asked: usize) {
     world.request(asked, Request::Refresh { resource, node: None, strict: false });
 }
 
-/// How long a stop takes, if it is this one.
+/// The duration of a stop, if the resource is this topic's slow one.
 pub fn stop_ms(resource: &str) -> Option<u64> {
     (resource == NAME).then_some(9000)
 }

@@ -1,5 +1,5 @@
-//! Two networks. Each beat comes twice; when a cable is pulled, messages are lost until the senders take the
-//! other network, and when it is put back the new ones overtake the old.
+//! Two networks, on both of which heartbeats are sent. When a cable is pulled, messages are lost until the senders
+//! switch to the other network. When it is plugged in again, new messages overtake old ones.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
@@ -18,7 +18,7 @@ pub const SMALL_MTU: Topic = Topic {
         let (m, lasts) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[3000, 9000, 12_000]));
         plan.act(rng.between(FIRST_MS, LAST_MS - lasts), "long datagrams are lost", move |world| {
             world.network.small_mtu = Some(m);
-            world.checks.hurt(None, world.now + lasts);
+            world.checks.mark_disturbed(None, world.now + lasts);
             world.checks.fault_at(world.now, lasts);
             world.later(lasts, |world| world.network.small_mtu = None);
         });
@@ -27,13 +27,13 @@ pub const SMALL_MTU: Topic = Topic {
 };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // In the stories of `configuration` nothing else goes wrong.
+    // A plan without basic faults is a scripted scenario, which must not be disturbed.
     if plan.faults.is_empty() || !rng.percent(12) {
         return;
     }
     let (m, slower) = (rng.below(plan.nodes as u64) as usize, rng.below(20));
     plan.act(1, "a second link", move |world| world.network.second_ms = Some(slower));
-    // Often when there is much to be said.
+    // Often fail the link just after another fault, when there is much traffic.
     let near = rng.pick(&plan.faults).at + rng.below(1200);
     let at = if rng.percent(50) { near } else { rng.between(FIRST_MS, LAST_MS) };
     let lasts = *rng.pick(&[500, 1500, 6000]);

@@ -1,4 +1,4 @@
-//! A node is put into maintenance: what runs there is let alone, until the node is lost.
+//! Puts a node into maintenance. Its resources are left alone unless the node is lost.
 
 use super::Topic;
 use super::operators::{clear, set};
@@ -10,7 +10,7 @@ pub const TOPIC: Topic =
     Topic { acts: &["maintenance", "power cut in maintenance", "end of maintenance"], draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // In the stories of `configuration` nothing else goes wrong.
+    // A plan without basic faults is a scripted scenario, which must not be disturbed.
     if plan.faults.is_empty() || !rng.percent(15) {
         return;
     }
@@ -23,7 +23,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if rng.percent(50) {
         plan.act(at + rng.between(200, 4000), "power cut in maintenance", move |world| {
             world.power_off(of, "power cut in maintenance");
-            world.checks.hurt(Some(of), world.now + 9000);
+            world.checks.mark_disturbed(Some(of), world.now + 9000);
             world.after(9000, Event::Boot { m: of });
         });
     }

@@ -1,5 +1,5 @@
-//! A virtual machine that is moved while it runs. From the beginning of `migrate_to` there is something of it
-//! on the target, and that stays when the migration fails or its source dies, until somebody stops it.
+//! Live migration of a virtual machine. A part of it exists on the target from the start of `migrate_to`. If the
+//! migration fails or its source dies, that part remains until it is stopped.
 
 use super::Topic;
 use crate::checks::Checks;
@@ -15,14 +15,14 @@ pub const TOPIC: Topic = Topic { acts: &["migrate", "the source of a migration d
 const GUEST: &str = "guest";
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // In the stories of `configuration` nothing else goes wrong.
+    // A plan without basic faults is a scripted scenario, which must not be disturbed.
     if plan.faults.is_empty() || !rng.percent(20) {
         return;
     }
     add_guest(plan);
     for _ in 0..rng.between(1, 4) {
         let to = rng.below(plan.nodes as u64) as usize;
-        // Often just before something goes wrong.
+        // Often migrate just before a fault.
         let near = rng.pick(&plan.faults).at.saturating_sub(rng.below(600));
         let at = if rng.percent(50) { near } else { rng.between(FIRST_MS, LAST_MS) };
         plan.act(at, "migrate", move |world| drop(world.change(to, |cib| prefer(cib, to))));
@@ -32,7 +32,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     }
 }
 
-/// It begins on the first machine.
+/// Adds the virtual machine, which starts on n1.
 pub fn add_guest(plan: &mut Plan) {
     plan.more_resources += &format!(
         "<primitive id=\"{GUEST}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">\
@@ -60,8 +60,9 @@ pub fn prefer(cib: &mut Cib, m: usize) {
     }
 }
 
-/// Asked for by another `value`, it is not found.
-pub fn give_another(cib: &mut Cib, parameter: &str) {
+/// Changes a parameter of the guest. If that is `value`, an agent that gets the new value does not find the running
+/// guest.
+pub fn change_parameter(cib: &mut Cib, parameter: &str) {
     let guest = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(GUEST));
     if let Some(guest) = guest {
         let block = nvpair::new_block(cib, guest, "instance_attributes", "guest-i");
@@ -74,14 +75,14 @@ pub fn manage(cib: &mut Cib, value: &str) {
     meta.into_iter().for_each(|meta| nvpair::set(cib, meta, "is-managed", value));
 }
 
-// ---- what the agent does
+// The following functions model the agent.
 
 fn target(world: &World, operation: &Operation) -> Option<usize> {
     let name = operation.params.get("CRM_meta_migrate_target")?;
     world.machines.iter().position(|machine| machine.name == *name && machine.powered)
 }
 
-/// `migrate_to` begins; how long it takes.
+/// Starts a `migrate_to`, and returns its duration.
 pub fn begins(world: &mut World, m: usize, operation: &Operation) -> u64 {
     let can = |to: &usize| world.machines[m].active.contains(GUEST) && !world.network.is_cut(m, *to);
     let to = target(world, operation).filter(can);
@@ -95,16 +96,18 @@ pub fn begins(world: &mut World, m: usize, operation: &Operation) -> u64 {
     *world.rng.pick(&[30, 300, 1500])
 }
 
-/// The exit code, if this is a half of a migration.
+/// The exit code, if the operation is `migrate_to` or `migrate_from`.
 pub fn ends(world: &mut World, m: usize, operation: &Operation) -> Option<i32> {
     if !operation.task.starts_with("migrate_") {
         return None;
     }
-    // Over a network of its own it arrives whatever was done on the target meanwhile. Only fencing helps then.
-    let insists = world.plan.fencing && world.plan.policy != "ignore" && !world.checks.has_lied;
+    // The guest travels over its own network, so it arrives even if it was stopped on the target meanwhile. Only
+    // fencing can prevent that.
+    let still_arrives =
+        world.plan.fencing && world.plan.policy != "ignore" && !world.checks.had_false_fencing;
     let expects = |to: &usize| world.machines[*to].stopped.contains(GUEST) && world.machines[*to].is_up();
     if let Some(to) = target(world, operation).filter(|to| {
-        insists && operation.task == "migrate_to" && world.machines[m].sends_guest && expects(to)
+        still_arrives && operation.task == "migrate_to" && world.machines[m].sends_guest && expects(to)
     }) {
         world.machines[to].active.insert(GUEST.to_owned());
         world.machines[to].stopped.remove(GUEST);
@@ -121,7 +124,7 @@ pub fn ends(world: &mut World, m: usize, operation: &Operation) -> Option<i32> {
 }
 
 impl Checks {
-    /// No half of it is left anywhere.
+    /// Checks that the guest is active on exactly one machine, so that no part of a migration is left over.
     pub fn migrated(world: &World) -> Result<(), String> {
         let on = || world.machines.iter().filter(|m| m.active.contains(GUEST)).map(|m| m.name.as_str());
         if on().count() == 1 || !world.plan.constraints.contains(GUEST) {

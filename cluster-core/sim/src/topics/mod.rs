@@ -1,13 +1,11 @@
-//! What else may happen in a run: a file for each topic, a line for it in [`ALL`].
+//! Topics add further faults and administrators' actions to a run. Each has its own file, and an entry in [`ALL`].
 //!
-//! A topic adds to a plan what it wants to have happen ([`Plan::act`]): a closure that gets the world,
-//! and may let more follow ([`World::later`]). It draws with numbers of its own, so that no topic
-//! changes what the others do with a seed, and not in every run, so that there are some in which
-//! little else goes wrong.
+//! A topic adds acts to a plan with [`Plan::act`]. An act is a closure that gets the [`World`], and may schedule
+//! further steps with [`World::later`]. Each topic has its own random generator, so it does not change the draws of
+//! the others. A topic is active in only some runs, so that there are also runs with few faults.
 
 pub mod arrangements;
 mod broken_agents;
-mod by_hand;
 mod cleanups;
 mod clocks;
 mod configuration;
@@ -16,12 +14,13 @@ mod devices;
 pub mod leaving;
 pub mod links;
 mod maintenance;
-mod mid_sentence;
+mod manual_edits;
 pub mod migration;
 mod nodes;
 mod odd_devices;
 mod operators;
 pub mod parameters;
+mod partial_effects;
 mod power_checks;
 mod racks;
 pub mod repairs;
@@ -42,16 +41,16 @@ use crate::rng::Rng;
 use crate::world::World;
 
 pub struct Topic {
-    /// The names of its acts: each must happen somewhere in a thousand runs.
+    /// The names of its acts. Each must happen at least once in a thousand runs.
     pub acts: &'static [&'static str],
-    /// Adds to the plan of a seed.
+    /// Adds the topic's acts and settings to a plan.
     pub draw: fn(&mut Plan, &mut Rng),
-    /// The end of the faults: everything must be able to run again.
+    /// Called when the faults end. Afterwards, every resource must be able to run.
     pub repair: fn(&mut World),
 }
 
-/// In this order: the first changes how many nodes there are, and runs that once failed are known by how many
-/// there were. So a new one goes to the end.
+/// The order and the names must not change, so add a new topic at the end. The first topic changes the number of
+/// nodes, each name seeds the topic's generator, and `named.txt` identifies failed runs by the number of topics.
 const ALL: &[(&str, Topic)] = &[
     ("configuration", configuration::TOPIC),
     ("operators", operators::TOPIC),
@@ -60,11 +59,11 @@ const ALL: &[(&str, Topic)] = &[
     ("resources", resources::TOPIC),
     ("arrangements", arrangements::TOPIC),
     ("clocks", clocks::TOPIC),
-    ("by hand", by_hand::TOPIC),
+    ("by hand", manual_edits::TOPIC),
     ("nodes", nodes::TOPIC),
     ("leaving", leaving::TOPIC),
     ("maintenance", maintenance::TOPIC),
-    ("mid sentence", mid_sentence::TOPIC),
+    ("mid sentence", partial_effects::TOPIC),
     ("links", links::TOPIC),
     ("migration", migration::TOPIC),
     ("racks", racks::TOPIC),
@@ -73,7 +72,7 @@ const ALL: &[(&str, Topic)] = &[
     ("votes", votes::TOPIC),
     ("parameters", parameters::TOPIC),
     ("ties", ties::TOPIC),
-    ("impatience", votes::IMPATIENCE),
+    ("impatience", votes::NO_WAIT_FOR_ALL),
     ("slow devices", slow_devices::TOPIC),
     ("witness", witness::TOPIC),
     ("watchdogs", watchdogs::TOPIC),
@@ -87,7 +86,7 @@ const ALL: &[(&str, Topic)] = &[
     ("repairs", repairs::TOPIC),
 ];
 
-/// The first so many.
+/// Applies the first `topics` topics to a plan.
 pub fn draw(plan: &mut Plan, seed: u64, topics: usize) {
     for (name, topic) in ALL.iter().take(topics) {
         let own = name.bytes().fold(seed, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte)));
@@ -105,7 +104,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
     ALL.iter().flat_map(|(_, topic)| topic.acts).copied()
 }
 
-/// The plan's act of this number.
+/// Runs the plan's act with this index.
 pub fn begin(world: &mut World, index: usize) {
     if world.end_of_faults {
         return;
@@ -114,7 +113,7 @@ pub fn begin(world: &mut World, index: usize) {
     let now = world.now;
     world.log.line(now, "----", || act.name.to_owned());
     world.tally.act(act.name);
-    // What it brings about is not the work of a fault near it.
+    // Record the act as a fault, so that its effects are not blamed on a process crash near it.
     world.checks.fault_at(now, 3000);
     (act.does)(world);
 }

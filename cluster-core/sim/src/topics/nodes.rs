@@ -1,4 +1,4 @@
-//! Operators take nodes out of the cluster and put them in again while it runs.
+//! Administrators remove nodes from a running cluster, and add them again.
 
 use super::Topic;
 use crate::checks::Checks;
@@ -16,12 +16,12 @@ pub const TOPIC: Topic = Topic {
     repair,
 };
 
-/// A node that is stopped in order is gone after so many looks, or the operator gives up.
-const LOOKS: u32 = 20;
+/// The number of polls for a clean shutdown before the administrator gives up.
+const POLLS_MAX: u32 = 20;
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // What is left is more than a two-node cluster, which would count its votes in another way.
-    // With `ignore` who was taken out and runs goes on by itself.
+    // At least three nodes must remain, because a two-node cluster counts its votes differently. With `ignore`, a
+    // removed node that is running would continue on its own.
     if plan.nodes < 4 || plan.policy == "ignore" || plan.faults.is_empty() || !rng.percent(40) {
         return;
     }
@@ -32,55 +32,55 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         0 => plan.act(at, "a node is taken out", move |world| {
             if world.machines[m].is_up() {
                 world.request(m, Request::Stop);
-                when_stopped(world, m, LOOKS, back);
+                when_stopped(world, m, POLLS_MAX, back);
             }
         }),
         1 => plan.act(at, "a dead node is taken out", move |world| {
             world.power_off(m, "crash");
-            world.later(moment, move |world| take_out(world, m));
-            // It does not know, and comes back with its old file.
+            world.later(moment, move |world| remove_node(world, m));
+            // The node is unaware of its removal, and boots with its old file.
             world.after(moment + 1500, Event::Boot { m });
-            world.later(moment + back, move |world| put_in(world, m));
+            world.later(moment + back, move |world| add_node(world, m));
         }),
         _ => plan.act(at, "a lost node is taken out", move |world| {
             world.isolate(m);
-            world.later(moment, move |world| take_out(world, m));
+            world.later(moment, move |world| remove_node(world, m));
             world.later(moment + 2500, |world| world.network.heal());
-            world.later(moment + back, move |world| put_in(world, m));
+            world.later(moment + back, move |world| add_node(world, m));
         }),
     }
 }
 
-fn when_stopped(world: &mut World, m: usize, looks: u32, back: u64) {
+fn when_stopped(world: &mut World, m: usize, polls: u32, back: u64) {
     world.later(300, move |world| {
-        // What is left alone there runs on: the operator is refused.
+        // The removal is refused while unmanaged resources still run on the node.
         let is_empty = world.machines[m].active.is_empty();
         if world.machines[m].process.is_none() && !world.machines[m].enabled && is_empty {
             if is_known_to_be_down(world, m) {
-                world.checks.spared.insert(m);
+                world.checks.must_not_be_fenced.insert(m);
             }
-            take_out(world, m);
-            world.later(back, move |world| put_in(world, m));
-        } else if looks > 0 {
-            when_stopped(world, m, looks - 1, back);
+            remove_node(world, m);
+            world.later(back, move |world| add_node(world, m));
+        } else if polls > 0 {
+            when_stopped(world, m, polls - 1, back);
         }
     });
 }
 
-fn take_out(world: &mut World, m: usize) {
+fn remove_node(world: &mut World, m: usize) {
     let id = world.machines[m].id;
     publish(world, |corosync| corosync.nodes.retain(|peer| peer.id != id));
-    world.later(300, move |world| forget(world, id));
+    world.later(300, move |world| remove_from_cib(world, id));
 }
 
-/// Whether the cluster has taken the file that leaves a node out; a member of it that can change the CIB.
+/// A quorate machine, which can change the CIB, if it has applied a file without node `id`.
 pub(super) fn has_left(world: &World, id: NodeId) -> Option<usize> {
     let taken = |process: &Process| process.node().corosync().nodes.iter().all(|peer| peer.id != id);
     quorate(world).filter(|m| world.machines[*m].process.as_ref().is_some_and(taken))
 }
 
-/// The CIB need not list it any more.
-fn forget(world: &mut World, id: NodeId) {
+/// Removes the node from the CIB.
+fn remove_from_cib(world: &mut World, id: NodeId) {
     if let Some(m) = has_left(world, id) {
         world.change(m, move |cib| {
             let nodes = cib.nodes_mut();
@@ -93,29 +93,29 @@ fn forget(world: &mut World, id: NodeId) {
     }
 }
 
-/// The machine begins again, as after `cluster destroy`, with a file that lists it.
-fn put_in(world: &mut World, m: usize) {
+/// Adds the machine again with an empty disk, as after `cluster destroy`, and publishes a file that lists it.
+fn add_node(world: &mut World, m: usize) {
     let listed = newest(world).nodes.iter().any(|peer| peer.id == world.machines[m].id);
     if listed {
         return;
     }
-    // Of a cluster that never let it go, or has lost it and not fenced it yet, it is a member that dies.
+    // Fencing is legitimate if the cluster never removed the node, or has lost it and not fenced it yet.
     if has_left(world, world.machines[m].id).is_some() && is_known_to_be_down(world, m) {
-        world.checks.spared.insert(m);
+        world.checks.must_not_be_fenced.insert(m);
     }
     world.power_off(m, "destroyed");
     Checks::before_damage(world, m);
     world.machines[m].disk = Disk::default();
     world.machines[m].disk.added = true;
-    // It is started some time later.
+    // The machine boots after a delay.
     world.after(if world.end_of_faults { 0 } else { 700 }, Event::Boot { m });
     let peer = world.plan.corosync().nodes.swap_remove(m);
     publish(world, |corosync| corosync.nodes.push(peer));
 }
 
-/// To a DC with quorum that has nothing left to do.
+/// Whether an idle DC with quorum knows that the machine is down.
 fn is_known_to_be_down(world: &World, m: usize) -> bool {
-    // What a slow device was told, nobody takes back.
+    // A request that a slow fence device has already received cannot be cancelled.
     if world.now <= world.checks.fence_acts_at {
         return false;
     }
@@ -138,7 +138,7 @@ fn newest(world: &World) -> &CorosyncConf {
     corosync_confs.max_by_key(|corosync| corosync.version).expect("a world has machines")
 }
 
-/// A new corosync.conf for all machines that it lists and that are on, and one of them takes it.
+/// Copies a new corosync.conf to the running machines that it lists, and asks one of them to reload it.
 pub(super) fn publish(world: &mut World, edit: impl FnOnce(&mut CorosyncConf)) {
     let mut corosync = newest(world).clone();
     edit(&mut corosync);
@@ -154,29 +154,29 @@ pub(super) fn publish(world: &mut World, edit: impl FnOnce(&mut CorosyncConf)) {
         }
     }
     if let Some(m) = quorate(world) {
-        world.say(m, || format!("{}: {:?}", corosync.text, corosync.nodes));
+        world.log_line(m, || format!("{}: {:?}", corosync.text, corosync.nodes));
         world.drive(m, Input::Reload { id: 0, corosync: Box::new(corosync) });
     }
 }
 
 fn repair(world: &mut World) {
     for m in 0..world.plan.nodes {
-        put_in(world, m);
+        add_node(world, m);
     }
     if newest(world).version > 1 {
-        insist(world);
+        reload_until_applied(world);
     }
 }
 
-/// Somebody looks until all nodes have taken the newest file.
-fn insist(world: &mut World) {
+/// Repeats the reload until the cluster has applied the newest file.
+fn reload_until_applied(world: &mut World) {
     world.later(3000, |world| {
         let corosync = newest(world).clone();
-        let Some(m) = quorate(world) else { return insist(world) };
+        let Some(m) = quorate(world) else { return reload_until_applied(world) };
         let held = world.machines[m].process.as_ref().map(|process| process.node().corosync().version);
         if held.is_some_and(|held| held < corosync.version) {
             world.drive(m, Input::Reload { id: 0, corosync: Box::new(corosync) });
-            insist(world);
+            reload_until_applied(world);
         }
     });
 }

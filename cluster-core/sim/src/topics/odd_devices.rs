@@ -1,4 +1,4 @@
-//! Fence devices that take one login at a time, or whose `status` is configured to switch the machine off.
+//! Fence devices that accept one login at a time, or whose `status` is configured to switch the machine off.
 
 use super::Topic;
 use crate::plan::Plan;

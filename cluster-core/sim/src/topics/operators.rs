@@ -1,4 +1,4 @@
-//! People who work on the cluster while things go wrong.
+//! Administrators put a node into standby and back while faults are active.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
@@ -28,7 +28,7 @@ pub(super) fn standby(cib: &mut Cib, m: usize, on: bool) {
     set(cib, m, "standby", on);
 }
 
-/// An attribute of a node that is on or off.
+/// Sets a node attribute to `on` or `off`.
 pub fn set(cib: &mut Cib, m: usize, what: &str, on: bool) {
     let name = format!("n{}", m + 1);
     let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
@@ -46,14 +46,14 @@ fn repair(world: &mut World) {
     clear(world, "standby");
 }
 
-/// Takes an attribute from all nodes that have it, once somebody is there to say which.
+/// Turns an attribute off on all nodes that have it. It waits until some node process is running.
 pub(super) fn clear(world: &mut World, what: &'static str) {
     if world.machines.iter().all(|machine| machine.process.is_none()) {
         world.later(1000, move |world| clear(world, what));
         return;
     }
-    // A change that still waits for its turn may set it.
-    let mut is_left = !world.asked.is_empty();
+    // A pending change may still set the attribute.
+    let mut is_left = !world.pending_changes.is_empty();
     for m in 0..world.plan.nodes {
         let id = format!("id=\"n{}-attributes-{what}\"", m + 1);
         let known = |m: &crate::machine::Machine| {
@@ -61,11 +61,12 @@ pub(super) fn clear(world: &mut World, what: &'static str) {
                 || m.disk.stored.as_ref().is_some_and(|stored| stored.xml.contains(&id))
         };
         if world.machines.iter().any(known) {
-            world.insist(Arc::new(move |cib| set(cib, m, what, false)));
+            world.change_until_acknowledged(Arc::new(move |cib| set(cib, m, what, false)));
             is_left = true;
         }
     }
-    // Without fencing, what one of a split pair has acknowledged may lose.
+    // Without fencing, a change that one half of a split two-node cluster has acknowledged may be lost, so check
+    // again.
     if is_left {
         world.later(20_000, move |world| clear(world, what));
     }

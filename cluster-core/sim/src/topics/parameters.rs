@@ -1,4 +1,4 @@
-//! Parameters of groups and clones are changed, of which the agent can reload one, and the promotion is moved.
+//! Changes reloadable and other parameters of groups and clones, and moves the promoted role.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};

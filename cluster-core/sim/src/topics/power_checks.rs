@@ -18,7 +18,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     let late = StatusMode::Late(rng.between(100, 4000));
     let modes = [StatusMode::SaysOff, StatusMode::SaysOn, StatusMode::Hangs, StatusMode::Throttles, late];
     let i = rng.below(modes.len() as u64) as usize;
-    // Mostly after the device has gained trust.
+    // Usually switch the mode only after the nodes have come to trust the device.
     let at = if rng.percent(20) { 1 } else { FIRST_MS - 100 };
     plan.act(at, ACTS[i], move |world| world.set_status_mode(modes[i]));
 }

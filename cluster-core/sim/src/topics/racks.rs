@@ -1,4 +1,4 @@
-//! Several fence devices, each with habits of its own, in levels or without.
+//! Several fence devices with different faults and options, with or without fencing levels.
 
 use super::Topic;
 use crate::plan::Plan;
@@ -8,9 +8,9 @@ use crate::world::{Device, Rack};
 pub const TOPIC: Topic = Topic { acts: &["several fence devices"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // In the stories of `configuration` nothing else goes wrong. And a person can undo what two switches do.
-    let by_hand = plan.acts.iter().any(|act| act.name == "switch on by hand");
-    if !plan.fencing || plan.faults.is_empty() || by_hand || !rng.percent(25) {
+    // Skip the scripted scenarios, and runs in which an administrator could undo the action of two switches.
+    let has_manual_power_on = plan.acts.iter().any(|act| act.name == "switch on by hand");
+    if !plan.fencing || plan.faults.is_empty() || has_manual_power_on || !rng.percent(25) {
         return;
     }
     let mut rack = Rack::two_switches();
@@ -19,7 +19,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     } else {
         rack = Rack { levels: rng.pick::<&[_]>(&[&[], &["board", "fence"]]), ..Rack::default() };
     }
-    // The first choice, which is often of no use.
+    // The management board is tried first, and is often unusable.
     let mut board = Device { id: "board", feeds: &[0, 1], broken: rng.percent(40), ..Device::default() };
     board.only_from = rng.percent(30).then(|| rng.below(plan.nodes as u64) as usize);
     board.options.extend(rng.percent(30).then_some(("pcmk_host_list", "n2 n3")));

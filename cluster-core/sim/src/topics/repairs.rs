@@ -20,7 +20,7 @@ pub const TOPIC: Topic = Topic {
 
 pub fn random(rng: &mut Rng) -> Plan {
     let mut plan = Plan { ends_with_a_crash: true, ..Plan::first(rng.below(u64::MAX)) };
-    // With these a node works alone, and an erased one would begin a second cluster.
+    // Exclude the settings with which a node runs alone, because an erased node would then form a second cluster.
     plan.faults.retain(|planned| planned.fault != Fault::Reconfigured);
     plan.quorum.wait_for_all.take_if(|waits| !*waits);
     plan.policy = if plan.policy == "ignore" { "stop" } else { plan.policy };
@@ -38,10 +38,10 @@ pub fn random(rng: &mut Rng) -> Plan {
     plan
 }
 
-/// The last copy of an acknowledged change is spared, because nothing can be promised without it.
+/// The disk is not erased if it has the last copy of an acknowledged change, because no invariant could hold then.
 fn replace_disk(world: &mut World, m: usize, stored: Option<Document>, changes_alone: bool) {
     world.power_off(m, "repair");
-    world.checks.hurt(Some(m), LAST_MS);
+    world.checks.mark_disturbed(Some(m), LAST_MS);
     world.later(300, move |world| {
         world.power_off(m, "repair");
         let others = || world.machines.iter().enumerate().filter(|(other, _)| *other != m);
@@ -66,7 +66,8 @@ fn erase(world: &mut World, m: usize) {
 fn reinstall_two(plan: &mut Plan, rng: &mut Rng) {
     (plan.nodes, plan.quorum, plan.power_on) = (3, QuorumConfig::default(), vec![0; 3]);
     (plan.faults, plan.clients) = (Vec::new(), vec![3000, 4000, 27_000]);
-    // The checkers take one version for one configuration, so the first cluster leaves the low ones to the second.
+    // The checkers assume one configuration for each version, so the old cluster starts above the versions of the new
+    // one.
     plan.act(1, "an old cluster", |world| {
         for stored in world.machines.iter_mut().flat_map(|machine| &mut machine.disk.stored) {
             (stored.xml, stored.epoch) = (stored.xml.replace(" epoch=\"1\"", " epoch=\"100\""), 100);

@@ -1,5 +1,5 @@
-//! Operators who change, forget, delete and make resources. The one that they work on is like an
-//! address: who asks for it by another value does not see it, and does not stop it.
+//! Administrators update, refresh, delete and create a resource. It behaves like an IP address: an agent that is
+//! called with a different `value` neither finds nor stops it.
 
 use super::Topic;
 use crate::checks::Checks;
@@ -90,40 +90,40 @@ fn create(cib: &mut Cib, value: &str) {
 
 fn repair(_: &mut World) {}
 
-// ---- what the agent does
+// The following functions model the agent.
 
-fn asked(operation: &Operation) -> Option<&String> {
+fn value_of(operation: &Operation) -> Option<&String> {
     operation.params.get("value")
 }
 
-/// A start, directly before it makes the resource active.
+/// Called directly before a start makes the resource active.
 pub fn starts(machine: &mut Machine, operation: &Operation) {
     let rsc = &operation.resource.id;
     if !machine.active.contains(rsc) {
-        machine.values.insert(rsc.clone(), asked(operation).cloned().unwrap_or_default());
+        machine.values.insert(rsc.clone(), value_of(operation).cloned().unwrap_or_default());
     }
 }
 
-/// Whether this call is about what is active on the machine.
-pub fn is_meant(machine: &Machine, operation: &Operation) -> bool {
+/// Whether the operation has the `value` with which the resource was started on the machine.
+pub fn matches_start(machine: &Machine, operation: &Operation) -> bool {
     let active = machine.values.get(&operation.resource.id).map_or("", String::as_str);
-    asked(operation).map_or("", String::as_str) == active
+    value_of(operation).map_or("", String::as_str) == active
 }
 
 impl Checks {
-    /// S9, directly before a stop.
+    /// Checks, directly before a stop, that it has the parameters of the start (S9).
     pub fn stops(world: &mut World, m: usize, operation: &Operation) {
         let machine = &world.machines[m];
         let rsc = &operation.resource.id;
-        if machine.active.contains(rsc) && !is_meant(machine, operation) {
-            let (with, now) = (machine.values.get(rsc).cloned(), asked(operation).cloned());
+        if machine.active.contains(rsc) && !matches_start(machine, operation) {
+            let (with, now) = (machine.values.get(rsc).cloned(), value_of(operation).cloned());
             let text =
                 format!("S9: {rsc} was started with {with:?} on n{} and is stopped with {now:?}", m + 1);
             Checks::fail(world, text);
         }
     }
 
-    /// What is configured runs once and as it is configured; of what is not, nothing is left.
+    /// Checks that the resource runs once with its configured value, or has left no trace if it was deleted.
     pub fn as_configured(world: &World) -> Result<(), String> {
         let Some(process) = &world.machines[0].process else { return Ok(()) };
         let cib = process.node().configuration();
@@ -137,7 +137,7 @@ impl Checks {
             .filter(|m| m.powered && m.active.contains(NAME))
             .filter_map(|m| Some((m.name.as_str(), m.values.get(NAME)?)))
             .collect();
-        // Such a node stays in standby, where the scheduler keeps the history of deleted resources.
+        // A node without a watchdog stays in standby, where the scheduler keeps the history of deleted resources.
         let has_unarmed_node =
             world.plan.watchdogs.as_ref().is_some_and(|all| all.timeouts_s.contains(&None));
         match (&wanted, &running[..]) {

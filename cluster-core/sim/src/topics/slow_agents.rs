@@ -1,4 +1,4 @@
-//! Operations that take seconds, so that new plans are made while they run.
+//! Operations that take seconds, so that new transitions are computed while they run.
 
 use super::Topic;
 use super::arrangements::{AFTER_ANOTHER, AFTER_PROMOTION};

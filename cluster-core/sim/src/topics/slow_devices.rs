@@ -1,4 +1,4 @@
-//! Fence devices that take seconds, as real ones do: meanwhile nodes come back, boot, and are given work.
+//! Fence devices that take seconds, as real ones do. Meanwhile nodes rejoin, reboot and get resources.
 
 use super::Topic;
 use crate::plan::Plan;
@@ -7,7 +7,7 @@ use crate::rng::Rng;
 pub const TOPIC: Topic = Topic { acts: &["the devices get slow"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // Of a two-node cluster with such devices both are fenced.
+    // In a two-node cluster, such devices would fence both nodes.
     if plan.faults.is_empty()
         || !plan.fencing
         || plan.nodes < 3

@@ -14,7 +14,7 @@ use rhapsody_node::QuorumConfig;
 use rhapsody_protocol::Request;
 use std::sync::Arc;
 
-/// Amid all other faults, nodes wait for `consensus` too.
+/// Gives some runs with faults a `consensus` timeout.
 pub const CONSENSUS: Topic = Topic {
     acts: &[],
     draw: |plan, rng| {
@@ -91,7 +91,7 @@ pub fn change(plan: &mut Plan, at: u64, m: usize, bytes: usize) {
     });
 }
 
-/// The last node is stopped, misses a change of this size, and starts again `at` that time.
+/// Stops the last node, makes a change of `bytes` that it misses, and starts it again at time `at`.
 pub fn rejoin(plan: &mut Plan, at: u64, bytes: usize) {
     let last = plan.nodes - 1;
     plan.act(3000, "a node stops", move |world| _ = world.request(last, Request::Stop));
@@ -106,7 +106,7 @@ pub fn narrow(plan: &mut Plan, at: u64, kbit_per_s: u64, queue_ms: u64) {
     });
 }
 
-/// `machines` has a bit for each.
+/// Stalls the disks of `machines`, which is a bit mask.
 pub fn stall_disks(plan: &mut Plan, at: u64, machines: u64, ms: u64) {
     plan.act(at, "disks stall", move |world| {
         for m in (0..world.plan.nodes).filter(|m| machines >> m & 1 == 1) {

@@ -1,4 +1,5 @@
-//! `auto_tie_breaker` by itself: an even number of nodes that falls into halves, amid all other faults.
+//! `auto_tie_breaker` without other quorum options: an even number of nodes splits into halves, among the other
+//! faults.
 
 use super::Topic;
 use crate::plan::Plan;
@@ -27,7 +28,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     let later = plan.token_ms + rng.below(3000);
     let slow_ms = *rng.pick(&[0, 0, 1500]);
     plan.act(at, "the holder of the tie is cut off", move |world| {
-        // Who boots knows only from its disk that the tie has moved.
+        // After a reboot, the node knows only from its disk that the tie breaker has moved.
         let disk = &mut world.machines[second].disk;
         disk.slow_until = disk.slow_until.max(world.now + slow_ms);
         world.isolate(holder);

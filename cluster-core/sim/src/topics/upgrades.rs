@@ -1,4 +1,4 @@
-//! A node lets go of its resources for an upgrade, and takes them up again some seconds later.
+//! A node detaches from its resources for an upgrade, and takes them over again some seconds later.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
@@ -9,7 +9,7 @@ use rhapsody_protocol::Request;
 pub const TOPIC: Topic = Topic { acts: &["detach"], draw, repair: |_: &mut World| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // In the stories of `configuration` nothing else goes wrong.
+    // A plan without basic faults is a scripted scenario, which must not be disturbed.
     if plan.faults.is_empty() || !rng.percent(15) {
         return;
     }

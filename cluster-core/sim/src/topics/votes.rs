@@ -1,4 +1,4 @@
-//! `last_man_standing`, tie breakers and a damaged file amid all other faults.
+//! Adds `last_man_standing` with tie breakers, or a damaged configuration file, to the other faults.
 
 use super::Topic;
 use crate::plan::Plan;
@@ -8,10 +8,11 @@ use rhapsody_node::config::TieBreaker;
 
 pub const TOPIC: Topic = Topic { acts: &["votes that shrink", "a crash tears a file"], draw, repair: |_| {} };
 
-/// `last_man_standing` is safe without `wait_for_all` too.
-pub const IMPATIENCE: Topic = Topic { acts: &["no wait for all"], draw: draw_impatience, repair: |_| {} };
+/// Turns `wait_for_all` off, because `last_man_standing` must be safe without it too.
+pub const NO_WAIT_FOR_ALL: Topic =
+    Topic { acts: &["no wait for all"], draw: draw_no_wait_for_all, repair: |_| {} };
 
-fn draw_impatience(plan: &mut Plan, rng: &mut Rng) {
+fn draw_no_wait_for_all(plan: &mut Plan, rng: &mut Rng) {
     if plan.quorum.last_man_standing && rng.percent(50) {
         plan.quorum.wait_for_all = None;
         plan.act(1, "no wait for all", |_| {});

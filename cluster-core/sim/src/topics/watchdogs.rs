@@ -1,4 +1,4 @@
-//! Watchdogs, with or without shared disks, replace the power switches amid all other faults.
+//! Watchdogs, with or without shared disks, replace the power switches in runs that have the other faults too.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
@@ -25,7 +25,7 @@ const FAULTS: [(&str, Fault); 9] = [
     ("all sbd disks are lost", |world, m, ms| world.machines[m].watchdog.lost_until = [world.now + ms; 3]),
     ("the sbd disks are slow", |world, m, ms| world.machines[m].watchdog.read_ms = ms / 4),
 ];
-/// The first so many need no disk.
+/// The number of leading entries in `FAULTS` that need no disk.
 const DISKLESS_FAULTS: usize = 6;
 const DEVICES: [&str; 3] =
     ["the watchdogs are late", "the watchdogs are mute", "another program wants the watchdog"];
@@ -67,12 +67,12 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if !plan.fencing || plan.faults.is_empty() || plan.policy == "ignore" || !rng.percent(30) {
         return;
     }
-    // A watchdog needs a running clock, and switches nothing on.
+    // A watchdog needs a running clock, and cannot switch a machine on.
     plan.acts.retain(|act| !matches!(act.name, "clocks stand still" | "switch on by hand"));
     let disks = *rng.pick(if plan.quorum.is_two_node() { &[1, 1, 2, 3, 3] } else { &[0, 0, 0, 1, 3] });
     let vote_ms = plan.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
     let (nodes, timeout_s) = (plan.nodes as u64, timing::timeout_min_s(1000, vote_ms));
-    // They are expected on every node, and one without a watchdog gets nothing.
+    // Clones are expected on every node, but a node without a watchdog gets no resources.
     let has_clones = plan.more_resources.contains("<clone");
     let watchdogs = arm(plan, timeout_s, disks);
     watchdogs.boot_ms = *rng.pick(&[200, 3000, 6000]);
@@ -84,19 +84,19 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         let (name, fault) = *rng.pick(if disks == 0 { &FAULTS[..DISKLESS_FAULTS] } else { &FAULTS });
         let ms = rng.between(1000, LAST_MS - at);
         plan.act(at, name, move |world| {
-            world.checks.hurt(Some(m), world.now + ms);
+            world.checks.mark_disturbed(Some(m), world.now + ms);
             world.checks.fault_at(world.now, ms + 10_000);
             fault(world, m, ms);
         });
-        // Mostly the next fault strikes the same machine, while this one lasts.
+        // The next fault usually hits the same machine, while this one still lasts.
         at += rng.below(3000);
         m = if rng.percent(60) { m } else { rng.below(nodes) as usize };
     }
     draw_device(plan, rng);
 }
 
-/// Leaves out two limits of docs/watchdog.md: with its feeder and standby both killed, a node needs an exact watchdog
-/// that no other program takes; and a mute watchdog needs a feeder that runs.
+/// Chooses the watchdog driver. It avoids two documented limits (docs/watchdog.md): a node whose feeder and standby
+/// are both killed needs an exact watchdog that no other program opens, and a mute watchdog needs a running feeder.
 fn draw_device(plan: &mut Plan, rng: &mut Rng) {
     let has = |fault: usize| plan.acts.iter().any(|act| act.name == FAULTS[fault].0);
     let stalls = has(4) || plan.faults.iter().any(|planned| planned.fault == crate::tally::Fault::Pause);

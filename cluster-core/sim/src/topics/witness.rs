@@ -1,4 +1,4 @@
-//! A witness, ours or one that forgets like corosync-qnetd, with its faults amid all others.
+//! Adds a witness and its faults. It is either ours, or one without storage like corosync-qnetd.
 
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
@@ -22,7 +22,7 @@ pub const TOPIC: Topic = Topic { acts: &FAULTS, draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     let has_rules = plan.quorum.last_man_standing || plan.quorum.auto_tie_breaker || plan.policy == "ignore";
-    let is_edited = plan.acts.iter().any(|act| super::by_hand::TOPIC.acts.contains(&act.name));
+    let is_edited = plan.acts.iter().any(|act| super::manual_edits::TOPIC.acts.contains(&act.name));
     if (plan.faults.is_empty() && !is_edited) || has_rules || !rng.percent(20) {
         return;
     }
@@ -40,7 +40,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     device.heuristics = rng.percent(30).then_some(heuristics);
     (plan.quorum.two_node, plan.quorum.device) = (false, Some(device));
     plan.witness_forgets = rng.percent(30);
-    // That topic checks that the edit alone does no harm.
+    // The topic of manual edits checks that the edit alone does no harm, so add no faults.
     if is_edited {
         return;
     }
@@ -69,7 +69,7 @@ fn draw_fault(plan: &mut Plan, rng: &mut Rng, at: u64) {
             2 => world.witness.delay_ms = size,
             3 => world.witness.disk_ms = 4 * size,
             4 => {
-                // Zeros make it look like the beginning of a message.
+                // Zeros make the garbage look like the beginning of a message.
                 let byte = |_| if world.rng.percent(70) { 0 } else { world.rng.below(20) as u8 };
                 let bytes: Vec<u8> = (0..1 + size % 30).map(byte).collect();
                 world.garble_witness(m, &bytes);
@@ -80,7 +80,7 @@ fn draw_fault(plan: &mut Plan, rng: &mut Rng, at: u64) {
     });
 }
 
-/// The side with the vote gets a change and fails around the moment of its commit. Then the other side gets one.
+/// The side with the vote gets a change, and fails around the time of its commit. Then the other side gets a change.
 fn draw_split(plan: &mut Plan, rng: &mut Rng) {
     let (at, first) = (rng.between(FIRST_MS, 12_000), rng.below(plan.nodes as u64) as usize);
     let part: Vec<usize> = (0..plan.nodes / 2).map(|i| (first + i) % plan.nodes).collect();

@@ -1,4 +1,4 @@
-//! The executor and its agents.
+//! Simulates the executor and the resource agents.
 
 use super::defects::{self, Defect};
 use super::{Event, Step, World};
@@ -30,7 +30,7 @@ impl World {
         arrangements::executes(self, m, &operation);
         if operation.interval_ms == 0 {
             let of = |what: &str| operation.params.get(&format!("CRM_meta_notify_{what}"));
-            self.say(m, || match of("type").zip(of("operation")) {
+            self.log_line(m, || match of("type").zip(of("operation")) {
                 Some((when, what)) => format!("EXEC {task} {rsc} {when}-{what}"),
                 None => format!("EXEC {task} {rsc}"),
             });
@@ -64,8 +64,9 @@ impl World {
         let fails = asks_device && !(self.plan.rack.reaches(m, &rsc) && self.log_in(&rsc, (m, id), delay));
         let mut rc = fails.then_some(1);
         if operation.resource.class == "ocf" {
-            let blinds = self.plan.rack.devices.iter().find_map(|device| device.blinds);
-            match blinds.filter(|_| self.machines[m].shut_out) {
+            let fault_without_storage =
+                self.plan.rack.devices.iter().find_map(|device| device.fault_without_storage);
+            match fault_without_storage.filter(|_| self.machines[m].fabric_fenced) {
                 Some(Fault::AgentHung) => (delay, rc) = (operation.timeout_ms, Some(-1)),
                 Some(_) => rc = Some(1),
                 None => {}
@@ -81,14 +82,14 @@ impl World {
                     Defect::Slow => delay = delay.max(operation.timeout_ms.min(5000) * 4 / 5),
                 }
                 self.checks.fault_at(self.now, delay);
-                self.say(m, || format!("{defect:?}: {task} {rsc}"));
+                self.log_line(m, || format!("{defect:?}: {task} {rsc}"));
             }
             if let Some(at) = wrong {
                 let (_, fault) = self.agent_faults.remove(at);
                 self.tally.count(fault);
-                // It may have waited for its operation: what follows is from now.
+                // The fault may have waited long for its operation, so record it at the time when it takes effect.
                 self.checks.fault_at(self.now, 0);
-                self.say(m, || format!("{fault:?}: {task} {rsc}"));
+                self.log_line(m, || format!("{fault:?}: {task} {rsc}"));
                 match fault {
                     Fault::AgentHung => delay = operation.timeout_ms,
                     _ => rc = Some(1),
@@ -101,7 +102,7 @@ impl World {
                 self.machines[m].stopped.remove(&rsc);
             }
             if task == "start" && rc != Some(1) {
-                // It may be active from the first instruction on.
+                // The service may be active from the agent's first instruction.
                 resources::starts(&mut self.machines[m], &operation);
                 self.machines[m].active.insert(rsc.clone());
                 Checks::becomes_active(self, m, &rsc);
@@ -130,7 +131,7 @@ impl World {
         let machine = &mut self.machines[m];
         let rsc = &operation.resource.id;
         let stonith = operation.resource.class == "stonith";
-        let meant = resources::is_meant(machine, operation);
+        let matches_start = resources::matches_start(machine, operation);
         let (mut status, mut rc) = (OpStatus::Done, failure.unwrap_or(0));
         if rc == -1 {
             status = OpStatus::Timeout;
@@ -139,14 +140,14 @@ impl World {
                 "start" => {
                     machine.active.insert(rsc.clone());
                 }
-                "stop" if meant => {
+                "stop" if matches_start => {
                     machine.active.remove(rsc);
                     // For the cluster, a resource stays started through a restart in place.
                     if !operation.params.contains_key("CRM_meta_in_place") {
                         machine.stopped.insert(rsc.clone());
                     }
                 }
-                "monitor" if !machine.active.contains(rsc) || !meant => rc = 7,
+                "monitor" if !machine.active.contains(rsc) || !matches_start => rc = 7,
                 _ => {}
             }
             if rc == 0 {
@@ -193,9 +194,9 @@ impl World {
         self.after(1, Event::Result { m, boot, id });
     }
 
-    /// Its successor finds the results.
+    /// Replaces a stalled executor. The new one reports the results that were waiting.
     pub(super) fn replace_executor(&mut self, m: usize) {
-        self.say(m, || "EXECUTOR REPLACED".to_owned());
+        self.log_line(m, || "EXECUTOR REPLACED".to_owned());
         let machine = &mut self.machines[m];
         let (boot, waiting) = (machine.boot, Vec::from_iter(machine.unreported.iter().map(|e| e.id)));
         if !std::mem::take(&mut machine.executor_stalls) {
@@ -213,7 +214,7 @@ impl World {
         if let Some(at) = machine.unreported.iter().position(|e| e.id == id) {
             let executed = machine.unreported.remove(at);
             machine.purposes.remove(&id);
-            self.take_step(
+            self.submit_step(
                 m,
                 Step::Executed { never_started: executed.exit_reason == NEVER_STARTED, executed },
             );

@@ -1,4 +1,4 @@
-//! Who changes the configuration, and what he is told.
+//! Simulates the clients that change the configuration, and checks the responses that they get.
 
 use super::{Event, World};
 use crate::checks::Checks;
@@ -7,11 +7,11 @@ use rhapsody_node::Input;
 use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
 use std::sync::Arc;
 
-/// What somebody changes in the configuration.
+/// An edit of the configuration.
 pub type Edit = Arc<dyn Fn(&mut Cib) + Send + Sync>;
 
 impl World {
-    /// A client asks node `m`; the number of the request.
+    /// Sends a client's request to node `m`, and returns the request's id.
     pub fn request(&mut self, m: usize, request: Request) -> u64 {
         let id = self.next_request;
         self.next_request += 1;
@@ -19,7 +19,7 @@ impl World {
         id
     }
 
-    /// Somebody changes the configuration: one more property, which must never be lost again.
+    /// A client adds a marker property, which must never be lost once it is acknowledged.
     pub(super) fn client(&mut self, m: usize, tries: u32) {
         if self.machines[m].process.is_some() {
             self.change(m, |_| {});
@@ -29,8 +29,8 @@ impl World {
         }
     }
 
-    /// Asks node `m`, once, for a change, to which a property is added that tells whether it stays;
-    /// the name of that.
+    /// Sends a change to node `m`, without retries. A marker property is added to it, so that the checks can see
+    /// whether it survives. Returns the marker's name.
     pub fn change(&mut self, m: usize, edit: impl Fn(&mut Cib)) -> Option<String> {
         // Before its first quorum a node accepts changes alone, which is what `change_alone` is for.
         let process = self.machines[m].process.as_ref().filter(|it| !it.node().awaits_first_quorum())?;
@@ -43,7 +43,7 @@ impl World {
         let set = new.children_named(config, "cluster_property_set").next()?;
         nvpair::set(&mut new, set, &marker, "1");
         let patch = patch::diff(&old, &new)?;
-        self.asked.insert((m, self.next_request), marker.clone());
+        self.pending_changes.insert((m, self.next_request), marker.clone());
         let base = ConfigVersion { admin_epoch, epoch };
         self.request(m, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
         Some(marker)
@@ -65,49 +65,50 @@ impl World {
         self.request(m, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
     }
 
-    /// Somebody changes the configuration and does not give up before he is told that it is done.
-    /// Only what is right to do twice: an answer may get lost.
-    pub fn insist(&mut self, edit: Edit) {
+    /// Retries a change until it is acknowledged. The edit must be idempotent, because a response may be lost.
+    pub fn change_until_acknowledged(&mut self, edit: Edit) {
         let quorate = |m: &usize| self.machines[*m].process.as_ref().is_some_and(|p| p.node().is_quorate());
         let asked = (0..self.plan.nodes).find(quorate).and_then(|m| self.change(m, &*edit));
-        self.insisting += 1;
+        self.waiting_clients += 1;
         self.later(2000, move |world| {
-            world.insisting -= 1;
+            world.waiting_clients -= 1;
             if !asked.is_some_and(|marker| world.checks.acknowledged.contains(&marker)) {
-                world.insist(edit);
+                world.change_until_acknowledged(edit);
             }
         });
     }
 
     pub(super) fn reply(&mut self, m: usize, id: u64, response: Response) {
-        let Some(marker) = self.asked.remove(&(m, id)) else {
-            return self.say(m, || format!("is answered: {response:?}"));
+        let Some(marker) = self.pending_changes.remove(&(m, id)) else {
+            return self.log_line(m, || format!("is answered: {response:?}"));
         };
         match response {
             Response::Applied { version } => {
-                self.say(m, || format!("ACKNOWLEDGED {marker} as {}.{}", version.admin_epoch, version.epoch));
+                self.log_line(m, || {
+                    format!("ACKNOWLEDGED {marker} as {}.{}", version.admin_epoch, version.epoch)
+                });
                 Checks::acknowledge(self, m, marker);
                 let highest = &mut self.checks.highest_acknowledged;
                 *highest = (version.admin_epoch, version.epoch).max(*highest);
             }
             Response::Error(CoreError::NotDurable { text }) => {
-                self.say(m, || format!("{marker} was refused: {text}"));
+                self.log_line(m, || format!("{marker} was refused: {text}"));
                 Checks::refused(self, m, &marker);
             }
             Response::Error(CoreError::NotReady { text } | CoreError::Uncertain { text }) => {
-                self.say(m, || format!("{marker} is uncertain: {text}"));
+                self.log_line(m, || format!("{marker} is uncertain: {text}"));
                 Checks::uncertain(self, m, &marker, &text);
             }
-            Response::Error(CoreError::Timeout) => self.say(m, || format!("{marker} was not answered")),
+            Response::Error(CoreError::Timeout) => self.log_line(m, || format!("{marker} was not answered")),
             other => {
-                self.say(m, || format!("{marker} was refused: {other:?}"));
+                self.log_line(m, || format!("{marker} was refused: {other:?}"));
                 Checks::refused(self, m, &marker);
             }
         }
     }
 
-    /// The administrator after the faults: forget failures, so that everything may run again.
-    pub(super) fn tidy(&mut self) {
+    /// Runs a cleanup after the faults have ended, so that all resources may run again.
+    pub(super) fn final_cleanup(&mut self) {
         if self.checks.crashed_last {
             return;
         }

@@ -14,13 +14,13 @@ pub enum Defect {
 pub struct Broken {
     /// An agent's action, or `probe`.
     pub action: &'static str,
-    /// `None`: on all.
+    /// `None` means all machines.
     pub machine: Option<usize>,
     pub defect: Defect,
     pub until: u64,
 }
 
-/// The service dies wherever it runs, and the node processes that are awake see it.
+/// Crashes the service wherever it runs and the node process is not paused, and notifies that process.
 pub fn crash(world: &mut World, resource: &str) {
     for m in 0..world.plan.nodes {
         let machine = &mut world.machines[m];
@@ -34,7 +34,7 @@ pub fn crash(world: &mut World, resource: &str) {
     }
 }
 
-/// What is wrong with this call.
+/// The defect that affects this operation, if any.
 pub fn defect(world: &World, m: usize, operation: &Operation) -> Option<Defect> {
     let action =
         if operation.task == "monitor" && operation.interval_ms == 0 { "probe" } else { &operation.task };

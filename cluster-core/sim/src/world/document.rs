@@ -1,4 +1,4 @@
-//! The configuration that a cluster begins with.
+//! Builds the initial configuration of a cluster.
 
 use crate::plan::Plan;
 use rhapsody_node::Document;

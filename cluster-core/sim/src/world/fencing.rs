@@ -1,4 +1,4 @@
-//! How fence agents answer.
+//! Simulates fence agents.
 
 use super::{Event, World};
 use crate::tally::Fault;
@@ -17,14 +17,14 @@ const METADATA: &str = "<resource-agent name=\"fence_sim\"><parameters><paramete
 
 impl World {
     pub(super) fn fence(&mut self, m: usize, request: FenceRequest) {
-        let life = self.machines[m].life;
+        let process_id = self.machines[m].process_id;
         let ok = |text: &str| FenceResult::Ok { stdout: text.to_owned() };
         let failed = |text: &str| FenceResult::Failed { rc: 1, reason: text.to_owned() };
         let id = request.id;
         let Some(target) = request.target.clone() else {
             let metadata = request.action == "metadata";
             let result = if metadata { ok(METADATA) } else { failed("cannot list") };
-            self.after(5, Event::FenceEnd { m, life, id, result });
+            self.after(5, Event::FenceEnd { m, process_id, id, result });
             return;
         };
         let victim = self.machines.iter().position(|x| x.name == target);
@@ -34,15 +34,15 @@ impl World {
         self.check_device_is_free(m, &request);
         if let Some(victim) = victim.filter(|_| request.agent == "fence_sbd") {
             let (delay, result) = self.write_pill(m, victim);
-            return self.after(delay, Event::FenceEnd { m, life, id, result });
+            return self.after(delay, Event::FenceEnd { m, process_id, id, result });
         }
         let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
         let mode = self.fence_mode;
         let (delay, result, works) = match mode {
             _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),
             _ if !self.log_in(device.id, (m, id), 300) => (50, failed("too many sessions"), false),
-            _ if request.action == "on" && device.keeps_out.is_some() && device.keeps_out == victim => {
-                (50 + device.keeps_out_ms, failed("no path"), false)
+            _ if request.action == "on" && device.on_fails_for.is_some() && device.on_fails_for == victim => {
+                (50 + device.on_failure_ms, failed("no path"), false)
             }
             FenceMode::Works => (self.rng.between(20, 300) + device.slow_ms, ok(""), true),
             FenceMode::Slow => {
@@ -62,26 +62,27 @@ impl World {
                 if let Some(victim) = victim.filter(|_| request.action != "on") {
                     self.later(100, move |world| {
                         let now = world.now;
-                        world.checks.lied_about(victim, now);
+                        world.checks.mark_falsely_fenced(victim, now);
                     });
                 }
                 (100, ok(""), false)
             }
         };
-        self.say(m, || format!("FENCE {target} {} by {} ({mode:?})", request.action, request.device));
+        self.log_line(m, || format!("FENCE {target} {} by {} ({mode:?})", request.action, request.device));
         if let (Some(victim), true) = (victim, works) {
             let action = request.action.clone();
             self.checks.fence_acts_at = self.checks.fence_acts_at.max(self.now + delay);
             self.later(delay, move |world| world.switch(victim, device.feeds, &action));
         }
-        let result = if device.denies && request.action != "on" { failed("no answer") } else { result };
-        // One supply of two is off for a moment, and on again when the device answers.
+        let result =
+            if device.reports_failure && request.action != "on" { failed("no answer") } else { result };
+        // A reboot of one of two supplies turns it off briefly. It is on again when the device responds.
         let blinks = request.action == "reboot" && device.feeds.len() == 1;
         let delay = delay + device.late_ms + if blinks { 400 } else { 0 };
-        self.after(delay, Event::FenceEnd { m, life, id, result });
+        self.after(delay, Event::FenceEnd { m, process_id, id, result });
     }
 
-    /// Returns false if the device takes one login, and another call has it.
+    /// Returns false if the device accepts only one login, and another call holds it.
     pub fn log_in(&mut self, device: &str, call: (usize, u64), ms: u64) -> bool {
         let Some(device) = self.plan.rack.device(device).filter(|device| device.one_login) else {
             return true;
@@ -93,10 +94,10 @@ impl World {
         is_free
     }
 
-    pub(super) fn fence_ends(&mut self, m: usize, life: u64, id: u64, result: FenceResult) {
+    pub(super) fn fence_ends(&mut self, m: usize, process_id: u64, id: u64, result: FenceResult) {
         self.logins.retain(|_, (call, _)| *call != (m, id));
         self.status.end(m, id);
-        if self.machines[m].life == life {
+        if self.machines[m].process_id == process_id {
             self.drive(m, Input::Fenced { id, result });
         }
     }

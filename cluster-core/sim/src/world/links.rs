@@ -10,13 +10,13 @@ use rhapsody_node::links::{Admission, Boot, Echo, Incumbent, PeerLinks, Routing}
 use rhapsody_node::{Config, Input, NodeId};
 use std::rc::Rc;
 
-/// The boot of a copied machine.
+/// The boot id of a copied machine.
 const COPY: u64 = u64::MAX;
 const ALL_LINKS: u8 = u8::MAX;
 
 #[derive(Clone)]
 pub enum Packet {
-    /// With the links on which the sender hears the receiver.
+    /// A heartbeat, with the links on which the sender receives the recipient's packets.
     Beat(u8, Rc<Beat>),
     Datagram(Vec<u8>),
     Echo(Echo),
@@ -27,7 +27,7 @@ pub enum Packet {
 pub struct Sender {
     m: usize,
     boot: u64,
-    life: u64,
+    process_id: u64,
 }
 
 impl Sender {
@@ -38,16 +38,16 @@ impl Sender {
 
 impl World {
     fn sender(&self, m: usize) -> Sender {
-        Sender { m, boot: self.machines[m].boot, life: self.machines[m].life }
+        Sender { m, boot: self.machines[m].boot, process_id: self.machines[m].process_id }
     }
 
-    /// Programs before protocol version 3 know no `consensus`.
+    /// Programs before protocol version 3 do not support `consensus`.
     pub(super) fn consensus_ms(&self, m: usize, corosync: &rhapsody_node::config::CorosyncConf) -> u64 {
         let configured = if self.machines[m].speaks.1 >= 3 { self.plan.consensus_ms } else { 0 };
         usable_consensus_ms(configured, corosync, self.with_watchdog(m, Default::default()).watchdog.as_ref())
     }
 
-    /// Returns false if machine `m` has no session with the sender, and gets none.
+    /// Whether machine `m` has a session with the sender, or can establish one.
     fn has_session(&mut self, m: usize, now_ms: u64, from: Sender) -> bool {
         // Only a process that still runs can complete a handshake.
         let runs = from.boot == COPY || from == self.sender(from.m);
@@ -106,7 +106,7 @@ impl World {
         if let Some(mut beat) = beat {
             let peers: Vec<(NodeId, u8)> = links.peers().map(|id| (id, links.heard_on(now_ms, id))).collect();
             let pings = links.next_pings(now_ms * 1000);
-            if self.plan.writes_beats || self.plan.listener.is_some() {
+            if self.plan.encodes_heartbeats || self.plan.listener.is_some() {
                 match Beat::read(&self.on_wire(m, true, beat.write(), peers.len())) {
                     Some(read) => beat = read,
                     None => Checks::fail(self, format!("a heartbeat of n{} cannot be read", m + 1)),
@@ -138,7 +138,7 @@ impl World {
         );
     }
 
-    /// These bytes as the program of a machine writes them, to so many peers.
+    /// The bytes as the sender's program version writes them. They are counted once for each of the `peers`.
     fn on_wire(&mut self, _from: usize, beat: bool, bytes: Vec<u8>, peers: usize) -> Vec<u8> {
         #[cfg(debug_assertions)]
         let later = self.machines[_from].speaks.1 > SPEAKS.1;
@@ -174,7 +174,7 @@ impl World {
         }
     }
 
-    /// Call it when the node process has ended.
+    /// Starts the stand-in that sends heartbeats for a detached node. Call it after the node process has exited.
     pub(super) fn start_stand_in(&mut self, m: usize, config: &Config) {
         let (links, from) =
             (PeerLinks::of_stand_in(config, self.consensus_ms(m, &config.corosync)), self.sender(m));
@@ -185,10 +185,10 @@ impl World {
     pub fn start_copy(&mut self, m: usize, lasts_ms: u64) {
         let config = self.config(m, self.machines[m].incarnation.max(self.now) + 1);
         let links = PeerLinks::new(&config, self.consensus_ms(m, &config.corosync));
-        self.send_heartbeats(Sender { m, boot: COPY, life: 0 }, links, self.now + lasts_ms);
+        self.send_heartbeats(Sender { m, boot: COPY, process_id: 0 }, links, self.now + lasts_ms);
     }
 
-    /// For a process that has no node, and receives nothing.
+    /// Sends the heartbeats of a process that has no node and receives nothing.
     fn send_heartbeats(&mut self, from: Sender, mut links: PeerLinks, until: u64) {
         let is_copy = from.boot == COPY;
         if self.now >= until || (!is_copy && from != self.sender(from.m)) {

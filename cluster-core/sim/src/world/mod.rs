@@ -1,4 +1,4 @@
-//! The world: one queue of events, and what each of them does.
+//! The simulated environment of a run: its state, the event queue, and the dispatch of events.
 
 mod agents;
 mod clients;
@@ -34,11 +34,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 pub use watchdog::{Driver, Watchdog, Watchdogs};
 
-/// What happens, and to which machine (by index).
+/// An event in the queue. `m` is the index of the machine that it affects.
 pub enum Event {
     Wake {
         m: usize,
-        life: u64,
+        process_id: u64,
     },
     Packet {
         m: usize,
@@ -48,7 +48,7 @@ pub enum Event {
     },
     FromWitness {
         m: usize,
-        life: u64,
+        process_id: u64,
         input: rhapsody_witness::client::Input,
     },
     OpEnd {
@@ -63,27 +63,27 @@ pub enum Event {
     },
     FenceEnd {
         m: usize,
-        life: u64,
+        process_id: u64,
         id: u64,
         result: FenceResult,
     },
     /// Any other result for a node process.
     Step {
         m: usize,
-        life: u64,
+        process_id: u64,
         step: Step,
     },
     Stored {
         m: usize,
         boot: u64,
-        life: u64,
+        process_id: u64,
         seq: u64,
         document: Box<Document>,
         ok: bool,
     },
-    Planned {
+    Scheduled {
         m: usize,
-        life: u64,
+        process_id: u64,
         request: u64,
         transition: Box<Runner>,
     },
@@ -105,14 +105,14 @@ pub enum Event {
     },
     Check,
     EndOfFaults,
-    Tidy,
-    /// What a topic has happen: the plan's act of this number, or what follows from one.
+    FinalCleanup,
+    /// The plan's act with this index. `Then` is a step that an act or event has scheduled.
     Act(usize),
     Then(Box<dyn FnOnce(&mut World)>),
 }
 
 impl Event {
-    /// The machine whose pause holds this event back, and whether a pause of the process does too.
+    /// The machine whose pause defers this event, and whether a pause of only its node process does too.
     fn held_by(&self) -> Option<(usize, bool)> {
         match self {
             Event::Wake { m, .. }
@@ -122,7 +122,7 @@ impl Event {
             | Event::FenceEnd { m, .. }
             | Event::Step { m, .. }
             | Event::Stored { m, .. }
-            | Event::Planned { m, .. } => Some((*m, true)),
+            | Event::Scheduled { m, .. } => Some((*m, true)),
             Event::OpEnd { m, .. } | Event::StartProcess { m, .. } => Some((*m, false)),
             _ => None,
         }
@@ -142,32 +142,32 @@ pub struct World {
     pub checks: Checks,
     pub fence_mode: FenceMode,
     status: status::StatusQueries,
-    /// By device with one login: the call that has it, and until when.
+    /// For each device with a single login: the call that holds it, and until when.
     logins: BTreeMap<&'static str, ((usize, u64), u64)>,
     pub slow_schedules: bool,
-    /// No start takes seconds by chance.
+    /// Disables the starts that take seconds at random.
     pub prompt_starts: bool,
-    /// The next probe on this machine says that its resource is not configured.
+    /// The next probe on this machine returns "not configured".
     pub refuses_probe: Option<usize>,
-    /// Operations that go wrong next, by machine.
+    /// Faults that hit the next matching operation on a machine.
     pub agent_faults: Vec<(usize, Fault)>,
-    /// The next operation of that kind takes so long, wherever it is.
+    /// The duration of the next operation of each kind, on any machine.
     pub slow_agents: Vec<(&'static str, u64)>,
     pub broken_agents: Vec<defects::Broken>,
     /// Every document that lost a merge, as text.
-    pub kept: Vec<String>,
+    pub lost_documents: Vec<String>,
     pub end_of_faults: bool,
-    /// In datagrams between the nodes, with the heartbeats where they are [written](Plan::writes_beats).
+    /// The bytes sent between the nodes. Heartbeats count only if they are [serialized](Plan::encodes_heartbeats).
     pub sent_bytes: u64,
-    /// The longest that a node took for one input, in processor time; `None`: nobody wants to know.
+    /// The most processor time that a node has needed for one input; `None` disables the measurement.
     pub longest_step: Option<Duration>,
     pub(crate) fingerprint: Option<Fingerprint>,
     queue: Queue,
-    /// Changes under way: request id -> marker.
-    pub(crate) asked: BTreeMap<(usize, u64), String>,
+    /// The marker of each pending change, by machine and request id.
+    pub(crate) pending_changes: BTreeMap<(usize, u64), String>,
     next_request: u64,
-    /// How many do not know yet that their change is made.
-    pub insisting: usize,
+    /// The number of clients that are still retrying a change or waiting for a paused node.
+    pub waiting_clients: usize,
 }
 
 const WALL_START_MS: u64 = 1_790_000_000_000;
@@ -197,15 +197,15 @@ impl World {
             agent_faults: Vec::new(),
             slow_agents: Vec::new(),
             broken_agents: Vec::new(),
-            kept: Vec::new(),
+            lost_documents: Vec::new(),
             end_of_faults: false,
             sent_bytes: 0,
             longest_step: None,
             fingerprint: Fingerprint::from_env().filter(|_| plan.bug.is_none()),
             queue: Queue::default(),
-            asked: BTreeMap::new(),
+            pending_changes: BTreeMap::new(),
             next_request: 1,
-            insisting: 0,
+            waiting_clients: 0,
             plan,
         }
     }
@@ -218,7 +218,7 @@ impl World {
         self.at(self.now + ms, event);
     }
 
-    /// What follows from an act, after some time.
+    /// Runs a closure after `ms` milliseconds.
     pub fn later(&mut self, ms: u64, what: impl FnOnce(&mut World) + 'static) {
         self.after(ms, Event::Then(Box::new(what)));
     }
@@ -232,7 +232,7 @@ impl World {
             let paused =
                 self.now < machine.paused_until || (process_too && self.now < machine.process_paused_until);
             if paused {
-                // A socket's buffer has an end; the rest of the packets is lost.
+                // A socket's buffer is finite, so further packets are lost.
                 let full = matches!(event, Event::Packet { .. }) && machine.deferred.len() > 300;
                 if !full {
                     machine.deferred.push(event);
@@ -240,28 +240,28 @@ impl World {
                 return true;
             }
         }
-        self.happen(event);
+        self.handle_event(event);
         true
     }
 
-    fn happen(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
-            Event::Wake { m, life } => self.wake(m, life),
+            Event::Wake { m, process_id } => self.wake(m, process_id),
             Event::Packet { m, from, link, packet } => self.packet(m, from, link, packet),
-            Event::FromWitness { m, life, input } => self.witness_input(m, life, input),
+            Event::FromWitness { m, process_id, input } => self.witness_input(m, process_id, input),
             Event::OpEnd { m, boot, id } => self.operation_ends(m, boot, id),
             Event::Result { m, boot, id } => self.report(m, boot, id),
-            Event::FenceEnd { m, life, id, result } => self.fence_ends(m, life, id, result),
-            Event::Step { m, life, step } => {
-                if self.machines[m].life == life {
-                    self.take_step(m, step);
+            Event::FenceEnd { m, process_id, id, result } => self.fence_ends(m, process_id, id, result),
+            Event::Step { m, process_id, step } => {
+                if self.machines[m].process_id == process_id {
+                    self.submit_step(m, step);
                 }
             }
-            Event::Stored { m, boot, life, seq, document, ok } => {
-                self.stored(m, boot, life, seq, *document, ok)
+            Event::Stored { m, boot, process_id, seq, document, ok } => {
+                self.stored(m, boot, process_id, seq, *document, ok)
             }
-            Event::Planned { m, life, request, transition } => {
-                if self.machines[m].life == life {
+            Event::Scheduled { m, process_id, request, transition } => {
+                if self.machines[m].process_id == process_id {
                     self.drive(m, Input::Scheduled { request, transition: Ok(transition) });
                 }
             }
@@ -280,7 +280,7 @@ impl World {
                 self.after(50, Event::Check);
             }
             Event::EndOfFaults => crate::faults::end_all(self),
-            Event::Tidy => self.tidy(),
+            Event::FinalCleanup => self.final_cleanup(),
             Event::Act(index) => crate::topics::begin(self, index),
             Event::Then(what) => what(self),
         }
@@ -294,7 +294,7 @@ impl World {
         })
     }
 
-    /// Nothing passes between this machine and the others.
+    /// Cuts all links between this machine and the others.
     pub fn isolate(&mut self, m: usize) {
         for other in (0..self.plan.nodes).filter(|other| *other != m) {
             self.network.link(m, other).cut = true;
@@ -302,7 +302,7 @@ impl World {
         }
     }
 
-    /// These machines hear only each other, and so do the others.
+    /// Splits the network into these machines and all others.
     pub fn split(&mut self, part: &[usize]) {
         let all = 0..self.plan.nodes;
         for (one, other) in all.clone().flat_map(|one| all.clone().map(move |other| (one, other))) {
@@ -310,7 +310,7 @@ impl World {
         }
     }
 
-    pub fn say(&mut self, m: usize, what: impl FnOnce() -> String) {
+    pub fn log_line(&mut self, m: usize, what: impl FnOnce() -> String) {
         self.log.line(self.now, &self.machines[m].name, what);
     }
 }

@@ -1,4 +1,4 @@
-//! Power, and the incarnation of the node process.
+//! Powers machines on and off, pauses them, and starts and kills their node processes.
 
 use super::{Event, Step, World};
 use crate::checks::Checks;
@@ -23,7 +23,7 @@ impl World {
             self.tally.count(Fault::Restart);
         }
         self.checks.booted(m);
-        self.say(m, || "power on".to_owned());
+        self.log_line(m, || "power on".to_owned());
         let delay = self.rng.between(5, 60);
         self.after(delay, Event::StartProcess { m, boot });
     }
@@ -35,7 +35,7 @@ impl World {
         }
         machine.powered = false;
         machine.process = None;
-        machine.life += 1;
+        machine.process_id += 1;
         machine.boot += 1;
         machine.remembered.clear();
         (machine.watchdog.armed, machine.watchdog.hung_until) = (None, 0);
@@ -54,39 +54,39 @@ impl World {
             machine.disk.pending = 0;
             self.tally.count(Fault::DiskForgot);
             let stored = machine.disk.stored.as_ref().map(|d| (d.admin_epoch, d.epoch));
-            // Also what a view has put in force since the last look.
+            // First record the versions that views have put in force since the last periodic check.
             (0..self.plan.nodes).for_each(|other| Checks::same_configuration(self, other));
             self.checks.forget_versions_above(stored.unwrap_or_default());
         }
         let now = self.now;
-        self.checks.hurt(Some(m), now + 3000);
-        self.say(m, || format!("POWER OFF ({why})"));
+        self.checks.mark_disturbed(Some(m), now + 3000);
+        self.log_line(m, || format!("POWER OFF ({why})"));
         self.checks.powered_off(m);
         if self.machines.iter().all(|machine| !machine.powered) {
-            // Nor is one safe that only some disks have: the others may be the first to come back.
+            // A version that only some disks have may be reused too, because the other machines may boot first.
             let stored = self.machines.iter().filter_map(|machine| machine.disk.stored.as_ref());
             let versions = stored.map(|d| (d.admin_epoch, d.epoch));
             self.checks.forget_versions_above(versions.clone().min().unwrap_or_default());
-            self.checks.forget_what_nobody_has(versions.max().unwrap_or_default());
+            self.checks.forget_unstored_versions(versions.max().unwrap_or_default());
         }
     }
 
-    /// Nothing runs on the machine for a time, or only its node process stalls.
+    /// Pauses the whole machine, or only its node process.
     pub fn pause(&mut self, m: usize, ms: u64, only_process: bool) {
         let (now, machine) = (self.now, &mut self.machines[m]);
         if !machine.powered || (only_process && !machine.is_up()) {
             return;
         }
         let until = if only_process { &mut machine.process_paused_until } else { &mut machine.paused_until };
-        // A freeze that ended early would set the clocks back later.
+        // Never shorten a pause: a freeze that ended early would set the clocks back afterwards.
         *until = (now + ms).max(*until);
         self.tally.count(if only_process { Fault::ProcessPause } else { Fault::Pause });
         self.checks.paused(m, now);
-        self.checks.hurt(Some(m), now + ms + 2000);
+        self.checks.mark_disturbed(Some(m), now + ms + 2000);
         self.after(ms, Event::PauseEnd { m });
     }
 
-    /// The machine stalls for a time with its clocks: it cannot know.
+    /// Pauses the machine together with its clocks, so that it cannot measure the pause.
     pub fn freeze(&mut self, m: usize, ms: u64) {
         let boot = self.machines[m].boot;
         self.later(ms, move |world| {
@@ -94,7 +94,7 @@ impl World {
             if machine.powered && machine.boot == boot {
                 machine.booted_at += ms;
                 machine.wall_skew -= ms as i64;
-                world.checks.unaware(m, world.now);
+                world.checks.resumed_from_freeze(m, world.now);
             }
         });
         self.pause(m, ms, false);
@@ -105,7 +105,7 @@ impl World {
         let machine = &mut self.machines[m];
         let Some(process) = machine.process.take() else { return };
         machine.tended.push(process.node().tended());
-        machine.life += 1;
+        machine.process_id += 1;
         if executor_too {
             for running in machine.running.values_mut() {
                 running.unseen = true;
@@ -114,7 +114,7 @@ impl World {
                 executed.status = OpStatus::Lost;
             }
         }
-        self.say(m, || if executor_too { "EXECUTOR KILLED" } else { "NODE PROCESS KILLED" }.to_owned());
+        self.log_line(m, || if executor_too { "EXECUTOR KILLED" } else { "NODE PROCESS KILLED" }.to_owned());
     }
 
     pub(super) fn config(&self, m: usize, incarnation: Incarnation) -> Config {
@@ -141,11 +141,11 @@ impl World {
         let text = |key: &str| String::from_utf8(machine.remembered.get(key)?.clone()).ok();
         // The checkers compare incarnations with the time of the run, so that is the clock here.
         let resumed = Resumed::new(self.now + 1, Some(machine.incarnation), text);
-        (machine.life, machine.incarnation) = (machine.life + 1, resumed.incarnation());
-        self.checks.spared.remove(&m);
+        (machine.process_id, machine.incarnation) = (machine.process_id + 1, resumed.incarnation());
+        self.checks.must_not_be_fenced.remove(&m);
         let config = self.config(m, resumed.incarnation());
         let links = PeerLinks::new(&config, self.consensus_ms(m, &config.corosync));
-        self.say(m, || format!("node process starts, incarnation {}", config.incarnation));
+        self.log_line(m, || format!("node process starts, incarnation {}", config.incarnation));
         let (machine, mut driver) = (&mut self.machines[m], Driver::new(config, resumed));
         machine.purposes.iter().for_each(|(id, purpose)| driver.adopt(*id, purpose.clone()));
         let mut remembered = machine.remembered.clone();
@@ -162,8 +162,8 @@ impl World {
         machine.process = Some(Process { driver, links, sessions, wake_at, deadline, known: None });
         let boot = machine.boot;
         let waiting: Vec<OperationId> = machine.unreported.iter().map(|e| e.id).collect();
-        self.take_step(m, Step::Start(Box::new(self.with_watchdog(m, start))));
-        Checks::goes_on(self, m);
+        self.submit_step(m, Step::Start(Box::new(self.with_watchdog(m, start))));
+        Checks::state_survives_crash(self, m);
         for id in waiting {
             self.after(1, Event::Result { m, boot, id });
         }
@@ -174,10 +174,10 @@ impl World {
         if self.now < machine.paused_until || self.now < machine.process_paused_until {
             return;
         }
-        let life = machine.life;
+        let process_id = machine.process_id;
         let held = std::mem::take(&mut machine.deferred);
-        self.say(m, || format!("runs again, {} events waited", held.len()));
-        self.at(self.now, Event::Wake { m, life });
+        self.log_line(m, || format!("runs again, {} events waited", held.len()));
+        self.at(self.now, Event::Wake { m, process_id });
         for event in held {
             self.at(self.now, event);
         }

@@ -15,7 +15,7 @@ use std::time::Duration;
 pub enum Step {
     Input(Input),
     Start(Box<Start>),
-    /// With the links that the file leaves as they are.
+    /// A reload of corosync.conf. `unchanged` is the bit mask of the links that the new file does not change.
     Reload {
         id: u64,
         corosync: Box<CorosyncConf>,
@@ -59,10 +59,12 @@ impl World {
         Now { mono_ms: self.now - machine.booted_at + 1000, wall_ms: wall }
     }
 
-    /// A node is called when it has asked for it, and no sooner: a deadline that it forgets shows.
-    pub(super) fn wake(&mut self, m: usize, life: u64) {
+    /// Runs a node's timers only at the deadline that it has requested, so that a forgotten deadline causes a
+    /// failure.
+    pub(super) fn wake(&mut self, m: usize, process_id: u64) {
         let machine = &mut self.machines[m];
-        let is_awaited = |process: &&mut Process| machine.life == life && process.wake_at <= self.now;
+        let is_awaited =
+            |process: &&mut Process| machine.process_id == process_id && process.wake_at <= self.now;
         let Some(process) = machine.process.as_mut().filter(is_awaited) else { return };
         process.wake_at = u64::MAX;
         self.run_links(m);
@@ -74,7 +76,7 @@ impl World {
 
     pub(super) fn schedule_wake(&mut self, m: usize) {
         let machine = &mut self.machines[m];
-        let (offset, life) = (machine.booted_at, machine.life);
+        let (offset, process_id) = (machine.booted_at, machine.process_id);
         let Some(process) = &mut machine.process else { return };
         let mono = process.deadline.min(process.links.deadline());
         if mono == u64::MAX {
@@ -83,7 +85,7 @@ impl World {
         let at = (mono.saturating_sub(1000) + offset).max(self.now);
         if at < process.wake_at {
             process.wake_at = at;
-            self.at(at, Event::Wake { m, life });
+            self.at(at, Event::Wake { m, process_id });
         }
     }
 
@@ -92,17 +94,18 @@ impl World {
             Input::Reload { id, corosync } => Step::Reload { id, corosync, unchanged: u8::MAX },
             other => Step::Input(other),
         };
-        self.take_step(m, step);
+        self.submit_step(m, step);
     }
 
-    /// On a slow processor inputs queue up, while the heartbeats keep their priority.
-    pub fn take_step(&mut self, m: usize, step: Step) {
+    /// Submits a step to the node. On a slow processor, steps queue up, while heartbeats keep their priority.
+    pub fn submit_step(&mut self, m: usize, step: Step) {
         let machine = &mut self.machines[m];
         let is_free = machine.step_ms == 0 && machine.busy_until.is_none_or(|until| self.now > until);
         if is_free || matches!(step, Step::Start(_)) {
             return self.step_node(m, step);
         }
-        let (life, until) = (machine.life, machine.busy_until.unwrap_or(0).max(self.now) + machine.step_ms);
+        let (process_id, until) =
+            (machine.process_id, machine.busy_until.unwrap_or(0).max(self.now) + machine.step_ms);
         if let (Step::Input(Input::Timer), Some(process)) = (&step, &mut machine.process) {
             process.deadline = u64::MAX;
             // Every step runs the node's timers, and sets the deadline again.
@@ -112,7 +115,7 @@ impl World {
         }
         machine.busy_until = Some(until);
         self.later(until - self.now, move |world| {
-            if world.machines[m].life == life {
+            if world.machines[m].process_id == process_id {
                 world.step_node(m, step);
             }
         });
@@ -122,15 +125,15 @@ impl World {
         // A client of a stalled node has to wait.
         let awake = self.machines[m].paused_until.max(self.machines[m].process_paused_until);
         if self.now < awake && matches!(step, Step::Input(Input::Request { .. }) | Step::Reload { .. }) {
-            self.insisting += 1;
+            self.waiting_clients += 1;
             return self.later(awake - self.now + 1, move |world| {
-                world.insisting -= 1;
+                world.waiting_clients -= 1;
                 world.checks.calm_since = None;
-                world.take_step(m, step);
+                world.submit_step(m, step);
             });
         }
         let (now, machine) = (self.clock(m), &mut self.machines[m]);
-        let (life, is_fenced) = (machine.life, machine.watchdog.has_read_pill());
+        let (process_id, is_fenced) = (machine.process_id, machine.watchdog.has_read_pill());
         let dies_after = machine.dies_after.filter(|_| matches!(step, Step::Executed { .. }));
         let Some(process) = &mut machine.process else { return };
         self.checks.view_before = process.node().view_id().map_or(0, |v| v.counter);
@@ -149,16 +152,16 @@ impl World {
         if let Some(fingerprint) = &mut self.fingerprint {
             fingerprint.add(self.now, m, &effects, process.deadline);
         }
-        // A planted bug has to be caught by the checker that it is for.
+        // Skip the node's own invariants with a planted bug, which the external checkers must catch.
         if self.plan.bug.is_none()
             && let Err(invariant) = process.node().check_invariants()
         {
             Checks::fail(self, format!("an invariant of n{} does not hold: {invariant}", m + 1));
         }
-        Checks::look(self, m);
+        Checks::after_step(self, m);
         let done = dies_after.filter(|done| *done < effects.len());
         for effect in effects.into_iter().take(done.unwrap_or(usize::MAX)) {
-            if self.machines[m].life == life {
+            if self.machines[m].process_id == process_id {
                 self.carry_out(m, effect);
             }
         }
@@ -174,12 +177,12 @@ impl World {
 
     #[deny(clippy::wildcard_enum_match_arm)]
     fn carry_out(&mut self, m: usize, effect: Effect) {
-        let life = self.machines[m].life;
+        let process_id = self.machines[m].process_id;
         match effect {
             Effect::Datagram(to, bytes) => self.send_data(m, to, bytes),
             Effect::Advertise(_) if self.now < self.machines[m].advertises_from => {
                 self.later(self.machines[m].advertises_from - self.now, move |world| {
-                    if world.machines[m].life == life {
+                    if world.machines[m].process_id == process_id {
                         world.carry_out(m, effect);
                     }
                 });
@@ -189,28 +192,28 @@ impl World {
                     process.links.advertise(beacon);
                 }
             }
-            Effect::Schedule(request, picture, basis, now) => {
-                self.checks.plans(m);
+            Effect::Schedule(request, snapshot, basis, now) => {
+                self.checks.schedule_requested(m);
                 let options =
                     rhapsody_scheduler::Options { now, live: true, ..rhapsody_scheduler::Options::default() };
-                let transition = self.aside(move || {
-                    basis.prepare(rhapsody_scheduler::schedule(&picture.write(), &options).transition)
+                let transition = self.on_other_thread(move || {
+                    basis.prepare(rhapsody_scheduler::schedule(&snapshot.write(), &options).transition)
                 });
                 let slow = self.slow_schedules;
                 let delay = if slow { self.rng.between(300, 2500) } else { self.rng.between(1, 5) };
                 if slow {
                     self.tally.count(Fault::SlowSchedule);
                 }
-                self.after(delay, Event::Planned { m, life, request, transition });
+                self.after(delay, Event::Scheduled { m, process_id, request, transition });
             }
             Effect::Witness(output) => self.witness_output(m, output),
-            Effect::Spent(runner) => self.aside(move || drop(runner)),
+            Effect::Spent(runner) => self.on_other_thread(move || drop(runner)),
             Effect::Persist(seq, document) => {
                 let boot = self.machines[m].boot;
                 let disk = &mut self.machines[m].disk;
                 disk.pending += 1;
                 let (slow, refuses) =
-                    (self.now < disk.slow_until, self.now < disk.refuses_until || !disk.takes_room());
+                    (self.now < disk.slow_until, self.now < disk.refuses_until || !disk.claim_room());
                 let delay = if slow { self.rng.between(2500, 5000) } else { self.rng.between(1, 15) };
                 let delay = delay + disk.stalled_until.saturating_sub(self.now);
                 if slow {
@@ -221,13 +224,13 @@ impl World {
                 }
                 self.after(
                     delay,
-                    Event::Stored { m, boot, life, seq, document: Box::new(document), ok: !refuses },
+                    Event::Stored { m, boot, process_id, seq, document: Box::new(document), ok: !refuses },
                 );
             }
-            Effect::LeftAlone(resource) => self.say(m, || format!("leaves {} alone", resource.id)),
+            Effect::LeftAlone(resource) => self.log_line(m, || format!("leaves {} alone", resource.id)),
             Effect::KeepLoser(origin, document) => {
-                self.say(m, || format!("keeps a loser: {origin}"));
-                self.kept.push(document.xml);
+                self.log_line(m, || format!("keeps a loser: {origin}"));
+                self.lost_documents.push(document.xml);
             }
             Effect::ApplyCorosyncConf(corosync) => {
                 let consensus_ms = self.consensus_ms(m, &corosync);
@@ -240,7 +243,7 @@ impl World {
             Effect::Describe(resource) => {
                 let fixed = self.plan.reloads.then(|| vec!["state".to_owned(), "value".to_owned()]);
                 let agent = Agent { name: agent_name(&resource), fixed, secret: Vec::new() };
-                self.after(5, Event::Step { m, life, step: Step::Described(agent) });
+                self.after(5, Event::Step { m, process_id, step: Step::Described(agent) });
             }
             Effect::Cancel(id) if self.status.is_running(m, id) => self.kill_query(m, id),
             Effect::Cancel(id) => self.cancel(m, id),
@@ -258,18 +261,18 @@ impl World {
             Effect::Reply(id, response) => self.reply(m, id, response),
             Effect::Event(event) if event.is_elsewhere() => {}
             Effect::Event(event) | Effect::Warning(event) => {
-                self.say(m, || format!("{}: {}", event.code, event.text));
+                self.log_line(m, || format!("{}: {}", event.code, event.text));
                 Checks::fences_once(self, m, &event);
             }
             Effect::Leave => {
-                self.say(m, || "left in order".to_owned());
+                self.log_line(m, || "left in order".to_owned());
                 self.close_witness_connection(m);
                 let machine = &mut self.machines[m];
                 machine.process = None;
-                machine.life += 1;
+                machine.process_id += 1;
                 machine.enabled = false;
                 machine.remembered.retain(|key, _| key.starts_with(rhapsody_node::KEPT));
-                // The executor ends too, and with it all that it runs.
+                // The executor exits too, and its running operations end with it.
                 machine.running.clear();
                 machine.unreported.clear();
                 machine.purposes.clear();
@@ -282,15 +285,15 @@ impl World {
                 }
             }
             Effect::Detach(stand_in) => {
-                self.say(m, || "detached".to_owned());
+                self.log_line(m, || "detached".to_owned());
                 self.kill_process(m, false);
                 stand_in.iter().for_each(|stand_in| self.start_stand_in(m, &stand_in.config));
                 let (boot, upgrade) = (self.machines[m].boot, self.rng.between(200, 8000));
-                self.checks.hurt(Some(m), self.now + upgrade);
+                self.checks.mark_disturbed(Some(m), self.now + upgrade);
                 self.after(upgrade, Event::StartProcess { m, boot });
             }
             Effect::Restart(reason) => {
-                self.say(m, || format!("restarts itself: {reason}"));
+                self.log_line(m, || format!("restarts itself: {reason}"));
                 self.kill_process(m, false);
                 let boot = self.machines[m].boot;
                 self.after(50, Event::StartProcess { m, boot });
@@ -301,33 +304,33 @@ impl World {
         }
     }
 
-    /// The write ends no later than one of the CIB that follows it, because they share a thread.
+    /// Writes corosync.conf. The write ends no later than a following write of the CIB, because they share a thread.
     fn store_corosync_conf(&mut self, m: usize, corosync: CorosyncConf) {
         let machine = &self.machines[m];
-        let (life, disk) = (machine.life, &machine.disk);
+        let (process_id, disk) = (machine.process_id, &machine.disk);
         let delay =
             disk.stalled_until.saturating_sub(self.now) + if self.now < disk.slow_until { 2500 } else { 0 };
         let is_full = self.now < disk.refuses_until;
         let finish = move |world: &mut World| {
             let machine = &mut world.machines[m];
-            if machine.life != life {
+            if machine.process_id != process_id {
                 return;
             }
-            // The administrator may have put a newer one there meanwhile.
+            // The administrator may have installed a newer file meanwhile.
             let is_needed = corosync.version > machine.corosync.version;
             let result =
                 if is_needed && is_full { Err("no space left on device".to_owned()) } else { Ok(()) };
             if is_needed && !is_full {
                 machine.corosync = corosync;
             }
-            world.after(0, Event::Step { m, life, step: Step::CorosyncConfStored(result) });
+            world.after(0, Event::Step { m, process_id, step: Step::CorosyncConfStored(result) });
         };
         self.later(delay, finish);
     }
 
-    /// What the daemon does on another thread. So it is here where steps are timed: else the allocator would tidy up
-    /// after it in the next one.
-    fn aside<T: Send>(&self, work: impl FnOnce() -> T + Send) -> T {
+    /// Runs work that the daemon does on another thread. If steps are timed, it uses another thread here too, because
+    /// the allocator's cleanup after the work would otherwise count towards the next step.
+    fn on_other_thread<T: Send>(&self, work: impl FnOnce() -> T + Send) -> T {
         match self.longest_step {
             None => work(),
             Some(_) => std::thread::scope(|scope| {
@@ -336,29 +339,37 @@ impl World {
         }
     }
 
-    pub(super) fn stored(&mut self, m: usize, boot: u64, life: u64, seq: u64, document: Document, ok: bool) {
+    pub(super) fn stored(
+        &mut self,
+        m: usize,
+        boot: u64,
+        process_id: u64,
+        seq: u64,
+        document: Document,
+        ok: bool,
+    ) {
         let machine = &mut self.machines[m];
         if machine.boot != boot {
             return;
         }
         machine.disk.pending = machine.disk.pending.saturating_sub(1);
         let result = if ok {
-            machine.disk.put((life, seq), document);
+            machine.disk.put((process_id, seq), document);
             Ok(())
         } else {
-            machine.disk.take_back((life, seq), &document);
+            machine.disk.roll_back((process_id, seq), &document);
             Err("no space left on device".to_owned())
         };
-        if machine.life == life {
+        if machine.process_id == process_id {
             self.drive(m, Input::Persisted { seq, result });
         }
     }
 }
 
-/// Of this thread: it does not count what else the machine does meanwhile.
+/// The processor time of this thread, which excludes other load on the host.
 fn processor_time() -> Duration {
-    // Asked for a large piece, the allocator tidies up what was freed. All nodes share it: so each step pays for
-    // its own, and not the next node for all.
+    // A large allocation makes the allocator consolidate freed memory. All nodes share the allocator, so this charges
+    // each step for its own frees instead of charging the next node.
     drop(std::hint::black_box(Vec::<u8>::with_capacity(4096)));
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }

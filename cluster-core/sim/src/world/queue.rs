@@ -1,4 +1,4 @@
-//! Events by their time, and those of one time in the order in which they were put in.
+//! The event queue, ordered by time. Events with the same time keep their insertion order.
 
 use super::Event;
 use std::collections::{BTreeMap, VecDeque};
@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 #[derive(Default)]
 pub(super) struct Queue {
     now: u64,
-    /// Most packets arrive in the millisecond in which they are sent: they need no sorting.
+    /// The events of the current millisecond. Most packets arrive without delay, so they need no sorting.
     present: VecDeque<Event>,
     later: BTreeMap<(u64, u64), Box<Event>>,
     number: u64,

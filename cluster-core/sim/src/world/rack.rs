@@ -5,41 +5,41 @@ use crate::checks::Checks;
 use crate::tally::Fault;
 use std::fmt::Write as _;
 
-/// What there is to fence with: by default one switch that every machine reaches.
+/// The fence devices. The default is one power switch that every machine reaches.
 #[derive(Debug, Clone)]
 pub struct Rack {
     pub devices: Vec<Device>,
-    /// Of a topology: each names the devices that are all needed.
+    /// The levels of the fencing topology. Each lists the devices that must all succeed.
     pub levels: &'static [&'static str],
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct Device {
     pub id: &'static str,
-    /// The power supplies that hang on it.
+    /// The power supplies that it switches.
     pub feeds: &'static [usize],
     /// The only machine that reaches it.
     pub only_from: Option<usize>,
-    /// It lets machines in to what they share.
+    /// It provides unfencing, which gives machines access to shared storage.
     pub unfences: bool,
     pub disabled: bool,
-    /// It answers so long after it has done its work.
+    /// The delay between its action and its response.
     pub late_ms: u64,
-    /// It does its work so much later.
+    /// The delay before its action takes effect.
     pub slow_ms: u64,
-    /// It answers its monitor, and fails when it is needed.
+    /// Its monitor succeeds, but its fencing actions fail.
     pub broken: bool,
-    /// The machine that it cannot switch on.
-    pub keeps_out: Option<usize>,
-    /// After so long it says that it cannot.
-    pub keeps_out_ms: u64,
-    /// Without the storage agents do this there, whatever they are asked: they fail, or hang.
-    pub blinds: Option<Fault>,
-    /// It switches off, and says that it has failed.
-    pub denies: bool,
+    /// The machine for which `on` fails.
+    pub on_fails_for: Option<usize>,
+    /// The time until that failure is reported.
+    pub on_failure_ms: u64,
+    /// The fault of all agents on a machine without its storage: they fail, or hang.
+    pub fault_without_storage: Option<Fault>,
+    /// It switches off, but reports a failure.
+    pub reports_failure: bool,
     /// It refuses a call while another is logged in, and has a recurring monitor.
     pub one_login: bool,
-    /// `pcmk_*`.
+    /// Its `pcmk_*` parameters.
     pub options: Vec<(&'static str, &'static str)>,
 }
 
@@ -50,7 +50,7 @@ impl Default for Rack {
 }
 
 impl Rack {
-    /// A machine is without power only while both are off.
+    /// Two switches, each for one power supply. A machine loses power only while both are off.
     pub fn two_switches() -> Rack {
         let switch = |id, feeds| Device { id, feeds, ..Device::default() };
         Rack {
@@ -59,7 +59,7 @@ impl Rack {
         }
     }
 
-    /// A switch before the storage, which every machine can work, also one that is fabric-fenced.
+    /// A fabric switch in front of the storage. Every machine can operate it, including one that is fabric-fenced.
     pub fn storage() -> Rack {
         let options = vec![("pcmk_reboot_action", "off")];
         Rack {
@@ -68,16 +68,16 @@ impl Rack {
         }
     }
 
-    /// The one switch, with a habit.
-    pub fn one(habit: impl FnOnce(&mut Device)) -> Rack {
+    /// The default switch, as modified by `configure`.
+    pub fn one(configure: impl FnOnce(&mut Device)) -> Rack {
         let mut rack = Rack::default();
         if let Some(device) = rack.devices.first_mut() {
-            habit(device);
+            configure(device);
         }
         rack
     }
 
-    /// For `<resources>`.
+    /// The devices as XML for `<resources>`.
     pub(super) fn resources(&self) -> String {
         let mut xml = String::new();
         for device in &self.devices {
@@ -141,22 +141,22 @@ impl Rack {
 }
 
 impl World {
-    /// A device does its work.
+    /// Applies a device's action to machine `m`.
     pub(super) fn switch(&mut self, m: usize, feeds: &[usize], action: &str) {
         if feeds.is_empty() {
-            let (shut_out, now) = (action != "on", self.now);
-            self.machines[m].shut_out = shut_out;
-            if shut_out {
-                // What it still runs does no harm.
-                self.checks.lied_about(m, now);
+            let (fabric_fenced, now) = (action != "on", self.now);
+            self.machines[m].fabric_fenced = fabric_fenced;
+            if fabric_fenced {
+                // Services that still run there are harmless without the storage, so S1 must ignore them.
+                self.checks.mark_falsely_fenced(m, now);
             }
-            return self.say(m, || format!("STORAGE {}", if shut_out { "off" } else { "on" }));
+            return self.log_line(m, || format!("STORAGE {}", if fabric_fenced { "off" } else { "on" }));
         }
         if action == "on" {
             self.plug(m, feeds);
             return;
         }
-        if self.checks.spared.contains(&m) && self.machines[m].process.is_none() {
+        if self.checks.must_not_be_fenced.contains(&m) && self.machines[m].process.is_none() {
             Checks::fail(self, format!("S11: n{} is fenced, and has not begun or has left in order", m + 1));
         }
         for supply in feeds {

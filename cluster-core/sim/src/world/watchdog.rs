@@ -1,4 +1,5 @@
-//! Each machine's watchdog with the real feeder's state machine, and the shared disks with their fence agent.
+//! Simulates each machine's watchdog around the real feeder's state machine, and the sbd disks with their fence
+//! agent.
 
 use super::{Event, World};
 use crate::checks::Checks;
@@ -13,10 +14,10 @@ const PATHS: [&str; 3] = ["/dev/a", "/dev/b", "/dev/c"];
 /// The watchdogs of a run.
 #[derive(Debug, Clone)]
 pub struct Watchdogs {
-    /// By machine; `None` for one without.
+    /// The timeout of each machine's watchdog; `None` if it has none.
     pub timeouts_s: Vec<Option<u32>>,
     pub disks: usize,
-    /// From a reset to the next boot.
+    /// The time from a reset to the next boot.
     pub boot_ms: u64,
 }
 
@@ -25,7 +26,7 @@ pub struct Watchdogs {
 pub enum Driver {
     #[default]
     Exact,
-    /// After two timeouts, as iTCO.
+    /// After two timeouts, like iTCO.
     Late,
     /// Never; only the feeder can reset the machine, through the kernel.
     Mute,
@@ -38,9 +39,9 @@ pub struct Watchdog {
     pub has_rival: bool,
     /// The feeder cannot reset the machine through the kernel, and waits for the device.
     pub lacks_kernel_reset: bool,
-    /// By disk: this machine's message, unless its slot is clear.
+    /// For each disk, the message in this machine's slot, unless the slot is clear.
     pills: [Option<Command>; 3],
-    /// By disk: this machine cannot reach it until then.
+    /// For each disk, the time until which this machine cannot reach it.
     pub lost_until: [u64; 3],
     /// How long this machine's reads take.
     pub read_ms: u64,
@@ -96,7 +97,7 @@ impl Watchdog {
 }
 
 impl World {
-    /// What a node process does before it starts. False if it cannot.
+    /// Arms the watchdog, as a node process does before it starts. Returns false if too few disks are reachable.
     pub(super) fn arm_watchdog(&mut self, m: usize) -> bool {
         let Some(plan) = &self.plan.watchdogs else { return true };
         let Some(timeout_s) = plan.timeouts_s.get(m).copied().flatten() else { return true };
@@ -146,7 +147,7 @@ impl World {
         }
     }
 
-    /// Its standby has the device open too, and takes over.
+    /// Kills the feeder. Its standby has the device open too, and takes over.
     pub fn kill_feeder(&mut self, m: usize) {
         let watchdog = &mut self.machines[m].watchdog;
         watchdog.hung_until = 0;
@@ -165,7 +166,7 @@ impl World {
     fn close_watchdog(&mut self, m: usize) {
         let watchdog = &mut self.machines[m].watchdog;
         if let Some(armed) = watchdog.armed.as_mut().filter(|armed| armed.is_open) {
-            // Linux feeds a device that is closed.
+            // Linux feeds a watchdog once when its device is closed.
             (armed.is_open, armed.is_taken, armed.fed_at) = (false, watchdog.has_rival, self.now);
         }
     }
@@ -244,7 +245,7 @@ impl World {
 
     /// `fence_sbd` on machine `m`: how long it takes, and its result.
     pub(super) fn write_pill(&mut self, m: usize, victim: usize) -> (u64, FenceResult) {
-        self.say(m, || format!("PILL for n{}", victim + 1));
+        self.log_line(m, || format!("PILL for n{}", victim + 1));
         let reachable = self.reachable_disks(m);
         reachable.iter().for_each(|disk| self.machines[victim].watchdog.pills[*disk] = Some(Command::Reset));
         let Some(plan) = self.plan.watchdogs.as_ref().filter(|plan| reachable.len() >= majority(plan.disks))

@@ -1,4 +1,4 @@
-//! A witness on a further host, and the TCP connections to it.
+//! Simulates a witness on a separate host, and the TCP connections to it.
 
 use super::{Event, World};
 use rhapsody_node::Input;
@@ -6,14 +6,14 @@ use rhapsody_witness::server::{self, ClusterId, Memory, Server};
 use rhapsody_witness::{Algorithm, Settings, client};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// How often TCP tries again while the path is cut.
+/// The interval at which TCP retransmits while the path is cut.
 const RETRANSMIT_MS: u64 = 200;
 
 #[derive(Default)]
 pub struct Witness {
     /// `None` while it is down.
     server: Option<Server>,
-    /// Counts starts and stops; timers and writes from before are void.
+    /// Increases at each stop, so that timers and writes of an earlier server are ignored.
     generation: u64,
     wake_at: Option<u64>,
     disk: BTreeMap<ClusterId, Memory>,
@@ -24,7 +24,7 @@ pub struct Witness {
     pub cut: BTreeSet<usize>,
     pub delay_ms: u64,
     pub disk_ms: u64,
-    /// Writes fail, and are repeated until then.
+    /// Writes fail and are retried until this time.
     pub disk_full_until: u64,
     /// Machines whose heuristics fail.
     pub unhealthy: BTreeSet<usize>,
@@ -32,12 +32,12 @@ pub struct Witness {
 
 struct Connection {
     m: usize,
-    life: u64,
-    /// The client's number for it, until the client closes it.
+    process_id: u64,
+    /// The client's number for the connection, until the client closes it.
     number: Option<u64>,
-    /// Of the server that has it open.
+    /// The generation of the server that has accepted the connection.
     generation: Option<u64>,
-    /// In order, for each [`Direction`].
+    /// The segments in flight, in order, for each [`Direction`].
     segments: [VecDeque<Segment>; 2],
 }
 
@@ -53,7 +53,7 @@ enum Segment {
     Close,
 }
 
-/// The defaults of corosync.conf.
+/// Quorum device settings with the defaults of corosync.conf.
 pub fn device(algorithm: Algorithm, nodes: usize) -> Settings {
     Settings {
         host: "witness".to_owned(),
@@ -82,7 +82,7 @@ impl World {
         }
     }
 
-    /// If only the process ends, its host closes the connections.
+    /// Stops the witness. If only its process exits, its host closes the connections.
     pub fn stop_witness(&mut self, only_process: bool) {
         (self.witness.server, self.witness.wake_at) = (None, None);
         self.witness.generation += 1;
@@ -106,14 +106,14 @@ impl World {
     }
 
     pub(super) fn witness_output(&mut self, m: usize, output: client::Output) {
-        let life = self.machines[m].life;
-        let current = self.open_connections(|it| (it.m, it.life) == (m, life)).pop();
+        let process_id = self.machines[m].process_id;
+        let current = self.open_connections(|it| (it.m, it.process_id) == (m, process_id)).pop();
         match (output, current) {
             (client::Output::Connect { connection, .. }, _) => {
                 self.witness.opened += 1;
                 let new = Connection {
                     m,
-                    life,
+                    process_id,
                     number: Some(connection),
                     generation: None,
                     segments: Default::default(),
@@ -131,19 +131,19 @@ impl World {
             (client::Output::RunHeuristics { run, .. }, _) => {
                 let input = client::Input::Heuristics { run, passed: !self.witness.unhealthy.contains(&m) };
                 let takes = self.rng.between(2, 200);
-                self.after(takes, Event::FromWitness { m, life, input });
+                self.after(takes, Event::FromWitness { m, process_id, input });
             }
             _ => {}
         }
     }
 
-    /// The kernel does this for a process that ends.
+    /// Closes a machine's connection, as the kernel does when the process exits.
     pub(super) fn close_witness_connection(&mut self, m: usize) {
         self.witness_output(m, client::Output::Close);
     }
 
-    pub(super) fn witness_input(&mut self, m: usize, life: u64, input: client::Input) {
-        if self.machines[m].life == life {
+    pub(super) fn witness_input(&mut self, m: usize, process_id: u64, input: client::Input) {
+        if self.machines[m].process_id == process_id {
             self.drive(m, Input::Witness(input));
         }
     }
@@ -158,7 +158,7 @@ impl World {
     fn deliver(&mut self, id: u64, direction: Direction) {
         let witness = &mut self.witness;
         let Some(connection) = witness.connections.get_mut(&id) else { return };
-        let (m, life) = (connection.m, connection.life);
+        let (m, process_id) = (connection.m, connection.process_id);
         if witness.cut.contains(&m) {
             return self.later(RETRANSMIT_MS, move |world| world.deliver(id, direction));
         }
@@ -170,7 +170,7 @@ impl World {
                     Segment::Data(bytes) => client::Input::Received { connection, bytes },
                     _ => client::Input::Closed { connection, reason: "closed".to_owned() },
                 };
-                self.after(0, Event::FromWitness { m, life, input });
+                self.after(0, Event::FromWitness { m, process_id, input });
             }
             (_, Segment::Close) => {
                 witness.connections.remove(&id);

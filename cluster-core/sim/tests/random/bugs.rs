@@ -3,10 +3,10 @@
 use super::*;
 use rhapsody_node::{Bug, Cover};
 
-/// How many topics there were when the seeds in this file were found.
+/// The number of topics with which the seeds in this file were found.
 const TOPICS: usize = 22;
 
-/// A seed that notices a bug: `known`, or else the first one.
+/// Finds a seed whose run detects the bug with a violation that contains `what`. It tries `known` first.
 fn noticed(bug: Bug, what: &str, known: u64) -> Option<(u64, String)> {
     let found = Mutex::new(None::<(u64, String)>);
     let plan = |seed| Plan { bug: Some(bug), ..Plan::with_topics(seed, TOPICS) };
@@ -26,10 +26,10 @@ fn noticed(bug: Bug, what: &str, known: u64) -> Option<(u64, String)> {
     found.into_inner().unwrap()
 }
 
-/// `known` saves the search as long as its run stays as it is; the output says which one it is now.
+/// The `known` seed avoids a search as long as its run does not change. The test prints the seed that it used.
 fn must_notice(bug: Bug, what: &str, known: u64) {
     let (seed, violation) =
-        noticed(bug, what, known).expect("the bug went unnoticed through a thousand worlds");
+        noticed(bug, what, known).expect("the bug went unnoticed through a thousand runs");
     println!("{bug:?}: seed {seed}: {violation}");
 }
 

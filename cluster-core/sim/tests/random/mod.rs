@@ -1,13 +1,13 @@
-//! Thousands of runs, and the proof that they would notice deliberate bugs.
+//! Runs thousands of random plans, and checks that they would detect planted bugs, which exist only in debug builds.
 //!
-//! The bugs are only in a debug build.
-//! `RHAPSODY_SEEDS=n` runs more of them, from `RHAPSODY_FIRST_SEED` on; `RHAPSODY_SEED=n` replays one with its log.
+//! `RHAPSODY_SEEDS=n` sets the number of runs, and `RHAPSODY_FIRST_SEED` the first seed. `RHAPSODY_SEED=n` replays
+//! one run with its log.
 
 #[cfg(debug_assertions)]
 mod bugs;
 
 use rhapsody_node::QuorumConfig;
-use rhapsody_sim::plan::{Plan, Planned};
+use rhapsody_sim::plan::{Plan, PlannedFault};
 use rhapsody_sim::run;
 use rhapsody_sim::tally::{Fault, Tally};
 use std::collections::BTreeSet;
@@ -84,7 +84,7 @@ fn random_runs_keep_the_invariants() {
     }
 }
 
-/// As they were drawn then.
+/// Each seed runs with the number of topics that it had when it failed.
 #[test]
 fn seeds_that_once_failed_keep_the_invariants() {
     for line in include_str!("named.txt").lines().filter(|line| !line.starts_with('#')) {
@@ -116,14 +116,14 @@ fn the_loss_of_one_link_of_two_changes_no_view() {
     }
 }
 
-/// A node comes back while it hears one member but not yet the other: the members stay together.
+/// A node returns while it is connected to only one of the two members. The members must stay together.
 #[test]
 fn a_returning_node_displaces_no_member() {
     let mut crashed = 0;
     for seed in 1..=20 {
         let at = 8000;
         let mut plan = Plan::first(2 * seed);
-        let planned = |fault, at, lasts| Planned { at, lasts, fault, machine: 1, other: 2 };
+        let planned = |fault, at, lasts| PlannedFault { at, lasts, fault, machine: 1, other: 2 };
         plan.faults = vec![
             planned(Fault::MachineCrash, at, 1000),
             planned(Fault::LinkCut, at + 100, 1000 + seed * 400),
@@ -139,12 +139,12 @@ fn a_returning_node_displaces_no_member() {
     assert!(crashed >= 20);
 }
 
-/// One node does not hear one other: one of the two has to go, and nobody else loses anything.
+/// One node receives nothing from one other node. One of the two must leave, and no other node may lose quorum.
 #[test]
 fn one_way_link_costs_at_most_one_node_its_quorum() {
     for seed in 1..=30 {
         let mut plan = Plan::first(2 * seed);
-        // Many nodes say less with their heartbeats.
+        // Include a large cluster, whose heartbeats carry less information.
         let nodes = if seed > 24 { 10 } else { 3 + seed as usize % 3 };
         let (deaf, to) = (seed as usize % nodes, (seed as usize / 3 + 1 + seed as usize) % nodes);
         if deaf == to {
@@ -155,11 +155,11 @@ fn one_way_link_costs_at_most_one_node_its_quorum() {
         plan = Plan { nodes, policy: "stop", power_on: vec![0; nodes], ..plan };
         plan.quorum = QuorumConfig::default();
         let report = run(seed, plan, true);
-        let told = |what: &str| {
+        let nodes_that_logged = |what: &str| {
             let lines = report.log.iter().filter(|line| line.contains(what));
             lines.filter_map(|line| line.split_whitespace().nth(1)).collect::<BTreeSet<_>>()
         };
-        let lost = &told("quorum: quorum lost") | &told("quorum: no quorum");
+        let lost = &nodes_that_logged("quorum: quorum lost") | &nodes_that_logged("quorum: no quorum");
         let text = format!("seed {seed}: n{} does not hear n{}: {lost:?} lost quorum", deaf + 1, to + 1);
         assert!(lost.len() <= 1, "{text}\n{}", report.log.join("\n"));
     }

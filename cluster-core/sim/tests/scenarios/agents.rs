@@ -1,4 +1,4 @@
-//! What agents are asked to do, and when.
+//! Scenarios for which operations agents are asked to run, and when.
 
 mod failing;
 
@@ -6,7 +6,7 @@ use super::*;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_sim::topics::{arrangements, attribute, migration, parameters};
 
-/// With a group, and a database that is promoted on n1.
+/// A cluster with a group, and a database that is promoted on n1.
 fn arranged(seed: u64) -> Plan {
     let mut plan = quiet(seed, 3, Rack::default());
     arrangements::add(&mut plan);
@@ -30,11 +30,15 @@ fn dependents_wait_for_a_slow_promotion_across_dc_change() {
         plan.act(14_000, "restart", |world| restart(world, 0));
         let report = run(seed, plan, true);
         let times = |words| after(&report, 12.0, words);
-        let (starts, told) = (times("EXEC start g1"), times("post-promote"));
+        let (starts, notified) = (times("EXEC start g1"), times("post-promote"));
         let is_right =
-            starts.len() == 1 && starts[0] > 18.0 && told.len() == 2 && times("EXEC promote").len() == 1;
-        must(&report, is_right, &format!("one promotion, told at {told:?}, then the group at {starts:?}"))
-            .unwrap();
+            starts.len() == 1 && starts[0] > 18.0 && notified.len() == 2 && times("EXEC promote").len() == 1;
+        must(
+            &report,
+            is_right,
+            &format!("one promotion, notified at {notified:?}, then the group at {starts:?}"),
+        )
+        .unwrap();
     }
 }
 
@@ -42,7 +46,7 @@ fn element(cib: &Cib, id: &str) -> Element {
     cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(id)).unwrap()
 }
 
-/// A probe has once found it promoted there.
+/// An earlier probe has found the instance promoted on that node.
 #[test]
 fn an_instance_that_is_being_started_does_not_look_promoted() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -63,7 +67,7 @@ fn an_instance_that_is_being_started_does_not_look_promoted() {
         });
         plan.act(21_000, "another plan", |world| restart(world, 2));
         let report = run(seed, plan, true);
-        must(&report, after(&report, 20.0, "demote").is_empty(), "nobody is demoted")
+        must(&report, after(&report, 20.0, "demote").is_empty(), "no instance is demoted")
     }
     check(scenario, Cover::PendingOperationIsNewest);
 }
@@ -92,14 +96,15 @@ fn shutdown_of_promoted_node_notifies_once() {
             world.request(0, Request::Stop);
         });
         let report = run(seed, plan, true);
-        let news = ["pre-demote", "post-demote", "pre-stop", "post-stop", "pre-promote", "post-promote"];
-        let times = news.map(|news| after(&report, 12.0, &format!("notify database {news}")).len());
+        let notifications =
+            ["pre-demote", "post-demote", "pre-stop", "post-stop", "pre-promote", "post-promote"];
+        let times = notifications.map(|kind| after(&report, 12.0, &format!("notify database {kind}")).len());
         must(&report, times == [3, 3, 3, 2, 2, 2], &format!("once for each instance: {times:?}"))
     }
     check(scenario, Cover::ShutdownAwaitsOthers);
 }
 
-/// As `resource delete` does it. The order of the group is checked in every run.
+/// The resources are stopped as `resource delete` does it. The order within the group is checked in every run.
 #[test]
 fn resources_stop_in_order_before_deletion() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -112,7 +117,7 @@ fn resources_stop_in_order_before_deletion() {
             );
         });
         plan.act(14_000, "delete", move |world| {
-            // Nobody expects them to run in the end.
+            // The final check must not expect the deleted resources to run.
             world.plan.more_resources.clear();
             world.change(1, |cib| {
                 for id in ["p", ids[0], ids[1]] {
@@ -187,7 +192,7 @@ fn a_reloadable_parameter_restarts_nothing() {
     check(scenario, Cover::RestartDigestRecorded);
 }
 
-/// Before it is missed, while the next view is agreed upon, or afterwards.
+/// The monitor fails before the loss of the DC is detected, during the view change, or afterwards.
 #[test]
 fn failure_counts_once_despite_dc_loss() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -203,7 +208,7 @@ fn failure_counts_once_despite_dc_loss() {
                 let is_count =
                     |e: &Element| cib.attr(*e, "name").is_some_and(|name| name.starts_with("fail-count"));
                 for count in cib.descendants(cib.root()).filter(is_count) {
-                    world.say(m, || format!("COUNTED {}", cib.attr(count, "value").unwrap()));
+                    world.log_line(m, || format!("COUNTED {}", cib.attr(count, "value").unwrap()));
                 }
             });
         });
@@ -295,7 +300,7 @@ fn require_any_order_holds_across_a_change() {
     must(&report, after(&report, 0.0, "EXEC start r3")[0] > 4.0, "r3 waits").unwrap();
 }
 
-/// The plan for the restart ends after the demote.
+/// The transition with the restart ends after the demote.
 #[test]
 fn a_new_parameter_reaches_the_instance_that_was_demoted_last() {
     for seed in 1..=10 {
@@ -344,7 +349,7 @@ fn late_monitor_is_refused_after_quorum_loss() {
             for (from, to, delay_ms) in [(0, 3, late), (0, 4, late), (3, 4, 200), (4, 3, 200)] {
                 world.network.link(from, to).delay_ms = delay_ms;
             }
-            world.checks.hurt(None, world.now + 3000);
+            world.checks.mark_disturbed(None, world.now + 3000);
             world.later(3000, |world| world.network.heal());
         } else if world.now < 14_000 {
             world.later(1, move |world| delay_when_it_starts(world, late));

@@ -1,4 +1,4 @@
-//! Nodes that meet with different files of corosync.conf.
+//! Scenarios in which nodes meet with different versions of corosync.conf.
 
 use super::*;
 use rhapsody_node::Input;
@@ -38,7 +38,7 @@ fn a_file_that_a_stopped_node_was_given_takes_no_member_out() {
         });
         end_by(&mut plan, 1);
         let report = run(seed, plan, true);
-        must(&report, fenced(&report).is_empty(), "nobody is fenced")
+        must(&report, fenced(&report).is_empty(), "no node is fenced")
     }
     check(scenario, Cover::UnagreedConfRolledBack);
 }
@@ -57,7 +57,7 @@ fn first_heartbeats_do_not_vouch_for_a_file() {
         });
         end_by(&mut plan, 1);
         let report = run(seed, plan, true);
-        must(&report, fenced(&report).is_empty(), "nobody is fenced")
+        must(&report, fenced(&report).is_empty(), "no node is fenced")
     }
     check(scenario, Cover::FirstHeartbeatIsUnagreed);
 }
@@ -78,7 +78,7 @@ fn file_of_a_minority_does_not_replace_the_majoritys() {
 }
 
 #[test]
-fn several_with_the_same_unagreed_file_all_go_back() {
+fn nodes_with_the_same_unagreed_file_all_roll_back() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default()) };
         plan.act(6000, "split", |world| world.split(&[3, 4]));
@@ -115,8 +115,8 @@ fn an_old_file_that_is_put_back_gives_no_quorum() {
             world.after(2000, Event::Boot { m: 0 });
         });
         let report = run(seed, plan, true);
-        let is_beside = |(at, node): &(f64, &str)| *node == "n1" && (8.0..16.0).contains(at);
-        must(&report, !seen(&report, "quorum: quorum").iter().any(is_beside), "n1 has no quorum")
+        let is_in_period = |(at, node): &(f64, &str)| *node == "n1" && (8.0..16.0).contains(at);
+        must(&report, !seen(&report, "quorum: quorum").iter().any(is_in_period), "n1 has no quorum")
     }
     check(scenario, Cover::OlderConfDistrusted);
 }
@@ -153,8 +153,8 @@ fn a_file_that_was_edited_on_a_stopped_node_gives_it_no_quorum_beside_the_others
             world.after(2000, Event::Boot { m: 0 });
         });
         let report = run(seed, plan, true);
-        let is_beside = |(at, node): &(f64, &str)| *node == "n1" && (9.0..16.0).contains(at);
-        must(&report, !seen(&report, "quorum: quorum").iter().any(is_beside), "n1 has no quorum")
+        let is_in_period = |(at, node): &(f64, &str)| *node == "n1" && (9.0..16.0).contains(at);
+        must(&report, !seen(&report, "quorum: quorum").iter().any(is_in_period), "n1 has no quorum")
     }
     check(scenario, Cover::EditedConfDistrusted);
 }

@@ -1,4 +1,4 @@
-//! Nodes that are being fenced or let go, and what crosses that.
+//! Scenarios with events that coincide with the fencing, shutdown or detachment of a node.
 
 use super::*;
 use rhapsody_sim::faults::start_again;
@@ -26,7 +26,7 @@ fn reboot_loop_is_broken() {
             world.after(1500 + 50 * seed, Event::Boot { m: 2 });
         });
         let report = run(seed, plan, true);
-        must(&report, fenced(&report).len() <= 3, "n3 is struck three times at most")
+        must(&report, fenced(&report).len() <= 3, "n3 is fenced at most three times")
     }
     check(scenario, Cover::RebootLoopBacksOff);
 }
@@ -60,7 +60,7 @@ fn refresh_keeps_the_history_of_a_leaving_node() {
             drop(world.change(0, |cib| attribute(cib, 2, "maintenance", true)))
         });
         plan.act(9000, "n3 is stopped", |world| {
-            // So that it is a member for a moment after it is let go.
+            // The delay keeps n3 a member for a moment after it has been dismissed.
             world.network.link(2, 0).delay_ms = 20;
             world.network.link(2, 1).delay_ms = 20;
             world.request(2, Request::Stop);

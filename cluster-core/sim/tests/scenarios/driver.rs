@@ -1,4 +1,4 @@
-//! The decisions between the node and its executor, feeder and disk.
+//! Scenarios for the driver's decisions about the executor, the watchdog feeder and the disk.
 
 use super::*;
 use rhapsody_node::config::CorosyncConf;
@@ -12,7 +12,7 @@ fn has(report: &Report, words: &str) -> bool {
 
 fn reload(world: &mut World, version: u64, unchanged: u8) {
     let corosync = CorosyncConf { version, token_ms: 900, ..world.plan.corosync() };
-    world.take_step(0, Step::Reload { id: 0, corosync: Box::new(corosync), unchanged });
+    world.submit_step(0, Step::Reload { id: 0, corosync: Box::new(corosync), unchanged });
 }
 
 fn all_disks_have(plan: &mut Plan, at: u64, version: u64) {

@@ -1,4 +1,4 @@
-//! Fencing is one act on one incarnation of a node: a run for each mistake that was made with it once.
+//! Scenarios for fencing. One fencing operation applies to exactly one incarnation of a node.
 
 use super::*;
 
@@ -71,7 +71,7 @@ fn node_is_unfenced_once() {
 fn a_device_that_one_member_reaches_fences_for_all() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::one(|device| device.only_from = Some(1)));
-        plan.faults = vec![Planned {
+        plan.faults = vec![PlannedFault {
             at: 9000 + seed,
             lasts: 14_000,
             fault: Fault::MachineCrash,
@@ -86,7 +86,7 @@ fn a_device_that_one_member_reaches_fences_for_all() {
     check(scenario, Cover::FencingDelegated);
 }
 
-/// `dc-deadtime`: whoever is not seen yet may be on its way, but whoever was there is lost.
+/// A node that has not been seen yet may still be booting, so it is awaited for `dc-deadtime`.
 #[test]
 fn node_that_boots_late_is_not_fenced() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -98,7 +98,7 @@ fn node_that_boots_late_is_not_fenced() {
         }
         let report = run(seed, plan, true);
         no_violation(&report)?;
-        // With it so short the node is fenced before it comes: it is off.
+        // With a short `dc-deadtime`, the node is fenced before it has booted.
         let wanted = report.log.iter().any(|line| line.contains(" FENCE n3"));
         if wanted == waits { Err(format!("waits {waits}\n{}", log_tail(&report))) } else { Ok(()) }
     }
@@ -109,7 +109,8 @@ fn node_that_boots_late_is_not_fenced() {
 fn lost_member_is_fenced_at_once_by_restarted_processes() {
     for seed in 1..=SEEDS {
         let mut plan = quiet(seed, 3, Rack::default());
-        let crash = |machine, fault| Planned { at: 8000 + seed, lasts: 12_000, fault, machine, other: 0 };
+        let crash =
+            |machine, fault| PlannedFault { at: 8000 + seed, lasts: 12_000, fault, machine, other: 0 };
         plan.faults = vec![crash(2, Fault::MachineCrash)];
         plan.act(8000 + seed, "both processes crash", |world| {
             for m in 0..2 {
@@ -126,7 +127,7 @@ fn lost_member_is_fenced_at_once_by_restarted_processes() {
     }
 }
 
-/// Who gave the order is gone; the others still know that it was carried out.
+/// The DC that ordered the fencing is gone, but the others must still learn that it succeeded.
 #[test]
 fn fencing_of_the_dc_is_reported() {
     for seed in 1..=SEEDS {
@@ -137,15 +138,20 @@ fn fencing_of_the_dc_is_reported() {
         });
         let report = run(seed, plan, true);
         no_violation(&report).unwrap();
-        let is_told = report.log.iter().any(|line| line.contains("n1 was fenced by "));
-        assert!(is_told && fenced(&report) == ["n1"], "seed {seed}\n{}", log_tail(&report));
+        let is_logged = report.log.iter().any(|line| line.contains("n1 was fenced by "));
+        assert!(is_logged && fenced(&report) == ["n1"], "seed {seed}\n{}", log_tail(&report));
         let answered = report.log.iter().any(|line| line.ends_with("is answered: Done"));
-        assert!(answered || asked == 0, "seed {seed}: n{} is not told\n{}", asked + 1, log_tail(&report));
+        assert!(
+            answered || asked == 0,
+            "seed {seed}: n{} gets no response\n{}",
+            asked + 1,
+            log_tail(&report)
+        );
     }
 }
 
-/// The device says "done" and does nothing. What the node still runs is no reason to touch the copy
-/// that was started since.
+/// The device reports success without acting. The copy that the node still runs must not disturb the one that was
+/// started elsewhere since.
 #[test]
 fn node_declared_fenced_stops_its_resources() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -153,11 +159,12 @@ fn node_declared_fenced_stops_its_resources() {
         plan.resources = Vec::new();
         plan.more_resources = "<primitive id=\"r9\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\"><meta_attributes id=\"r9-m\"><nvpair id=\"r9-s\" name=\"resource-stickiness\" value=\"100\"/></meta_attributes></primitive>".to_owned();
         plan.constraints = "<rsc_location id=\"l\" rsc=\"r9\" node=\"n3\" score=\"50\"/>".to_owned();
-        plan.faults = vec![Planned { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
+        plan.faults =
+            vec![PlannedFault { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
         cut_off(&mut plan, 8000 + seed, 5000);
         if seed.is_multiple_of(2) {
-            // A new process there is no new incarnation of what runs.
-            plan.faults.push(Planned {
+            // A restart of the node process must not make its running resources legitimate again.
+            plan.faults.push(PlannedFault {
                 at: 11_000,
                 lasts: 100,
                 fault: Fault::NodeCrash,
@@ -183,7 +190,7 @@ fn node_declared_fenced_stops_its_resources() {
     check(scenario, Cover::FencedNodeStopsEverything);
 }
 
-/// All other processes end at a time: by chance, or because the nodes are upgraded together.
+/// The processes of all other nodes exit together, by chance or because those nodes are upgraded together.
 #[test]
 fn detached_node_is_awaited_across_restarts() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -231,7 +238,7 @@ fn tie_breaker_half_keeps_a_slowly_reconnecting_member() {
     check(scenario, Cover::QuorateHalfStaysTogether);
 }
 
-/// Nothing there is touched while it lives; when it is dead, what it had runs elsewhere.
+/// The node's resources are left alone while it runs. When it dies, they are recovered elsewhere.
 #[test]
 fn maintenance_ends_with_the_node() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -239,7 +246,7 @@ fn maintenance_ends_with_the_node() {
         plan.act(7000, "maintenance", |world| {
             world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 2, "maintenance", true));
         });
-        plan.faults = vec![Planned {
+        plan.faults = vec![PlannedFault {
             at: 9000 + seed,
             lasts: 14_000,
             fault: Fault::MachineCrash,
@@ -284,7 +291,7 @@ fn healed_even_split_causes_no_fencing() {
             }
             world.later(6000, |world: &mut World| {
                 world.network.heal();
-                // On a busy machine not all hear each other at once.
+                // On a busy host, the nodes do not all reconnect at the same time.
                 world.pause(5, 400, false);
             });
         });
@@ -295,12 +302,13 @@ fn healed_even_split_causes_no_fencing() {
     check(scenario, Cover::JoiningNodeAwaited);
 }
 
-/// As `fence_scsi`, the device takes no power away.
+/// Like `fence_scsi`, the device does not cut the power.
 #[test]
 fn fabric_fenced_node_is_unfenced_before_starts() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::one(|device| device.unfences = true));
-        plan.faults = vec![Planned { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
+        plan.faults =
+            vec![PlannedFault { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
         cut_off(&mut plan, 8000 + seed, 5000);
         let report = run(seed, plan, true);
         let unfenced = seen(&report, "n3 was unfenced").get(1).map_or(f64::MAX, |(at, _)| *at);
@@ -331,8 +339,8 @@ fn node_rejoining_mid_level_keeps_both_supplies() {
         let mut plan = quiet(seed, 3, rack);
         cut_off(&mut plan, 8000, 1500);
         let report = run(seed, plan, true);
-        let told = |word: &str| seen(&report, &format!("FENCE n3 {word} by switch-a")).len();
-        must(&report, (told("off"), told("on")) == (1, 1), "off and on").unwrap();
+        let calls = |word: &str| seen(&report, &format!("FENCE n3 {word} by switch-a")).len();
+        must(&report, (calls("off"), calls("on")) == (1, 1), "off and on").unwrap();
     }
 }
 
@@ -355,7 +363,8 @@ fn suicide_policy_fences_the_minority_or_stops_it() {
 fn node_rejoining_during_fencing_gets_no_resources() {
     for seed in 1..=SEEDS {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::default()) };
-        plan.faults = vec![Planned { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
+        plan.faults =
+            vec![PlannedFault { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
         cut_off(&mut plan, 8000, 1500);
         let report = run(seed, plan, true);
         let off = seen(&report, "POWER OFF")[0].0;
@@ -409,7 +418,7 @@ fn partial_level_is_undone_on_rejoin() {
         let mut rack = Rack::two_switches();
         rack.devices[0].unfences = seed.is_multiple_of(2);
         rack.devices[1].broken = true;
-        // Of a two-node cluster either may coordinate afterwards.
+        // In a two-node cluster, either node may be the DC afterwards.
         let nodes = if seed % 4 == 1 { 2 } else { 3 };
         let mut plan = quiet(seed, nodes, rack);
         cut_off(&mut plan, 8000, 3000 + 50 * seed);

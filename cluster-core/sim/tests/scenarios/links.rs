@@ -1,4 +1,4 @@
-//! What counts as a sign of life.
+//! Scenarios for which packets count as evidence that a peer is alive.
 
 use super::*;
 use rhapsody_sim::topics::slowness;
@@ -28,7 +28,7 @@ fn small_mtu(seed: u64, links: usize) -> Report {
     plan.act(1, "the links", move |world| world.network.second_ms = (links == 2).then_some(5));
     plan.act(8000, "the DC's first link loses long datagrams", |world| {
         world.network.small_mtu = world.dc();
-        world.checks.hurt(None, 30_000);
+        world.checks.mark_disturbed(None, 30_000);
         world.later(21_950, |world| world.network.small_mtu = None);
     });
     slowness::change(&mut plan, 20_000, 1, 5000);

@@ -1,10 +1,10 @@
-//! A machine that is moved while it runs, and what crosses that.
+//! Scenarios with events that coincide with a live migration.
 
 use super::*;
 use rhapsody_sim::topics::attribute;
-use rhapsody_sim::topics::migration::{add_guest, give_another, manage, prefer};
+use rhapsody_sim::topics::migration::{add_guest, change_parameter, manage, prefer};
 
-/// One in four fails.
+/// About one in four simulated migrations fails.
 #[test]
 fn a_failed_migration_raises_no_fail_count() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -26,7 +26,7 @@ fn update_during_migration_causes_no_failure() {
         plan.reloads = true;
         let parameter = ["value", "reloadable"][seed as usize % 2];
         plan.act(8030 + 5 * seed, "update", move |world| {
-            drop(world.change(1, |cib| give_another(cib, parameter)))
+            drop(world.change(1, |cib| change_parameter(cib, parameter)))
         });
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
@@ -78,18 +78,23 @@ fn migration_waits_until_its_target_expects_it() {
         });
         let report = run(seed, plan, true);
         let begins = after(&report, 8.0, "EXEC migrate_to");
-        must(&report, begins.first().is_some_and(|at| *at >= 8.5), "it begins when the target hears again")
+        must(
+            &report,
+            begins.first().is_some_and(|at| *at >= 8.5),
+            "it begins when the target is connected again",
+        )
     }
     check(scenario, Cover::MigrationAwaitsTarget);
 }
 
-/// Until it is fenced a source that is cut off from the cluster may go on sending.
+/// A source that is cut off from the cluster may keep sending until it is fenced.
 #[test]
 fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
     for seed in 1..=20 {
         let mut plan = Plan { token_ms: 300, ..quiet(seed, 3, Rack::default()) };
         add_guest(&mut plan);
-        plan.faults = vec![Planned { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
+        plan.faults =
+            vec![PlannedFault { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
         plan.act(8000, "to the second", |world| drop(world.change(1, |cib| prefer(cib, 1))));
         plan.act(8040, "cut off", |world| world.isolate(0));
         plan.act(8600, "to the third", |world| drop(world.change(1, |cib| prefer(cib, 2))));
@@ -124,7 +129,7 @@ fn resource_that_needs_a_restart_is_not_migrated() {
         add_guest(&mut plan);
         plan.act(8000, "update and move", move |world| {
             world.change(1, |cib| {
-                give_another(cib, parameter);
+                change_parameter(cib, parameter);
                 if by_standby { attribute(cib, 0, "standby", true) } else { prefer(cib, 1) }
             });
         });
@@ -135,7 +140,7 @@ fn resource_that_needs_a_restart_is_not_migrated() {
 
 #[test]
 fn migration_waits_for_unfencing_of_its_target() {
-    // By a mistake, as the shortest way to a node that is not unfenced and needs no probes.
+    // The planted bug is the simplest way to get a node that is not unfenced and needs no probes.
     let mut plan = Plan { bug: Some(rhapsody_node::Bug::UnfencesLazily), ..quiet(1, 3, Rack::storage()) };
     add_guest(&mut plan);
     plan.act(5000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 2))));

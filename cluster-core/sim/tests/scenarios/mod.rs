@@ -19,7 +19,7 @@ mod witness;
 
 use rhapsody_node::{Cover, QuorumConfig, is_hit_by};
 use rhapsody_protocol::{FenceAction, Request};
-use rhapsody_sim::plan::{Plan, Planned};
+use rhapsody_sim::plan::{Plan, PlannedFault};
 use rhapsody_sim::tally::Fault;
 use rhapsody_sim::world::{Event, Rack, World};
 use rhapsody_sim::{Report, run};
@@ -37,7 +37,7 @@ fn check(scenario: fn(u64) -> Result<(), String>, mark: impl Into<&'static str>)
     assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
 }
 
-/// Nothing goes wrong of itself; a node that is cut off keeps what it runs.
+/// A plan without random faults. Its policy is `freeze`, so a node that is cut off keeps its resources.
 fn quiet(seed: u64, nodes: usize, rack: Rack) -> Plan {
     Plan {
         nodes,
@@ -52,7 +52,7 @@ fn quiet(seed: u64, nodes: usize, rack: Rack) -> Plan {
     }
 }
 
-/// The last node hears nobody for a while.
+/// Cuts the last node off from all others for `lasts` milliseconds.
 fn cut_off(plan: &mut Plan, at: u64, lasts: u64) {
     let last = plan.nodes - 1;
     plan.act(at, "cut off", move |world| {
@@ -76,7 +76,7 @@ fn log_tail(report: &Report) -> String {
     report.log[from..].join("\n")
 }
 
-/// Who was without power by the work of a device.
+/// The nodes whose power a fence device has cut.
 fn fenced(report: &Report) -> Vec<&str> {
     let off = report.log.iter().filter(|line| line.contains("POWER OFF (fenced)"));
     off.filter_map(|line| line.split_whitespace().nth(1)).collect()
@@ -88,18 +88,18 @@ fn restart(world: &mut World, m: usize) {
     world.after(100, Event::StartProcess { m, boot });
 }
 
-/// The lines of the log with these words: when (in seconds), and where.
+/// The time in seconds and the node of each log line that contains `words`.
 fn seen<'a>(report: &'a Report, words: &str) -> Vec<(f64, &'a str)> {
     let lines = report.log.iter().filter(|line| line.contains(words)).map(|line| line.split_whitespace());
     lines.filter_map(|mut line| Some((line.next()?.parse().ok()?, line.next()?))).collect()
 }
 
-/// When these words are in the log from that second on, while things still go wrong.
+/// The times of the log lines that contain `words`, from `second` until the faults end.
 fn after(report: &Report, second: f64, words: &str) -> Vec<f64> {
     seen(report, words).into_iter().map(|(at, _)| at).filter(|at| (second..30.0).contains(at)).collect()
 }
 
-/// The promises of every run are kept, and this one.
+/// Fails if the run has violated an invariant, or if `holds` is false.
 fn must(report: &Report, holds: bool, what: &str) -> Result<(), String> {
     no_violation(report)?;
     if holds { Ok(()) } else { Err(format!("not so: {what}\n{}", log_tail(report))) }

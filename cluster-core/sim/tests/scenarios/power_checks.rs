@@ -1,4 +1,5 @@
-//! A fence device that reports a silent node as off ends the wait for it. Nothing else does.
+//! Scenarios for the power check. A fence device that reports a silent node as off ends the wait for that node, and
+//! no other response does.
 
 use super::*;
 use rhapsody_sim::world::StatusMode;
@@ -13,8 +14,8 @@ fn check_each(scenario: fn(u64) -> Result<(), String>, mark: impl Into<&'static 
     assert!(is_hit_by(mark, all) || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
 }
 
-/// The full wait is 6.6 s.
-fn patient(seed: u64, nodes: usize, rack: Rack) -> Plan {
+/// A plan whose full wait for a silent node is 6.6 s.
+fn with_long_wait(seed: u64, nodes: usize, rack: Rack) -> Plan {
     Plan { token_ms: 3000, consensus_ms: 3600, ..quiet(seed, nodes, rack) }
 }
 
@@ -39,7 +40,7 @@ fn waits_in_full(report: &Report) -> bool {
 fn a_node_that_is_off_is_fenced_at_once_whatever_the_token() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan =
-            Plan { token_ms: [3000, 30_000][seed as usize % 2], ..patient(seed, 3, Rack::default()) };
+            Plan { token_ms: [3000, 30_000][seed as usize % 2], ..with_long_wait(seed, 3, Rack::default()) };
         cut_power(&mut plan, seed as usize % 3);
         let report = run(seed, plan, true);
         must(&report, delay_s(&report, "FENCE n") < 0.5, "it is fenced at once")?;
@@ -52,7 +53,7 @@ fn a_node_that_is_off_is_fenced_at_once_whatever_the_token() {
 #[test]
 fn two_nodes_that_lose_power_together_are_both_found() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = patient(seed, 5, Rack::default());
+        let mut plan = with_long_wait(seed, 5, Rack::default());
         plan.constraints += "<rsc_location id='l' rsc='fence' node='n5' score='INFINITY'/>";
         cut_power(&mut plan, seed as usize % 3);
         cut_power(&mut plan, 3);
@@ -65,7 +66,7 @@ fn two_nodes_that_lose_power_together_are_both_found() {
 #[test]
 fn a_new_boot_ends_the_wait_without_a_device() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = Plan { token_ms: 30_000, ..patient(seed, 3, Rack::default()) };
+        let mut plan = Plan { token_ms: 30_000, ..with_long_wait(seed, 3, Rack::default()) };
         plan.properties.push(("fencing-power-check", "false".to_owned()));
         let m = seed as usize % 3;
         cut_power(&mut plan, m);
@@ -84,7 +85,7 @@ fn a_new_boot_ends_the_wait_without_a_device() {
 #[test]
 fn any_other_answer_means_the_full_wait_and_no_more() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = patient(seed, 3, Rack::default());
+        let mut plan = with_long_wait(seed, 3, Rack::default());
         let modes = [StatusMode::SaysOn, StatusMode::Hangs, StatusMode::Throttles, StatusMode::Late(9000)];
         set_mode(&mut plan, FAULT_MS - 1, modes[seed as usize % 4]);
         cut_power(&mut plan, seed as usize % 3);
@@ -98,7 +99,7 @@ fn any_other_answer_means_the_full_wait_and_no_more() {
 #[test]
 fn a_requested_fencing_does_not_wait_for_a_hung_query() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = patient(seed, 3, Rack::default());
+        let mut plan = with_long_wait(seed, 3, Rack::default());
         set_mode(&mut plan, 1, StatusMode::Hangs);
         plan.act(FAULT_MS, "fence", move |world| {
             world.request(
@@ -115,7 +116,7 @@ fn a_requested_fencing_does_not_wait_for_a_hung_query() {
 #[test]
 fn a_device_that_reports_a_running_node_as_off_is_not_trusted() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = patient(seed, 3, Rack::default());
+        let mut plan = with_long_wait(seed, 3, Rack::default());
         set_mode(&mut plan, 1, StatusMode::SaysOff);
         plan.act(FAULT_MS, "pause", move |world| world.pause(seed as usize % 3, 2500, false));
         let report = run(seed, plan, true);
@@ -127,13 +128,13 @@ fn a_device_that_reports_a_running_node_as_off_is_not_trusted() {
 #[test]
 fn a_late_answer_is_not_held_against_the_next_boot() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let (mut plan, m) = (patient(seed, 3, Rack::default()), seed as usize % 3);
+        let (mut plan, m) = (with_long_wait(seed, 3, Rack::default()), seed as usize % 3);
         set_mode(&mut plan, FAULT_MS - 1, StatusMode::Late(3000));
         cut_power(&mut plan, m);
         plan.act(FAULT_MS + 1000, "boot", move |world| world.boot(m));
         plan.act(FAULT_MS + 2500, "pause", move |world| world.pause(m, 2000, false));
         let report = run(seed, plan, true);
-        must(&report, fenced(&report).is_empty(), "nobody is fenced")
+        must(&report, fenced(&report).is_empty(), "no node is fenced")
     }
     check_each(scenario, Cover::NewBootEndsWait);
 }
@@ -141,7 +142,7 @@ fn a_late_answer_is_not_held_against_the_next_boot() {
 #[test]
 fn both_supplies_must_be_off() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let (mut plan, m) = (patient(seed, 3, Rack::two_switches()), seed as usize % 3);
+        let (mut plan, m) = (with_long_wait(seed, 3, Rack::two_switches()), seed as usize % 3);
         let supplies = [seed & 1 == 0, seed & 2 == 0];
         plan.act(FAULT_MS, "outlets", move |world| world.machines[m].supplies = supplies);
         cut_power(&mut plan, m);
@@ -155,7 +156,7 @@ fn both_supplies_must_be_off() {
 
 #[test]
 fn storage_fencing_is_no_evidence() {
-    let mut plan = patient(1, 3, Rack::storage());
+    let mut plan = with_long_wait(1, 3, Rack::storage());
     cut_power(&mut plan, 2);
     let report = run(1, plan, true);
     must(&report, waits_in_full(&report), "the full wait").unwrap();
@@ -164,7 +165,7 @@ fn storage_fencing_is_no_evidence() {
 #[test]
 fn a_node_that_keeps_stalling_causes_few_queries() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = patient(seed, 3, Rack::default());
+        let mut plan = with_long_wait(seed, 3, Rack::default());
         for i in 0..18 {
             plan.act(FAULT_MS + 1000 * i, "pause", move |world| world.pause(seed as usize % 3, 600, false));
         }
@@ -182,7 +183,7 @@ fn a_node_that_keeps_stalling_causes_few_queries() {
 #[test]
 fn either_of_two_nodes_takes_over_within_one_time_slot() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = Plan { token_ms: 30_000, ..patient(seed, 2, Rack::default()) };
+        let mut plan = Plan { token_ms: 30_000, ..with_long_wait(seed, 2, Rack::default()) };
         cut_power(&mut plan, seed as usize % 2);
         let report = run(seed, plan, true);
         // The slots grow with the duration of the device's start.
@@ -197,7 +198,7 @@ fn either_of_two_nodes_takes_over_within_one_time_slot() {
 #[test]
 fn fence_race_has_one_survivor_if_the_device_lies_to_both() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = patient(seed, 2, Rack::one(|device| device.slow_ms = 500));
+        let mut plan = with_long_wait(seed, 2, Rack::one(|device| device.slow_ms = 500));
         (plan.token_ms, plan.consensus_ms) = (1000, 120 * seed);
         set_mode(&mut plan, FAULT_MS - 1, StatusMode::SaysOff);
         if seed.is_multiple_of(3) {
@@ -214,7 +215,7 @@ fn fence_race_has_one_survivor_if_the_device_lies_to_both() {
 #[test]
 fn a_resource_that_does_not_wait_for_fencing_waits_for_the_full_silence() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = patient(seed, 3, Rack::one(|device| device.slow_ms = 8000));
+        let mut plan = with_long_wait(seed, 3, Rack::one(|device| device.slow_ms = 8000));
         plan.add_resource("eager", ("requires", "quorum"), "n3");
         cut_power(&mut plan, 2);
         let report = run(seed, plan, true);
@@ -232,7 +233,7 @@ fn a_resource_that_does_not_wait_for_fencing_waits_for_the_full_silence() {
 fn a_detached_node_is_recovered_as_fast_as_a_member() {
     fn scenario(seed: u64) -> Result<(), String> {
         let (nodes, is_checked, m) = (2 + seed as usize % 2, seed > 4, seed as usize / 2 % 2);
-        let mut plan = patient(seed, nodes, Rack::default());
+        let mut plan = with_long_wait(seed, nodes, Rack::default());
         plan.properties.push(("fencing-power-check", is_checked.to_string()));
         plan.act(FAULT_MS - 3000, "a long upgrade", move |world| {
             world.request(m, Request::Detach);
@@ -247,9 +248,9 @@ fn a_detached_node_is_recovered_as_fast_as_a_member() {
 }
 
 #[test]
-fn the_queries_of_all_members_take_turns() {
+fn the_queries_of_all_members_do_not_overlap() {
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = patient(seed, 3, Rack::default());
+        let mut plan = with_long_wait(seed, 3, Rack::default());
         set_mode(&mut plan, 1, StatusMode::Late(1000));
         let report = run(seed, plan, true);
         let queries = after(&report, 0.0, "STATUS");

@@ -1,4 +1,4 @@
-//! Who asks gets an answer, and it is true.
+//! Scenarios for requests: every request must get a response, and the response must be true.
 
 use super::*;
 use rhapsody_protocol::ConfigVersion;
@@ -25,7 +25,7 @@ fn a_change_while_a_node_is_stopped_is_made() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.resources.clear();
-        // The DC, or another one.
+        // The node that stops is either the DC or another one.
         let (leaves, asks) = [(0, 1), (2, 0), (2, 1)][seed as usize % 3];
         plan.act(8000, "stop", move |world| _ = world.request(leaves, Request::Stop));
         plan.act(7990 + seed, "change", move |world| _ = world.change(asks, |_| {}));
@@ -64,7 +64,7 @@ fn grant(world: &mut World, granted: bool) {
     world.request(0, Request::SetTicket { ticket: "T".to_owned(), values });
 }
 
-/// `site` runs on n2 as long as the ticket is granted, as it is from the fifth second on.
+/// The resource `site` runs on n2 while the ticket is granted, which it is from the fifth second on.
 fn with_ticket(seed: u64) -> Plan {
     let mut plan = quiet(seed, 3, Rack::default());
     plan.add_resource("site", ("priority", "0"), "n2");
@@ -80,10 +80,10 @@ fn a_ticket_that_is_said_to_be_revoked_is_revoked() {
         plan.act(10_000, "revoke", |world| grant(world, false));
         plan.act(9990 + seed, "cut off", |world| world.isolate(0));
         let report = run(seed, plan, true);
-        let is_said = seen(&report, "is answered: Done").iter().any(|(at, _)| (10.0..30.0).contains(at));
+        let is_confirmed = seen(&report, "is answered: Done").iter().any(|(at, _)| (10.0..30.0).contains(at));
         must(
             &report,
-            if is_said { seen(&report, "EXEC stop site").len() == 1 } else { seed < 30 },
+            if is_confirmed { seen(&report, "EXEC stop site").len() == 1 } else { seed < 30 },
             "it stops",
         )
     }
@@ -133,7 +133,7 @@ fn the_ban_of_a_move_goes_with_the_node_on_which_it_was_typed() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.add_resource("far", ("priority", "0"), "n3");
-        // The DC, or another one.
+        // The request goes either to the DC or to another node.
         let asks = seed as usize % 2;
         plan.act(8000, "move", move |world| {
             world.change(asks, |cib| {

@@ -1,15 +1,15 @@
-//! A node process that ends and begins again, for an upgrade or by accident: what operators did to it.
+//! Scenarios in which node processes or machines restart, for an upgrade or after a failure.
 
 use super::*;
 use rhapsody_sim::checks::Checks;
 
-/// With fencing, and nothing goes wrong of itself.
+/// A plan with fencing and without random faults.
 fn quiet(seed: u64, nodes: usize) -> Plan {
     Plan { policy: "stop", ..super::quiet(seed, nodes, Rack::default()) }
 }
 
-/// The promises hold and nobody is fenced; the log.
-fn peaceful(seed: u64, plan: Plan) -> String {
+/// Asserts that the invariants hold and no node is fenced, and returns the log.
+fn run_without_fencing(seed: u64, plan: Plan) -> String {
     let report = run(seed, plan, true);
     let log = report.log.join("\n");
     assert!(report.failure.is_none() && !log.contains("FENCE"), "{log}\nseed {seed}: {:?}", report.failure);
@@ -27,7 +27,7 @@ fn refresh_during_detach_starts_no_second_copy() {
             world.network.link(1, 2).delay_ms = 20;
             world.request(2, Request::Detach);
         });
-        assert!(peaceful(seed, plan).contains("detached"), "seed {seed}");
+        assert!(run_without_fencing(seed, plan).contains("detached"), "seed {seed}");
     }
 }
 
@@ -51,9 +51,10 @@ fn deleted_resource_on_a_detached_node_is_not_released() {
 }
 
 #[test]
-fn a_node_that_has_booted_is_taken_in_at_once() {
+fn a_node_that_has_booted_joins_at_once() {
     let mut plan = quiet(1, 3);
-    plan.faults = vec![Planned { at: 7000, lasts: 9000, fault: Fault::MachineCrash, machine: 2, other: 0 }];
+    plan.faults =
+        vec![PlannedFault { at: 7000, lasts: 9000, fault: Fault::MachineCrash, machine: 2, other: 0 }];
     let report = run(1, plan, true);
     let last = |words| seen(&report, words).last().map_or(f64::NAN, |(at, _)| *at);
     assert!(last(": n1, n2, n3") - last("n3 begins") < 0.020, "{}", log_tail(&report));
@@ -64,7 +65,7 @@ fn stopped_peer_is_not_fenced_after_a_restart() {
     let mut plan = quiet(1, 2);
     plan.act(8000, "stop", |world| _ = world.request(1, Request::Stop));
     plan.act(10_000, "restart", |world| restart(world, 0));
-    peaceful(1, plan);
+    run_without_fencing(1, plan);
 }
 
 #[test]
@@ -77,10 +78,10 @@ fn a_new_process_has_the_changes_that_its_disk_has_refused() {
     plan.act(8000, "stop", |world| _ = world.request(0, Request::Stop));
     plan.act(10_000, "restart", |world| restart(world, 1));
     plan.act(18_000, "another change", |world| drop(world.change(1, |_| {})));
-    assert_eq!(peaceful(1, plan).matches("ACKNOWLEDGED").count(), 2);
+    assert_eq!(run_without_fencing(1, plan).matches("ACKNOWLEDGED").count(), 2);
 }
 
-/// The DC whose disk refuses takes the change back and hands over; the other has left the view by then.
+/// The DC's disk refuses a change, so the DC rolls it back and hands over. The other node has left the view by then.
 #[test]
 fn a_refused_change_stays_refused_where_the_withdrawal_is_missed() {
     let mut refused = 0;
@@ -94,7 +95,7 @@ fn a_refused_change_stays_refused_where_the_withdrawal_is_missed() {
             world.later(60, |world| world.network.heal());
             world.later(3000, move |world| Checks::refused(world, 0, &marker));
         });
-        refused += peaceful(seed, plan).matches("was refused").count();
+        refused += run_without_fencing(seed, plan).matches("was refused").count();
     }
     assert_eq!(refused, 20);
 }
@@ -112,7 +113,7 @@ fn votes_that_are_edited_in_a_split_make_no_second_quorum() {
             }
             restart(world, 2);
         });
-        peaceful(1, plan);
+        run_without_fencing(1, plan);
     }
 }
 
@@ -151,8 +152,8 @@ fn rebooted_node_has_no_quorum_with_dropped_nodes() {
             world.after(2000, Event::Boot { m: 1 });
         });
         let report = run(seed, plan, true);
-        let is_beside = |(at, node): &(f64, &str)| *node == "n2" && (12.0..20.0).contains(at);
-        let quorate = seen(&report, "quorum: quorum").iter().any(is_beside);
+        let is_in_period = |(at, node): &(f64, &str)| *node == "n2" && (12.0..20.0).contains(at);
+        let quorate = seen(&report, "quorum: quorum").iter().any(is_in_period);
         must(&report, !quorate, "n1 alone has quorum")
     }
     check(scenario, Cover::UnknownStandingWaitsForAll);
@@ -192,8 +193,8 @@ fn rebooted_node_distrusts_an_outdated_standing_set() {
         });
         plan.act(26_000, "healed", |world| world.network.heal());
         let report = run(seed, plan, true);
-        let is_beside = |(at, node): &(f64, &str)| *node == "n2" && (19.0..26.0).contains(at);
-        let quorate = seen(&report, "quorum: quorum").iter().any(is_beside);
+        let is_in_period = |(at, node): &(f64, &str)| *node == "n2" && (19.0..26.0).contains(at);
+        let quorate = seen(&report, "quorum: quorum").iter().any(is_in_period);
         must(&report, !quorate, "n1, n4 and n5 alone have quorum")
     }
     check(scenario, Cover::RestoredVotesPersisted);
@@ -232,8 +233,8 @@ fn rebooted_node_does_not_help_a_former_tie_breaker() {
             world.after(2000, Event::Boot { m: 3 });
         });
         let report = run(seed, plan, true);
-        let is_beside = |(at, node): &(f64, &str)| *node == "n4" && (12.0..20.0).contains(at);
-        let quorate = seen(&report, "quorum: quorum").iter().any(is_beside);
+        let is_in_period = |(at, node): &(f64, &str)| *node == "n4" && (12.0..20.0).contains(at);
+        let quorate = seen(&report, "quorum: quorum").iter().any(is_in_period);
         must(&report, !quorate, "n2 and n3 alone have quorum")
     }
     check(scenario, Cover::UnknownTieBreakerIgnored);
@@ -252,7 +253,7 @@ fn node_with_an_outdated_incarnation_joins() {
             world.machines[2].incarnation = 0;
             world.after(6000, Event::Boot { m: 2 });
         });
-        // Then that incarnation is known from the status alone.
+        // After these restarts, the old incarnation is known only from the status.
         for m in 0..seed as usize % 3 {
             plan.act(13_000 + 1500 * m as u64, "restart", move |world| restart(world, m));
         }
@@ -269,7 +270,7 @@ fn a_refused_change_stays_refused_where_the_next_view_is_missed_too() {
             let Some(dc) = world.dc() else { return };
             world.machines[dc].disk.refuses_until = 10_000;
             let marker = world.change(dc, |_| {});
-            world.checks.gone.extend(marker);
+            world.checks.must_stay_refused.extend(marker);
             world.later(1, move |world| world.isolate((dc + 1) % 3));
         });
         plan.act(12_000, "heal", |world| world.network.heal());
@@ -294,8 +295,8 @@ fn a_change_that_a_view_has_dropped_does_not_come_back_from_a_slow_disk() {
             world.machines[1].disk.slow_until = 9000;
             world.machines[2].disk.refuses_until = 8100;
             let Some(marker) = world.change(0, |_| {}) else { return };
-            world.checks.gone.push(marker.clone());
-            // For a client that still waits it would be made again.
+            world.checks.must_stay_refused.push(marker.clone());
+            // Abandon the request, because the change would be retried for a client that is still waiting.
             let id = marker.trim_start_matches("change-").parse().unwrap();
             world.drive(0, rhapsody_node::Input::Abandoned { id });
             world.later(100, |world| restart(world, 2));
@@ -366,7 +367,7 @@ fn nodes_that_were_added_do_not_begin_a_cluster_of_their_own() {
     check(scenario, Cover::AddedNodesDoNotVote);
 }
 
-/// Each new process of n1 takes a higher number for its view; the slow disk of n2 has none of them.
+/// Each new process of n1 uses a higher view number, and the slow disk of n2 stores none of them.
 fn with_numbers_that_one_disk_lacks(seed: u64) -> Result<(), String> {
     let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
     plan.act(7000, "one is cut off", |world| world.isolate(2));

@@ -1,4 +1,4 @@
-//! Slowness costs time and nothing else. The plans of `healthy` check that themselves.
+//! Scenarios in which slowness must cost only time. Plans from `healthy` include the checks for that.
 
 use super::*;
 use rhapsody_sim::topics::slowness::{change, healthy, narrow, rejoin, stall_disks};
@@ -53,7 +53,7 @@ fn a_join_that_stalls_is_logged_and_holds_up_no_view() {
     let mut plan = healthy(3);
     rejoin(&mut plan, 8000, 10);
     plan.act(7900, "the loop of n3 hangs", |world| {
-        world.checks.hurt(Some(2), 20_000);
+        world.checks.mark_disturbed(Some(2), 20_000);
         world.machines[2].busy_until = Some(20_000);
     });
     plan.act(14_000, "the core of n2 crashes", |world| restart(world, 1));

@@ -1,4 +1,4 @@
-//! Two nodes, each of which has quorum without the other.
+//! Scenarios for two-node clusters, in which each node has quorum without the other.
 
 use super::*;
 use rhapsody_cib::{nvpair, patch};
@@ -29,7 +29,8 @@ fn fence_race_survives_one_way_failure_and_busy_device() {
         let mut plan = quiet(seed, 2, Rack::one(|device| device.slow_ms = 500));
         let (at, deaf) = (8000 + 13 * seed, seed as usize % 2);
         if seed.is_multiple_of(5) {
-            plan.faults = vec![Planned { at, lasts: 1400, fault: Fault::FenceFailed, machine: 0, other: 0 }];
+            plan.faults =
+                vec![PlannedFault { at, lasts: 1400, fault: Fault::FenceFailed, machine: 0, other: 0 }];
             cut_off(&mut plan, at, 9000);
         } else {
             plan.act(at, "one is deaf", move |world| world.network.link(1 - deaf, deaf).cut = true);
@@ -42,7 +43,7 @@ fn fence_race_survives_one_way_failure_and_busy_device() {
     (SEEDS + 1..=200).for_each(|seed| scenario(seed).unwrap());
 }
 
-/// Of the first heartbeats after a gap some arrive, and their echo does not.
+/// Some of the first heartbeats after a gap arrive, but their echo does not.
 #[test]
 fn fence_race_survives_earlier_stall_or_packet_loss() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -67,7 +68,7 @@ fn fence_race_survives_earlier_stall_or_packet_loss() {
     (SEEDS + 1..=200).for_each(|seed| scenario(seed).unwrap());
 }
 
-/// Each trusts the link again after a time of its own, which grows with the losses that it has seen.
+/// Each node trusts the link again after its own delay, which grows with the number of losses that it has seen.
 #[test]
 fn not_both_are_fenced_where_the_link_comes_back_soon() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -75,7 +76,7 @@ fn not_both_are_fenced_where_the_link_comes_back_soon() {
         for name in ["one", "two", "three"] {
             plan.add_resource(name, ("priority", "0"), "n2");
         }
-        // The third time n1 is fenced, and has seen none.
+        // The third cut gets n1 fenced, so afterwards it has seen no losses.
         for at in [8000, 11_000, 15_000] {
             cut_off(&mut plan, at, 1100);
         }
@@ -100,7 +101,7 @@ fn fence_race_survives_a_process_crash() {
             plan.act(8000 + seed * 17, "restart", |world| restart(world, *m));
         }
         let report = run(seed, plan, true);
-        // A new process does not know that the last one has fenced, and does it again.
+        // A new process does not know that the previous one has fenced the peer, so it may fence it again.
         must(&report, fenced(&report).windows(2).all(|two| two[0] == two[1]), "one survives").unwrap();
     }
 }
@@ -117,10 +118,10 @@ fn node_shutting_down_yields_the_fence_race() {
             _ => {}
         }
         if seed / 8 % 2 == 1 {
-            // With clones, whose stops wait for the fencing.
+            // Add clones, whose stops wait for the fencing.
             rhapsody_sim::topics::arrangements::add(&mut plan);
         }
-        // Mostly around the moment in which the other one sees it off.
+        // Usually stop the node around the moment at which its peer dismisses it.
         let at = if seed.is_multiple_of(5) { 8500 } else { 8000 - seed % 100 };
         plan.act(at, "stop", move |world| _ = world.request(leaves, Request::Stop));
         cut_off(&mut plan, 8000, 25_000);
@@ -131,7 +132,7 @@ fn node_shutting_down_yields_the_fence_race() {
     (SEEDS + 1..=200).for_each(|seed| scenario(seed).unwrap());
 }
 
-/// Operators work on both halves. Only the one that goes on may tell them that it is done.
+/// Administrators make changes on both halves. Only the surviving half may acknowledge them.
 #[test]
 fn fence_race_loses_no_acknowledged_change() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -149,7 +150,7 @@ fn fence_race_loses_no_acknowledged_change() {
     check(scenario, Cover::ChangeAwaitsRace);
 }
 
-/// n1 has the tie breaker. n2 comes to with the belief that it has been quorate all the time.
+/// n1 has the tie breaker. n2 resumes from a freeze, and assumes that it has had quorum all along.
 #[test]
 fn stalled_node_does_not_undo_the_tie_breakers_change() {
     fn scenario(seed: u64) -> Result<(), String> {
@@ -198,7 +199,8 @@ fn change_forced_during_wait_for_all_loses() {
     }
 }
 
-/// `disable` waits for the end of the fence race, and `enable` finds the resource enabled meanwhile.
+/// For example, `disable` waits for the end of the fence race, and meanwhile `enable` finds the resource still
+/// enabled.
 #[test]
 fn empty_change_queues_behind_a_pending_one() {
     let mut plan = quiet(1, 2, Rack::default());
@@ -218,7 +220,7 @@ fn empty_change_queues_behind_a_pending_one() {
 }
 
 #[test]
-fn the_loser_that_ignores_quorum_and_boots_into_the_split_takes_no_change() {
+fn a_fenced_node_that_ignores_quorum_and_boots_into_the_split_accepts_no_change() {
     let mut plan = Plan { policy: "ignore", ..quiet(1, 2, Rack::default()) };
     plan.properties.push(("dc-deadtime", "2s".to_owned()));
     cut_off(&mut plan, 6000, 20_000);
@@ -244,7 +246,8 @@ fn node_without_its_files_does_not_continue_alone() {
     must(&report, seen(&report, "lost against").is_empty(), "the configuration stays").unwrap();
 }
 
-/// A silent peer looks like a slow disk, and with a long token it is missed later than such a disk is given up.
+/// A silent peer looks like a slow disk. With a long token, the wait for a slow disk ends before the peer is declared
+/// lost.
 #[test]
 fn long_token_loses_no_acknowledged_change() {
     for seed in 1..=6 {
@@ -284,7 +287,7 @@ fn detached_node_returning_into_a_split_waits() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 2, Rack::default());
         plan.act(8000, "an upgrade", |world| _ = world.request(1, Request::Detach));
-        // Before the first heartbeat of its stand-in; after that, n1 would fence it.
+        // Cut the link before the stand-in's first heartbeat; after that, n1 would fence the node.
         cut_off(&mut plan, 8015, 16_000);
         plan.act(8150, "a change meanwhile", |world| drop(world.change(0, |_| {})));
         plan.act(22_000, "one on the other side", |world| drop(world.change(1, |_| {})));
@@ -406,7 +409,7 @@ fn unblock_confirms_that_the_peer_is_down() {
         });
         let report = run(1, plan, true);
         let works = seen(&report, "EXEC start").iter().any(|(at, _)| (8.0..14.0).contains(at));
-        must(&report, works && seen(&report, "FENCE").is_empty(), "it works, and fences nobody").unwrap();
+        must(&report, works && seen(&report, "FENCE").is_empty(), "it works, and fences no node").unwrap();
     }
 }
 

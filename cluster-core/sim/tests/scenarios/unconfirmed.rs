@@ -1,4 +1,5 @@
-//! A node is known to be down, and has come back where those who know it were not.
+//! Scenarios in which a node is recorded as down, but has restarted in a partition that the recording nodes cannot
+//! see.
 
 use super::*;
 use rhapsody_sim::faults::start_again;

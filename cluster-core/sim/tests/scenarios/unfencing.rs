@@ -1,16 +1,17 @@
-//! Devices that cut a node off from its storage, and leave it running.
+//! Scenarios with devices that cut a node off from its storage, and leave it running.
 
 use super::*;
 use rhapsody_sim::checks::Checks;
 use rhapsody_sim::topics::migration;
 
-/// After the last `off` for n3 there is an `on`, and nothing starts there between the two.
+/// Checks that an `on` follows the last `off` for n3, and that nothing starts there between the two.
 fn is_unfenced_again(report: &Report) -> Result<(), String> {
     let of_n3 = |words| seen(report, words).into_iter().filter(|(_, node)| *node == "n3").map(|(at, _)| at);
     let off = of_n3("STORAGE off").next_back().ok_or("n3 is never shut out")?;
     let on = of_n3("STORAGE on").find(|at| *at > off);
-    let is_well = on.is_some_and(|on| on < 30.0 && !of_n3("EXEC start r").any(|at| (off..on).contains(&at)));
-    must(report, is_well, "n3 is unfenced before it works")
+    let is_in_order =
+        on.is_some_and(|on| on < 30.0 && !of_n3("EXEC start r").any(|at| (off..on).contains(&at)));
+    must(report, is_in_order, "n3 is unfenced before it works")
 }
 
 #[test]
@@ -34,7 +35,7 @@ fn late_or_failed_fabric_fencing_is_undone() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut rack = Rack::storage();
         let is_late = seed.is_multiple_of(2);
-        rack.devices[0].denies = !is_late;
+        rack.devices[0].reports_failure = !is_late;
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, rack) };
         plan.add_resource("r9", ("priority", "0"), "n3");
         if is_late {
@@ -70,7 +71,8 @@ fn node_fabric_fenced_for_a_failed_stop_stops_the_rest() {
         migration::add_guest(&mut plan);
         plan.more_resources = plan.more_resources.replace("allow-migrate", "unread");
         plan.add_resource("other", ("priority", "0"), "n1");
-        plan.faults = vec![Planned { at: 7900, lasts: 300, fault: Fault::StopFailed, machine: 0, other: 0 }];
+        plan.faults =
+            vec![PlannedFault { at: 7900, lasts: 300, fault: Fault::StopFailed, machine: 0, other: 0 }];
         plan.act(8000, "a move", |world| drop(world.change(0, |cib| migration::prefer(cib, 1))));
         let report = run(seed, plan, true);
         let off = seen(&report, "STORAGE off").first().map_or(0.0, |(at, _)| *at);
@@ -86,7 +88,7 @@ fn failed_unfencing_blocks_no_other_node() {
         plan.add_resource("r9", ("priority", "0"), "n3");
         let boots = seed.is_multiple_of(2);
         plan.act(7000, "n3 does not reach the storage, and boots or the device is changed", move |world| {
-            world.plan.rack.devices[0].keeps_out = Some(2);
+            world.plan.rack.devices[0].on_fails_for = Some(2);
             if !boots {
                 return drop(world.change(0, |cib| {
                     let device = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some("san-i"));
@@ -103,11 +105,11 @@ fn failed_unfencing_blocks_no_other_node() {
             if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
                 Checks::fail(world, format!("{down} does not run on n1"));
             }
-            world.plan.rack.devices[0].keeps_out = None;
+            world.plan.rack.devices[0].on_fails_for = None;
         });
         let report = run(seed, plan, true);
         let stops = seen(&report, "EXEC stop r").iter().any(|(at, _)| (16.0..22.0).contains(at));
-        must(&report, !stops, "the next coordinator stops nothing")?;
+        must(&report, !stops, "the next DC stops nothing")?;
         if boots {
             is_unfenced_again(&report)?;
         }
@@ -123,10 +125,10 @@ fn failed_unfencing_blocks_no_other_node() {
 #[test]
 fn new_incarnation_is_unfenced_without_backoff() {
     let mut plan = quiet(1, 3, Rack::storage());
-    plan.rack.devices[0].keeps_out = Some(2);
+    plan.rack.devices[0].on_fails_for = Some(2);
     plan.act(18_000, "stop", |world| _ = world.request(2, Request::Stop));
     plan.act(19_000, "the path is mended, and it is started", |world| {
-        world.plan.rack.devices[0].keeps_out = None;
+        world.plan.rack.devices[0].on_fails_for = None;
         world.machines[2].enabled = true;
         restart(world, 2);
     });
@@ -143,8 +145,9 @@ fn blind_probes_and_hung_unfencing_block_no_other_node() {
         plan.add_resource("stays", ("priority", "0"), "n1");
         plan.act(5000, "n3 boots, and does not reach the storage", move |world| {
             let device = &mut world.plan.rack.devices[0];
-            (device.keeps_out, device.keeps_out_ms) = (Some(2), seed % 2 * 17_000);
-            device.blinds = Some([Fault::AgentFailed, Fault::AgentHung][seed as usize / 2 % 2]);
+            (device.on_fails_for, device.on_failure_ms) = (Some(2), seed % 2 * 17_000);
+            device.fault_without_storage =
+                Some([Fault::AgentFailed, Fault::AgentHung][seed as usize / 2 % 2]);
             world.power_off(2, "crash");
             world.after(3000, Event::Boot { m: 2 });
         });
@@ -154,7 +157,7 @@ fn blind_probes_and_hung_unfencing_block_no_other_node() {
             if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
                 Checks::fail(world, format!("{down} does not run on n1"));
             }
-            world.plan.rack.devices[0].keeps_out = None;
+            world.plan.rack.devices[0].on_fails_for = None;
         });
         let report = run(seed, plan, true);
         must(&report, seen(&report, "EXEC stop stays").is_empty(), "what runs well is left alone")?;

@@ -1,4 +1,4 @@
-//! Fencing by watchdogs and shared disks. The resource `far` runs on the last node.
+//! Scenarios for fencing by watchdogs and shared disks. The resource `far` runs on the last node.
 
 use super::*;
 use rhapsody_sim::topics::watchdogs::arm;
@@ -17,12 +17,12 @@ fn reset(report: &Report) -> Vec<&str> {
     seen(report, "POWER OFF (watchdog)").into_iter().map(|(_, node)| node).collect()
 }
 
-/// Whether `far` is started again between the eighth second and this one.
+/// Whether `far` is started again between second 8 and `second`.
 fn moves_by(report: &Report, second: f64) -> bool {
     after(report, 8.0, "EXEC start far").first().is_some_and(|at| *at < second)
 }
 
-/// n3 is cut off, and the others lose what they knew of it.
+/// Cuts n3 off and reboots the others, so that they lose their state about it.
 fn others_boot(world: &mut World) {
     world.isolate(2);
     for m in 0..2 {
@@ -116,7 +116,7 @@ fn a_detached_node_is_awaited_after_power_cuts() {
     check(scenario, Cover::DetachedWatchdogAwaited);
 }
 
-/// Any node, the DC too, is fenced on request while it has lost its disks.
+/// Fences a member, which may be the DC, on request while it has lost its disks.
 fn fence_a_member(seed: u64, disks: usize) -> Result<(), String> {
     let (mut plan, target) = (armed(seed, 3, disks), seed as usize % 3);
     let name = ["n1", "n2", "n3"][target];
@@ -134,7 +134,7 @@ fn fence_a_member(seed: u64, disks: usize) -> Result<(), String> {
 }
 
 #[test]
-fn a_member_is_told_to_reset_itself() {
+fn a_member_resets_itself_on_request() {
     check(|seed| fence_a_member(seed, 0), Cover::MemberResetsItself);
 }
 
@@ -271,7 +271,7 @@ fn an_old_pill_on_a_late_disk_resets_nothing() {
     must(&report, reset(&report) == ["n3"], "one reset").unwrap();
 }
 
-fn witnessed_pair(seed: u64) -> Plan {
+fn two_nodes_with_witness(seed: u64) -> Plan {
     let quorum =
         QuorumConfig { device: Some(device(Algorithm::FiftyFiftySplit, 2)), ..QuorumConfig::default() };
     let mut plan = Plan { quorum, policy: "stop", ..armed(seed, 2, 0) };
@@ -283,7 +283,7 @@ fn witnessed_pair(seed: u64) -> Plan {
 #[test]
 fn a_witness_with_a_full_disk_lets_the_survivor_live() {
     for seed in 1..=4 {
-        let mut plan = witnessed_pair(seed);
+        let mut plan = two_nodes_with_witness(seed);
         plan.act(7000, "the disk is full", |world| world.witness.disk_full_until = 29_000);
         plan.act(8000, "n2 goes", move |world| match seed % 2 {
             0 => world.power_off(1, "crash"),
@@ -296,7 +296,7 @@ fn a_witness_with_a_full_disk_lets_the_survivor_live() {
 
 #[test]
 fn an_idle_node_does_not_trust_an_old_stop() {
-    let mut plan = witnessed_pair(1);
+    let mut plan = two_nodes_with_witness(1);
     plan.act(3000, "n1 loses the witness", |world| _ = world.witness.cut.insert(0));
     plan.act(4500, "n1 reports that", |world| {
         let (name, value) = ("#witness-problem".to_owned(), Some("cut".to_owned()));

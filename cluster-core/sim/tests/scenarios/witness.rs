@@ -1,4 +1,4 @@
-//! Clusters with a witness.
+//! Scenarios for clusters with a witness.
 
 use super::*;
 use rhapsody_node::Input;
@@ -14,7 +14,7 @@ fn check_briefly(mark: Cover, scenario: impl Fn(u64) -> Result<(), String>) {
     assert!(is_hit || !cfg!(debug_assertions), "the scenario no longer reaches {mark:?}");
 }
 
-/// The resource `mine` runs on n1. With odd seeds the witness forgets.
+/// The resource `mine` runs on n1. With odd seeds, the witness has no storage.
 fn witnessed(seed: u64, nodes: usize) -> Plan {
     let algorithm = if nodes == 3 { Algorithm::LastManStanding } else { Algorithm::FiftyFiftySplit };
     let quorum = QuorumConfig { device: Some(device(algorithm, nodes)), ..QuorumConfig::default() };
@@ -77,7 +77,7 @@ fn the_winner_of_a_split_keeps_its_resources_and_fences_at_once() {
             world.later(300, World::start_witness);
         });
         if plan.witness_forgets {
-            // It would give the vote to n2 as soon as n1 disconnects.
+            // This witness would give the vote to n2 as soon as n1 disconnects.
             plan.act(15_000, "n2 loses the witness", |world| _ = world.witness.cut.insert(1));
         }
         keeps_running(&mut plan);
@@ -88,7 +88,7 @@ fn the_winner_of_a_split_keeps_its_resources_and_fences_at_once() {
 }
 
 #[test]
-fn a_whole_cluster_does_not_notice_what_the_witness_does() {
+fn a_complete_cluster_is_unaffected_by_witness_faults() {
     for seed in 1..=6 {
         let mut plan = witnessed(seed, 2 + seed as usize % 3);
         plan.act(8000, "garbage", |world| world.garble_witness(0, b"HTTP/1.1 400"));
@@ -242,7 +242,7 @@ fn a_cluster_is_whole_again_after_a_node_is_removed() {
         let mut plan = witnessed(seed, 3);
         let original = plan.corosync();
         plan.act(8000, "n3 leaves", |world| _ = world.request(2, Request::Stop));
-        // So that the new file arrives during the wait for the vote.
+        // These delays make the new file arrive during the wait for the vote.
         plan.act(1, "no slow start delays the stop", |world| world.prompt_starts = true);
         plan.act(7900, "slow disk", |world| world.witness.disk_ms = 1200);
         for (at, version, nodes) in [(9000, 2, 2), (20_000, 3, 3)] {

@@ -1,4 +1,4 @@
-//! Actions that fail each time they run.
+//! Scenarios with actions that fail each time they run.
 
 use super::*;
 use rhapsody_node::Bug;

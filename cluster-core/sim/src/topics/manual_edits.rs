@@ -1,4 +1,4 @@
-//! Somebody edits corosync.conf on one node, manually, and seldom raises its version.
+//! An administrator edits corosync.conf manually on one node, often without raising its version.
 
 use super::{Topic, nodes};
 use crate::checks::Checks;
@@ -16,7 +16,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || !rng.percent(5) {
         return;
     }
-    // Nothing else goes wrong meanwhile.
+    // No basic faults happen in these runs.
     plan.faults.clear();
     let nodes = plan.nodes;
     let edited = rng.below(nodes as u64) as usize;
@@ -27,11 +27,11 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         world.request(edited, Request::Stop);
         world.later(4000, move |world| {
             let id = world.machines[other].id;
-            // It is no part of a majority before it has the right one.
-            world.checks.hurt(Some(edited), world.now + 10_000);
+            // The node cannot be part of a majority until it has the right file.
+            world.checks.mark_disturbed(Some(edited), world.now + 10_000);
             let corosync = &mut world.machines[edited].corosync;
             if raises_version {
-                // By this one it has more votes than all others together.
+                // With this file, the node has more votes than all others together.
                 corosync.version += 5;
                 corosync.nodes[edited].votes = nodes as u32 + 1;
             } else if nodes == 2 {
@@ -41,19 +41,19 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
             }
             start_again(world, edited);
         });
-        for look in 0..16 {
-            world.later(4000 + look * token / 4, move |world| must_go_on(world, other, true));
+        for poll in 0..16 {
+            world.later(4000 + poll * token / 4, move |world| must_keep_quorum(world, other, true));
         }
         world.later(8000 + 4 * token, move |world| {
-            must_go_on(world, other, true);
-            // Somebody has found out.
+            must_keep_quorum(world, other, true);
+            // The administrator notices the mistake and restores the file.
             world.machines[edited].corosync = world.machines[other].corosync.clone();
         });
     });
 }
 
-/// With `lms`, the edited node can get quorum alone while the others are away. Its file then counts, and the operator has
-/// to add the missing node again.
+/// With `lms`, the edited node can get quorum alone while the others are down. Its file then counts, and the operator
+/// has to add the missing node again.
 fn repair(world: &mut World) {
     let is_lms =
         world.plan.quorum.device.as_ref().is_some_and(|it| it.algorithm == Algorithm::LastManStanding);
@@ -64,9 +64,9 @@ fn repair(world: &mut World) {
     }
 }
 
-/// Whoever runs when the edited node comes keeps its quorum, but for the moment in which a view is formed.
-fn must_go_on(world: &mut World, m: usize, once_more: bool) {
-    // Other topics take machines away.
+/// Checks that a running node keeps its quorum when the edited node starts, except while a new view is being formed.
+fn must_keep_quorum(world: &mut World, m: usize, once_more: bool) {
+    // Skip the check if another topic has taken a machine down.
     let calm = world.now.saturating_sub(2 * world.plan.token_ms);
     let is_gone = |machine: &Machine| !machine.is_up() || machine.paused_until > calm || machine.boot > 1;
     let is_cut_off = world.plan.acts.iter().any(|act| {
@@ -78,7 +78,7 @@ fn must_go_on(world: &mut World, m: usize, once_more: bool) {
     }
     let has_quorum = world.machines[m].process.as_ref().is_none_or(|p| p.node().is_quorate());
     if !has_quorum && once_more {
-        world.later(world.plan.token_ms, move |world| must_go_on(world, m, false));
+        world.later(world.plan.token_ms, move |world| must_keep_quorum(world, m, false));
     } else if !has_quorum {
         Checks::fail(world, format!("n{} has lost its quorum to a file of another node", m + 1));
     }
