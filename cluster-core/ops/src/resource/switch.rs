@@ -130,7 +130,8 @@ fn warn_fencing(work: &mut Work<'_>, resources: &[Element], force: bool) {
         return;
     }
     let stopped = |primitive: Element| {
-        nvset::value(doc, primitive, "meta_attributes", "target-role") == Some("Stopped")
+        nvset::value(doc, primitive, "meta_attributes", "target-role")
+            .is_some_and(|role| role.eq_ignore_ascii_case("Stopped"))
     };
     let left = tree::primitives(doc).into_iter().any(|primitive| {
         tree::is_stonith(doc, primitive) && !resources.contains(&primitive) && !stopped(primitive)

@@ -65,6 +65,8 @@ pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop>
     let mut leaving: Vec<Element> = Vec::new();
     for name in &request.resource_ids {
         match members.iter().find(|member| work.cib.attr(**member, "id") == Some(name)) {
+            // A member that is named twice must not make up for one that stays.
+            Some(member) if leaving.contains(member) => {}
             Some(member) => leaving.push(*member),
             None => return work.stop(messages::resource_not_in_group(name, id)),
         }
