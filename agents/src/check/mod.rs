@@ -154,7 +154,8 @@ impl Check<'_> {
             }
             std::thread::sleep(RETRY);
         }
-        self.store(State::healthy());
+        // This also clears the failures that were published before the service was recovered.
+        self.store(State::default());
         Ok(())
     }
 
@@ -167,26 +168,27 @@ impl Check<'_> {
         let mut state = before.after(&result, limits);
         let age = || fs::metadata(self.file()).ok()?.modified().ok()?.elapsed().ok();
         state.is_published &= self.kind == Kind::Service || age().is_some_and(|age| age < REPUBLISH);
-        let has_failed = self.kind == Kind::Service && state.is_down;
+        if let (Kind::Service, true, Err(reason)) = (self.kind, state.is_down, &result) {
+            // Nothing is published with the failure; see `stop`.
+            self.fail(format!("the check failed ({0} of {0} in a row): {reason}", limits.fall))?;
+        }
         if state != before || !state.is_published {
             self.store(state);
         }
-        match result {
-            Err(reason) if has_failed => {
-                self.fail(format!("the check failed ({0} of {0} in a row): {reason}", limits.fall))
-            }
-            _ => Ok(()),
-        }
+        Ok(())
     }
 
-    /// Clears a failing result, so that a stopped check bans no node. A passing result stays, so that restarting the
-    /// check moves no resource.
+    /// Clears a NodeCheck's failing result, so that a stopped check bans no node. A passing result stays, so that
+    /// restarting the check moves no resource.
+    ///
+    /// A ServiceCheck changes no attribute here. That would abort Pacemaker's transition between this stop and the
+    /// service's, and the next transition would only start the check again.
     fn stop(&self) {
         let state = self.load();
         if self.kind == Kind::Node && state.is_down {
             self.publish_result("");
         }
-        if !state.notice.is_empty() || !state.is_published {
+        if self.kind == Kind::Node && (!state.notice.is_empty() || !state.is_published) {
             self.publish_notice("");
         }
         let _ = fs::remove_file(self.file());

@@ -19,11 +19,6 @@ pub struct Limits {
 }
 
 impl State {
-    /// The state with no failures and nothing to publish.
-    pub fn healthy() -> State {
-        State { is_published: true, ..State::default() }
-    }
-
     /// Parses the state file. A damaged one yields the default state.
     pub fn parse(text: &str) -> State {
         let read = || {
@@ -81,7 +76,7 @@ mod tests {
     #[test]
     fn only_a_change_needs_publishing() {
         let limits = Limits { fall: 2, rise: 1 };
-        let healthy = State::healthy();
+        let healthy = State { is_published: true, ..State::default() };
         assert_eq!(healthy.after(&Ok(()), limits), healthy);
         let failed = healthy.after(&Err("HTTP status 503".to_owned()), limits);
         assert_eq!((failed.notice.as_str(), failed.is_published), ("1/2 HTTP status 503", false));

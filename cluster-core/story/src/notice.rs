@@ -1,7 +1,7 @@
 //! Node attributes by which checks and alerts report trouble, and their wording in the log, the status and
 //! `cluster check`. Attributes reach every node on both engines, and vanish with the node that set them.
 
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, Element};
 
 /// The prefix before a check's id. `rhapsody-agent` sets the attribute to `FAILURES/FALL REASON`.
 const CHECK_FAILING: &str = "#check-failing-";
@@ -62,6 +62,9 @@ impl Notice {
                 let section = if notice.is_of_alert { cib.alerts() } else { cib.resources() };
                 let mut objects = section.into_iter().flat_map(|section| cib.descendants(section));
                 let Some(object) = objects.find(|e| cib.attr(*e, "id") == Some(&notice.id)) else { continue };
+                if !notice.is_of_alert && is_stopped(cib, state, &notice.id) {
+                    continue;
+                }
                 let owner = cib.parent(object).filter(|_| cib.name(object) == "recipient").unwrap_or(object);
                 if !owners.contains(&owner) {
                     owners.push(owner);
@@ -73,11 +76,33 @@ impl Notice {
     }
 }
 
+/// A check of a service leaves its attribute behind when it stops, and clears it at its next start.
+fn is_stopped(cib: &Cib, node_state: Element, check: &str) -> bool {
+    let last = format!("{check}_last_0");
+    let mut operations = cib.children_named(node_state, "lrm").flat_map(|lrm| cib.descendants(lrm));
+    let last = operations.find(|e| cib.attr(*e, "id") == Some(&last));
+    last.is_none_or(|operation| cib.attr(operation, "operation") == Some("stop"))
+}
+
+#[test]
+fn a_stopped_check_has_no_notice() {
+    for (operation, count) in [("start", 1), ("stop", 0)] {
+        let cib = Cib::parse(&format!(
+            "<cib><configuration><resources><primitive id='c'/></resources></configuration><status>\
+             <node_state uname='n1'><lrm><lrm_rsc_op id='c_last_0' operation='{operation}'/></lrm>\
+             <transient_attributes><nvpair name='#check-failing-c' value='2/3 no answer'/></transient_attributes>\
+             </node_state></status></cib>"
+        ));
+        assert_eq!(Notice::all(&cib.unwrap()).len(), count);
+    }
+}
+
 #[test]
 fn notices_are_worded_once_and_only_for_what_is_configured() {
     let cib = Cib::parse(
         "<cib><configuration><resources><primitive id='c'/></resources><alerts><alert id='a' path='/x'>\
          <recipient id='r' value='v'/></alert></alerts></configuration><status><node_state uname='n1'>\
+         <lrm><lrm_rsc_op id='c_last_0' operation='start'/></lrm>\
          <transient_attributes><instance_attributes><nvpair name='#alert-failed-r' value='exit status 126'/>\
          <nvpair name='#alert-unusable-a' value='/x is missing'/><nvpair name='#alert-failed-old' value='x'/>\
          <nvpair name='#check-failing-c' value='2/3 HTTP status 503'/></instance_attributes>\

@@ -202,7 +202,7 @@ fn a_power_cut_is_one_message(engine: &str) {
     assert_eq!(messages.lines().count(), 1, "{messages}");
     println!("{messages}");
 
-    c.must(&["boot", dc]);
+    // The fence device has switched it on again.
     c.shows(dc, "rhapsody cluster start --wait=120 && echo started", &["started"]);
     c.shows("client", &read, &["its readiness has changed", "\"ready\":true"]);
     std::fs::remove_file(file).unwrap();
