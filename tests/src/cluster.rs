@@ -27,7 +27,7 @@ pub struct Cluster {
     program: PathBuf,
     name: String,
     nodes: Vec<String>,
-    // A lock that allows one lab at a time, because two labs on two cores would miss their timeouts.
+    // Keeps a second test run from replacing a lab of this name. The test harness runs one lab for each core.
     _lock: File,
 }
 
@@ -52,7 +52,8 @@ impl Cluster {
 
     /// Like `boot_with_defaults`, with another `rhapsody` and the daemons in its directory.
     pub fn boot_from(program: &Path, name: &str, count: usize, options: &[&str]) -> Cluster {
-        let lock = File::create(std::env::temp_dir().join("rhapsody-live-tests.lock")).expect("lock file");
+        let lock = File::create(std::env::temp_dir().join(format!("rhapsody-lab-t-{name}.lock")))
+            .expect("lock file");
         flock(&lock);
         let cluster = Cluster {
             program: program.to_owned(),
@@ -276,5 +277,5 @@ fn output(out: std::process::Output) -> Output {
 }
 
 fn flock(file: &File) {
-    rustix::fs::flock(file.as_fd(), rustix::fs::FlockOperation::LockExclusive).expect("one lab at a time");
+    rustix::fs::flock(file.as_fd(), rustix::fs::FlockOperation::LockExclusive).expect("the lock of the lab");
 }
