@@ -66,7 +66,7 @@ lint: format lint-scripts
 
 # One build for all of them: other selections of packages would build many crates again.
 # Incremental state and line tables are left out, because they lengthen a build from a fresh clone.
-ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CLIPPY_ARGS=-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__ \
+ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
   RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
 SIMULATED := random:: scenarios::
 
