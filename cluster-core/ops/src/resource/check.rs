@@ -21,6 +21,7 @@ pub const NODE_CHECK: &str = "ocf:rhapsody:NodeCheck";
 pub const PASSING_SCORE: i64 = 10_000;
 /// A check can fail on every node for an outside cause, and the service must come back when that is over.
 const FAILURE_TIMEOUT: &str = "2min";
+const STICKINESS: &str = "resource-stickiness";
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -172,11 +173,21 @@ pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<
         member("address", "ocf:heartbeat:IPaddr2", parameters)?;
     }
     member("unit", &format!("systemd:{unit}"), Attributes::new())?;
+    if !has_default_stickiness(&work.cib) {
+        // Without it, the service would be interrupted again as soon as a failed node returns.
+        let group = find(work, &name)?;
+        nvset::update(&mut work.cib, group, "meta_attributes", &[(STICKINESS.to_owned(), "100".to_owned())]);
+    }
     if request.options.is_empty() {
         return Ok(());
     }
     request.options.entry("id".to_owned()).or_insert(format!("{name}-check"));
     add(work, CheckRequest { resource_id: format!("{name}-unit"), ..request })
+}
+
+fn has_default_stickiness(doc: &Document) -> bool {
+    let mut defaults = sections::get(doc, "rsc_defaults").into_iter().flat_map(|all| doc.descendants(all));
+    defaults.any(|pair| doc.attr(pair, "name") == Some(STICKINESS))
 }
 
 /// The resource that a ServiceCheck belongs to; `None` for every other element.

@@ -91,3 +91,16 @@ fn deletion_removes_checks_and_their_constraints() {
     assert_eq!(run(&mut cib, "cib.remove_elements", json!({"ids": ["shop", "web-check"]})), None);
     assert!(!cib.to_xml().contains("check"), "{}", cib.to_xml());
 }
+
+#[test]
+fn a_service_is_sticky_unless_the_cluster_has_a_default() {
+    let mut cib = cib();
+    let stickiness = |cib: &mut Cib, id: &str| {
+        assert_eq!(check(cib, "create_service", id, json!({"unit": "shop"})), None);
+        nvset::value(cib, tree::find(cib, id).unwrap(), "meta_attributes", STICKINESS).map(str::to_owned)
+    };
+    assert_eq!(stickiness(&mut cib, "first").as_deref(), Some("100"));
+    let defaults = sections::make(&mut cib, "rsc_defaults");
+    nvset::update(&mut cib, defaults, "meta_attributes", &[(STICKINESS.to_owned(), "1".to_owned())]);
+    assert_eq!(stickiness(&mut cib, "second"), None);
+}
