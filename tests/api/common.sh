@@ -1,16 +1,15 @@
 # shellcheck shell=bash
 # Shared by the scripts beside it, whose first argument is the directory of the programs.
-rhapsody=$(realpath "$1")/rhapsody
+# shellcheck source=../lab.sh
+. "$(dirname "$(realpath "$0")")/../lab.sh"
+use_lab "$1" "api-${0##*/}"
 cd "$(dirname "$0")/../.." || exit
 tree=$PWD
-lab=api-${0##*/}
 venv=${VENV:-$tree/target/api-venv}
-work=$tree/target/$lab
+work=$tree/target/$lab_name
 rm -rf "$work"
 mkdir -p "$work"
 cd "$work" || exit
-
-on() { "$rhapsody" lab exec --name "$lab" "$1" -- "${@:2}"; }
 
 # python_tool NAME VERSION
 python_tool() {
@@ -20,8 +19,8 @@ python_tool() {
 
 # Takes the options of `lab up`, and leaves n1's certificate in $work/pcsd.crt.
 start_cluster() {
-  trap '"$rhapsody" lab down --name "$lab"' EXIT
-  "$rhapsody" lab down --name "$lab" > /dev/null 2>&1 || true
-  "$rhapsody" lab up --name "$lab" --cluster "$@"
+  trap 'lab down' EXIT
+  remove_lab
+  lab up --cluster "$@"
   on n1 cat /var/lib/rhapsody/pcsd/pcsd.crt > pcsd.crt
 }
