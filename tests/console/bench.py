@@ -4,7 +4,8 @@ import json
 import sys
 from pathlib import Path
 
-from harness import Lab, chromium, cluster, log_in, new_page
+from harness import chromium, cluster, log_in, new_page
+from lab import Lab
 from playwright.sync_api import Page, expect
 from screenshots import SERVICES
 
@@ -28,8 +29,8 @@ PAINTED = """window.painted = new Promise((resolve) => requestAnimationFrame(() 
 def event_delay(page: Page, lab: Lab, command: str, state: str) -> float:
     """From the time in the journal until the document shows the change. The lab shares the browser's clock."""
     page.evaluate(WATCH, state)
-    lab.shell(f"rhapsody node {command} n3 --wait")
-    events = map(json.loads, lab.shell("grep config /var/log/rhapsody/journal.jsonl").splitlines())
+    lab.ok("n1", f"rhapsody node {command} n3 --wait")
+    events = map(json.loads, lab.ok("n1", "grep config /var/log/rhapsody/journal.jsonl").splitlines())
     return page.evaluate("window.shownAt") - max(event["wall_ms"] for event in events if event["code"] == "config")
 
 
@@ -48,7 +49,7 @@ def paint_times(page: Page, overview: Path, runs: int) -> list[float]:
 def main() -> None:
     runs = int(sys.argv[1])
     with cluster("bench") as lab, chromium() as browser:
-        lab.shell(SERVICES)
+        lab.ok("n1", SERVICES)
         page = new_page(browser, lab)
         log_in(page)
         expect(page.locator("#recent .log")).to_be_visible()

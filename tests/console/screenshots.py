@@ -2,7 +2,8 @@
 
 import sys
 
-from harness import Lab, chromium, cluster, log_in, new_page, press, tile
+from harness import chromium, cluster, log_in, new_page, press, tile
+from lab import Lab
 from playwright.sync_api import Page, expect
 
 SERVICES = """
@@ -50,25 +51,25 @@ def tour(page: Page, lab: Lab) -> None:
     expect(page.locator("[aria-invalid]")).to_be_visible()
     shoot(page, "form")
     press(page, "Cancel")
-    lab.run("crash", "n3")
+    lab.do("crash", "n3")
     expect(page.locator("#failover")).to_contain_text("Recovered in")
     page.reload()
     expect(page.locator("#recent")).to_contain_text("started on n2")
     shoot(page, "overview")
-    lab.shell("rm /run/queue")
+    lab.ok("n1", "rm /run/queue")
     expect(page.locator("#problems")).to_contain_text("monitor of queue failed")
     for path in ("resources", "resource?id=queue", "constraints", "failovers", "changes", "configurations"):
         page.goto(f"/ui/{path}")
         shoot(page, path.partition("?")[0])
     page.goto("/")
-    lab.run("partition", "n1,n2 / client")
+    lab.do("partition", "n1,n2 / client")
     expect(page.locator("#stale")).to_contain_text("Connection lost")
     shoot(page, "disconnected")
 
 
 def main() -> None:
     with cluster("screenshots", token_ms=1000) as lab, chromium() as browser:
-        lab.shell(SERVICES)
+        lab.ok("n1", SERVICES)
         tour(new_page(browser, lab), lab)
     print(f"the screenshots are in {sys.argv[1]}")
 

@@ -4,7 +4,8 @@ import re
 import time
 
 from axe_playwright_python.sync_playwright import Axe
-from harness import ENGINE, Lab, chromium, cluster, log_in, new_page, press, tile
+from harness import ENGINE, chromium, cluster, log_in, new_page, press, tile
+from lab import Lab
 from playwright.sync_api import Page, expect
 
 SCRIPT = '"><script>alert(1)</script><img src=x onerror=alert(1)>'
@@ -64,7 +65,7 @@ def create_a_vip(page: Page, lab: Lab) -> None:
     address.fill("10.77.0.100")
     press(page, "Review")
     expect(page.locator(".plan")).to_contain_text("Start vip (n2)")
-    assert "vip" not in lab.shell("rhapsody resource config")
+    assert "vip" not in lab.ok("n1", "rhapsody resource config")
     confirm(page, "Create")
     expect(tile(page, "vip", "n2")).to_contain_text(f"{SCRIPT} Started")
 
@@ -75,7 +76,7 @@ def move_by_drag(page: Page, lab: Lab) -> None:
     audit(page)
     confirm(page, "Move")
     expect(tile(page, "vip", "n1")).to_contain_text("Started")
-    assert "10.77.0.100" in lab.shell("ip address")
+    assert "10.77.0.100" in lab.ok("n1", "ip address")
 
 
 def move_by_keyboard(page: Page, _: Lab) -> None:
@@ -92,7 +93,7 @@ def move_by_keyboard(page: Page, _: Lab) -> None:
 def outdated_preview(page: Page, lab: Lab) -> None:
     press(page.locator("#node-n2"), "Standby")
     expect(page.get_by_role("dialog")).to_contain_text("What the cluster would do")
-    lab.shell("rhapsody constraint location vip prefers n2=50", "n2")
+    lab.ok("n2", "rhapsody constraint location vip prefers n2=50")
     press(page, "Put in standby")
     expect(page.get_by_role("dialog")).to_contain_text("has changed since your review")
     confirm(page, "Put in standby")
@@ -108,11 +109,11 @@ def outdated_preview(page: Page, lab: Lab) -> None:
 def readiness(page: Page, lab: Lab) -> None:
     page.goto("/")
     expect(page.locator("#readiness")).to_contain_text(re.compile(r"(Ready|Not proven).*If n\d fails.*vip starts on"))
-    lab.shell("rhapsody stonith disable power --force")
+    lab.ok("n1", "rhapsody stonith disable power --force")
     expect(page.locator("#problems")).to_contain_text("vip stays down")
     expect(page.locator("#readiness")).to_contain_text(re.compile("Not ready.*rhapsody stonith enable power"))
     audit(page)
-    lab.shell("rhapsody stonith enable power --wait")
+    lab.ok("n1", "rhapsody stonith enable power --wait")
     expect(page.locator("h1")).to_have_text("No problems")
     page.locator("#readiness").get_by_role("link", name="n1").click()
     expect(page.locator("#without")).to_contain_text(re.compile("The cluster without n1.*vip"))
@@ -143,7 +144,7 @@ def other_actions(page: Page, lab: Lab) -> None:
         assert version, review
         result = page.request.post(path, form={**form, "step": "apply", "version": version[1]}).text()
         assert "data-done" in result, result
-        lab.shell("rhapsody status wait")
+        lab.ok("n1", "rhapsody status wait")
         text = re.sub("<.*?>", "", page.request.get("/").text().replace("</li>", "\n"))
         assert re.search(expected, text), f"{dialog}: {text}"
 
@@ -153,7 +154,7 @@ def settings(page: Page, lab: Lab) -> None:
     press(page, "Edit properties")
     page.get_by_label("no-quorum-policy").select_option("stop")
     audit(page)
-    lab.shell("rhapsody property set batch-limit=7", "n2")
+    lab.ok("n2", "rhapsody property set batch-limit=7")
     expect(page.locator("#properties")).to_contain_text("batch-limit")
     press(page, "Review")
     confirm(page, "Save")
@@ -178,7 +179,7 @@ def stop_and_start_a_node(page: Page, lab: Lab) -> None:
     press(page, "Start node")
     confirm(page, "Start")
     expect(page.locator(".heading .badge")).to_have_text("Online")
-    lab.shell("rhapsody status wait")
+    lab.ok("n1", "rhapsody status wait")
 
 
 def tokens(page: Page, _: Lab) -> None:
@@ -197,7 +198,7 @@ def tokens(page: Page, _: Lab) -> None:
 
 
 def access(page: Page, lab: Lab) -> None:
-    def disable(who: Page, csrf: str, origin: str = lab.url) -> int:
+    def disable(who: Page, csrf: str, origin: str = lab.console_url) -> int:
         return who.request.post("/ui/dialog/disable", form={"id": "vip", "csrf": csrf}, headers={"Origin": origin}).status
 
     assert disable(page, csrf_token(page)) == 200
@@ -205,10 +206,10 @@ def access(page: Page, lab: Lab) -> None:
     assert disable(page, csrf_token(page), "null") == 403
     assert page.request.get("/v1/cluster").status == 401, "the API must not accept the session cookie"
     if ENGINE == "pacemaker":
-        lab.shell("useradd -G haclient reader; echo reader:rhapsody | chpasswd")
+        lab.ok("n1", "useradd -G haclient reader; echo reader:rhapsody | chpasswd")
     else:
-        lab.shell("echo rhapsody | rhapsody-pcsd passwd reader")
-    lab.shell("rhapsody permission set group haclient read")
+        lab.ok("n1", "echo rhapsody | rhapsody-pcsd passwd reader")
+    lab.ok("n1", "rhapsody permission set group haclient read")
     assert page.context.browser
     reader = new_page(page.context.browser, lab)
     log_in(reader, "reader")
@@ -226,7 +227,7 @@ def access(page: Page, lab: Lab) -> None:
 
 def crash_and_timeline(page: Page, lab: Lab) -> None:
     page.goto("/")
-    lab.run("crash", "n3")
+    lab.do("crash", "n3")
     expect(tile(page, "vip", "n2")).to_contain_text("Started")
     expect(page.locator("#problems")).to_contain_text("Node n3 is offline")
     expect(page.locator("#failover")).to_contain_text(re.compile("n3 was lost.*Recovered in.*vip on n2"))
@@ -261,9 +262,9 @@ def explain_delete_and_restore(page: Page, _: Lab) -> None:
 
 
 def lost_connection(page: Page, lab: Lab) -> None:
-    lab.run("partition", "n1,n2 / client")
+    lab.do("partition", "n1,n2 / client")
     expect(page.locator("#stale")).to_contain_text("Connection lost")
-    lab.run("heal")
+    lab.do("heal")
     expect(page.locator("#connection")).to_have_text("Live")
 
 
@@ -271,9 +272,9 @@ def fence(page: Page, lab: Lab) -> None:
     press(page.locator("#node-n2"), "Fence")
     press(page.get_by_role("dialog"), "Fence")
     expect(page.get_by_label("Type n2 to confirm")).to_have_attribute("aria-invalid", "true")
-    assert "of n2" not in lab.shell("rhapsody stonith history")
+    assert "of n2" not in lab.ok("n1", "rhapsody stonith history")
     confirm(page, "Fence", "n2")
-    assert "of n2 successful" in lab.shell("rhapsody stonith history")
+    assert "of n2 successful" in lab.ok("n1", "rhapsody stonith history")
     expect(page.locator("#problems")).to_contain_text("no quorum")
 
 
@@ -301,7 +302,7 @@ def main() -> None:
         page = new_page(browser, lab)
         errors: list[object] = []
         page.on("pageerror", lambda error: errors.append(error))
-        page.on("request", lambda request: None if request.url.startswith(lab.url) else errors.append(request))
+        page.on("request", lambda request: None if request.url.startswith(lab.console_url) else errors.append(request))
         for step in STEPS:
             started = time.monotonic()
             try:

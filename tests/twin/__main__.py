@@ -9,9 +9,9 @@ import sys
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
+from ..lab import LabError, TooBusy, interrupted
 from .families import NAMES, generate, packages
 from .judge import PACEMAKER_RUNS, Judge, MispredictionError, Verdict
-from .lab import LabError, TooBusy, interrupted
 from .recordings import Recordings
 
 

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from ..lab import COMMAND_LIMIT_S, Lab, LabError, checked, sleep, wait_until
 from . import site_files
 from .disk import Disk
 from .engines import Engine
-from .lab import COMMAND_LIMIT_S, Lab, LabError, checked, sleep, wait_until
 from .scenario import SBD_DISK, WATCHDOG_S, Scenario
 from .services import Services
 

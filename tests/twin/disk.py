@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from .lab import checked, run
+from ..lab import checked, run
 
 
 class Disk:

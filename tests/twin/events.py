@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from threading import Timer
 
+from ..lab import LabError, checked, sleep, wait_until
 from .cluster import Cluster
-from .lab import LabError, checked, sleep, wait_until
 from .scenario import MONITOR_INTERVAL_S, TOKEN_S, WATCHDOG_S
 
 # By then both engines have noticed a silent node, and have fenced it if they can.

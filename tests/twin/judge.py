@@ -7,13 +7,13 @@ from itertools import chain
 from pathlib import Path
 from typing import Literal, NamedTuple
 
+from ..lab import Lab, LabError
 from .cluster import Cluster
 from .engines import EMBEDDED, PACEMAKER, Engine
 from .families import generate
 from .installed.cluster import InstalledCluster
 from .installed.play import InstalledPlayer
 from .installed.scenario import InstalledScenario
-from .lab import Lab, LabError
 from .outcome import Outcome, matches, worse
 from .play import Player
 from .recordings import Recordings

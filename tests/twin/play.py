@@ -4,9 +4,9 @@ import subprocess
 from collections import Counter
 from contextlib import ExitStack
 
+from ..lab import sleep, wait_until
 from .cluster import Cluster, CommandFailed, NeedsQuorum
 from .events import CONDITIONS, EVENTS
-from .lab import sleep, wait_until
 from .outcome import CommandResult, Outcome
 from .prediction import predict
 from .scenario import WATCHDOG_S, Step

@@ -3,8 +3,8 @@
 import json
 from dataclasses import dataclass
 
+from ..lab import run
 from .cluster import Cluster
-from .lab import run
 from .outcome import Outcome
 from .scenario import Step
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
 
-from .lab import checked, run
+from ..lab import checked, run
 from .outcome import Outcome
 from .scenario import Scenario
 

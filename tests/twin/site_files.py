@@ -4,7 +4,7 @@ import os
 import shutil
 from pathlib import Path
 
-from .lab import address, checked, run
+from ..lab import address, checked, run
 from .scenario import SBD_DISK, TOKEN_S, WATCHDOG_S, Scenario
 
 HERE = Path(__file__).resolve().parent

@@ -8,9 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from ...lab import Lab, LabError, checked, wait_until
 from ..cluster import Cluster
 from ..engines import PACEMAKER, Engine
-from ..lab import Lab, LabError, checked, wait_until
 from .family import UNITS
 from .scenario import InstalledScenario
 from .services import Processes

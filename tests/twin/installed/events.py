@@ -4,8 +4,8 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 
+from ...lab import TooBusy, sleep, wait_until
 from ..events import await_fencing, paused
-from ..lab import TooBusy, sleep, wait_until
 from ..scenario import Step
 from .cluster import SHARED, InstalledCluster
 from .scenario import BACKEND_OUTAGE_S

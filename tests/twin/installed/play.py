@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 
+from ...lab import sleep
 from ..cluster import CommandFailed
-from ..lab import sleep
 from ..outcome import CommandResult, Outcome
 from ..play import Player
 from ..scenario import Step

@@ -1,9 +1,11 @@
-"""`rhapsody lab` without daemons or systemd. Such a lab takes less to make than a used one would take to clean."""
+"""Drives `rhapsody lab` for the suites that are written in Python."""
 
 import json
+import re
 import subprocess
 import time
 from collections.abc import Callable
+from functools import cached_property
 from pathlib import Path
 from threading import Event
 
@@ -48,28 +50,41 @@ def address(node: str) -> str:
 
 
 class Lab:
-    def __init__(self, programs: Path, name: str) -> None:
+    """A named lab. `do("up", ...)` starts it."""
+
+    def __init__(self, programs: Path, name: str, limit_s: float = COMMAND_LIMIT_S) -> None:
         self.programs = programs
         self.name = name
+        self.limit_s = limit_s
         self.directory = Path("/run/rhapsody-lab") / name
 
-    def do(self, verb: str, *words: str) -> None:
-        checked(run(self.programs / "rhapsody", "lab", verb, "--name", self.name, *words))
+    def _run(self, verb: str, *words: str, limit_s: float | None = None) -> subprocess.CompletedProcess[str]:
+        limit_s = self.limit_s if limit_s is None else limit_s
+        return run(self.programs / "rhapsody", "lab", verb, "--name", self.name, *words, limit_s=limit_s)
 
-    def shell(self, node: str, script: str, limit_s: float = COMMAND_LIMIT_S) -> subprocess.CompletedProcess[str]:
-        return run(
-            self.programs / "rhapsody",
-            "lab",
-            "exec",
-            "--name",
-            self.name,
-            node,
-            "--",
-            "sh",
-            "-ec",
-            script,
-            limit_s=limit_s,
-        )
+    def do(self, verb: str, *words: str) -> str:
+        """Runs a command of `rhapsody lab` that must succeed, and returns its output."""
+        return checked(self._run(verb, *words))
+
+    def remove(self) -> None:
+        """Removes the lab, and succeeds even if there is none."""
+        self._run("down")
+
+    def shell(self, node: str, script: str, limit_s: float | None = None) -> subprocess.CompletedProcess[str]:
+        """Runs a script on a node. The script ends at its first failing command."""
+        return self._run("exec", node, "--", "sh", "-ec", script, limit_s=limit_s)
+
+    def ok(self, node: str, script: str) -> str:
+        """Runs a script that must succeed, and returns its output."""
+        result = self.shell(node, script)
+        if result.returncode != 0:
+            raise LabError(f"{node}# {script}\n{result.stdout}{result.stderr}")
+        return result.stdout
+
+    @cached_property
+    def console_url(self) -> str:
+        """The address on this machine of n1's web console. The first use forwards a port to it."""
+        return str(re.findall(r"https://[\d.:]+", self.do("console", "n1"))[0])
 
     def root(self, node: str) -> Path | None:
         """The files of a node, if it has power."""
