@@ -1,84 +1,146 @@
-//! The choice of a node for one unit (Pacemaker Explained, "Allocation Details").
+//! Chooses the node of one unit: the candidate with the lowest [`NodeKey`].
+//!
+//! `docs/internals/scheduler.md` states the rules, under "Choosing a node".
 
 use super::rows::ABSENT;
 use super::{Board, Placed};
 use crate::config::{INFINITY, NodeIdx, PlacementStrategy, ResourceIdx, Role};
 use crate::lower::Source;
-use std::cmp::Ordering;
+use smol_str::SmolStr;
+use std::cmp::{Ordering, Reverse};
+
+/// The rank of a node for one unit. The fields are compared in order, and the lowest key wins.
+struct NodeKey<'a> {
+    score: Reverse<i32>,
+    claim: Claim,
+    /// Stands for the node's free capacity, which has no total order and can only be compared in pairs.
+    node: NodeIdx,
+    /// The number of units that are already placed on the node.
+    load: u32,
+    requires_move: bool,
+    name: &'a SmolStr,
+}
+
+/// A reason to choose a node over others with the same score, the strongest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Claim {
+    Preferred,
+    Sticky,
+    None,
+}
+
+/// The optional parts of [`NodeKey`] that a placement strategy uses.
+#[derive(Clone, Copy)]
+struct Criteria {
+    free_capacity: bool,
+    /// Covers `load` and `requires_move`.
+    spreading: bool,
+}
+
+impl Criteria {
+    fn of(strategy: PlacementStrategy) -> Criteria {
+        use PlacementStrategy::{Balanced, Default, Minimal, Utilization};
+        match strategy {
+            Default | Utilization => Criteria { free_capacity: false, spreading: true },
+            Balanced => Criteria { free_capacity: true, spreading: true },
+            Minimal => Criteria { free_capacity: false, spreading: false },
+        }
+    }
+}
+
+/// The nodes that win ties for a particular unit.
+#[derive(Clone, Copy, Default)]
+struct Bias {
+    preferred: Option<NodeIdx>,
+    /// The current node, if staying there matters more than the placement strategy.
+    sticky: Option<NodeIdx>,
+    current: Option<NodeIdx>,
+}
 
 impl Board<'_> {
-    pub(super) fn choose(&mut self, unit: ResourceIdx, favourite: Option<NodeIdx>) {
+    /// Places the unit. `preferred` wins against other nodes with the same score.
+    pub(super) fn choose(&mut self, unit: ResourceIdx, preferred: Option<NodeIdx>) {
         let state = &self.cluster.observed[unit];
-        let stopped_by = self.facts.item(unit).ceiling.as_ref().filter(|(role, _)| *role == Role::Stopped);
-        if let Some((_, source @ (Source::TargetRole | Source::OnFail | Source::Shutdown))) = stopped_by {
-            self.revise(unit, |_, draft| draft.ban_everywhere(source));
-        }
-        self.follow_remote_host(unit);
+        let ceiling = self.facts.item(unit).ceiling.as_ref();
+        let stopped_by = ceiling.filter(|(role, _)| *role == Role::Stopped).map(|(_, source)| source);
+        self.add_final_bans(unit, stopped_by);
         if !self.config[unit].is_removed() {
             self.report_unit(unit);
         }
-
-        let node = if !state.managed {
-            self.current_node(unit)
-        } else if stopped_by.is_some() {
-            None
-        } else {
-            let favourite = self.keep_to_capacity(unit, favourite.or(state.migration.map(|m| m.target)));
-            self.pick(unit, favourite)
+        let node = match (state.managed, stopped_by) {
+            (false, _) => self.current_node(unit),
+            (true, Some(_)) => None,
+            (true, None) => {
+                let preferred = preferred.or(state.migration.map(|migration| migration.target));
+                let preferred = self.keep_to_capacity(unit, preferred);
+                self.best_candidate(unit, preferred)
+            }
         };
         self.assign(unit, node);
     }
 
-    /// If a container is on a remote node, its connection is made from where that node's is.
-    fn follow_remote_host(&mut self, unit: ResourceIdx) {
-        let Some(container) = self.config[unit].container.filter(|_| self.config[unit].connects.is_some())
-        else {
-            return;
-        };
-        let Some(outer) = self.node_of(container).and_then(|host| self.config[host].connection) else {
-            return;
-        };
-        if let Some(placed) = self.placed[outer.index()] {
+    /// Applies the bans that are added after all colocations, and therefore influence no primary.
+    fn add_final_bans(&mut self, unit: ResourceIdx, stopped_by: Option<&Source>) {
+        if let Some(source @ (Source::TargetRole | Source::OnFail | Source::Shutdown)) = stopped_by {
+            self.revise(unit, |_, draft| draft.ban_everywhere(source));
+        }
+        // A guest inside a remote node is reached from the member that connects to that remote node.
+        if self.config[unit].connects.is_some()
+            && let Some(container) = self.config[unit].container
+            && let Some(host) = self.node_of(container)
+            && let Some(host_connection) = self.config[host].connection
+            && let Some(placed) = self.placed[host_connection.index()]
+        {
             self.ban_where(unit, &Source::Container(container), |node| Some(node) != placed.node);
         }
     }
 
-    fn pick(&self, unit: ResourceIdx, favourite: Option<NodeIdx>) -> Option<NodeIdx> {
-        let row = &self.rows[unit];
+    fn best_candidate(&self, unit: ResourceIdx, preferred: Option<NodeIdx>) -> Option<NodeIdx> {
+        let (row, current) = (&self.rows[unit], self.current_node(unit));
+        // The instances of a unique clone are spread at any score (case `rebalance-unique-clones`).
+        let is_unique_instance = self.config[unit].instance.is_some() && self.config[unit].unique;
+        let sticky = current.filter(|node| row[node.index()] > 0 && !is_unique_instance);
         let is_candidate = |node: NodeIdx| self.usable[node.index()] && row[node.index()] >= 0;
-        let current = self.current_node(unit);
-        let best = self.best_node(row, current, is_candidate)?;
-        let is_as_good = |&node: &NodeIdx| is_candidate(node) && row[node.index()] == row[best.index()];
-        // Without any score above zero, spreading the load is worth a move.
-        // The instances of a unique clone are spread at any score (rebalance-unique-clones).
-        let is_spread = self.config[unit].instance.is_some() && self.config[unit].unique;
-        let stays = current.filter(|_| row[best.index()] > 0 && !is_spread);
-        favourite.filter(is_as_good).or(stays.filter(is_as_good)).or(Some(best))
+        self.lowest_key(row, Bias { preferred, sticky, current }, is_candidate)
     }
 
-    /// The best of the nodes that pass the filter: by score, by the placement strategy, then by name.
-    pub(super) fn best_node(
-        &self,
-        row: &[i32],
-        current: Option<NodeIdx>,
-        filter: impl Fn(NodeIdx) -> bool,
-    ) -> Option<NodeIdx> {
-        let nodes = self.config.node_indices().filter(|&node| row[node.index()] != ABSENT && filter(node));
-        nodes.min_by(|&a, &b| {
-            let score = |node: NodeIdx| if self.usable[node.index()] { row[node.index()] } else { -INFINITY };
-            let by_name = || self.config[a].name.cmp(&self.config[b].name);
-            score(b).cmp(&score(a)).then_with(|| self.by_strategy(a, b, current)).then_with(by_name)
-        })
+    /// Returns the best of the nodes that have a score and pass the filter, regardless of where a unit is active.
+    pub(super) fn best_node(&self, row: &[i32], filter: impl Fn(NodeIdx) -> bool) -> Option<NodeIdx> {
+        self.lowest_key(row, Bias::default(), |node| row[node.index()] != ABSENT && filter(node))
     }
 
-    fn by_strategy(&self, a: NodeIdx, b: NodeIdx, current: Option<NodeIdx>) -> Ordering {
-        let by_capacity = match self.config.settings.placement {
-            PlacementStrategy::Minimal => return Ordering::Equal,
-            PlacementStrategy::Balanced => self.capacities.compare(b, a),
-            PlacementStrategy::Default | PlacementStrategy::Utilization => Ordering::Equal,
+    fn lowest_key(&self, row: &[i32], bias: Bias, filter: impl Fn(NodeIdx) -> bool) -> Option<NodeIdx> {
+        let criteria = Criteria::of(self.config.settings.placement);
+        let key = |node: NodeIdx| NodeKey {
+            score: Reverse(if self.usable[node.index()] { row[node.index()] } else { -INFINITY }),
+            claim: match Some(node) {
+                this if this == bias.preferred => Claim::Preferred,
+                this if this == bias.sticky => Claim::Sticky,
+                _ => Claim::None,
+            },
+            node,
+            load: self.load[node.index()],
+            requires_move: Some(node) != bias.current,
+            name: &self.config[node].name,
         };
-        let by_load = self.load[a.index()].cmp(&self.load[b.index()]);
-        by_capacity.then(by_load).then((current == Some(b)).cmp(&(current == Some(a))))
+        let keys = self.config.node_indices().filter(|&node| filter(node)).map(key);
+        keys.min_by(|a, b| self.compare(criteria, a, b)).map(|key| key.node)
+    }
+
+    fn compare(&self, criteria: Criteria, a: &NodeKey, b: &NodeKey) -> Ordering {
+        let by_capacity = || match criteria.free_capacity {
+            true => self.capacities.compare(b.node, a.node),
+            false => Ordering::Equal,
+        };
+        let by_spreading = || match criteria.spreading {
+            true => (a.load, a.requires_move).cmp(&(b.load, b.requires_move)),
+            false => Ordering::Equal,
+        };
+        (a.score, a.claim)
+            .cmp(&(b.score, b.claim))
+            .then_with(by_capacity)
+            .then_with(by_spreading)
+            .then_with(|| a.name.cmp(b.name))
     }
 
     fn assign(&mut self, unit: ResourceIdx, node: Option<NodeIdx>) {
@@ -97,10 +159,10 @@ impl Board<'_> {
             self.report_utilization(unit, node);
         }
         if let Some(remote) = self.config[unit].connects {
-            // What runs in a bundle is stopped for want of the connection, and not for want of a node.
-            let stays = self.config[remote].reserved_for.is_some();
+            // A bundle's node stays usable, so that the reason for stopping its instance is the missing connection.
+            let is_bundle_node = self.config[remote].reserved_for.is_some();
             self.usable[remote.index()] =
-                (node.is_some() || stays) && self.cluster.can_host_once_online(remote);
+                (node.is_some() || is_bundle_node) && self.cluster.can_host_once_online(remote);
         }
     }
 }

@@ -177,8 +177,7 @@ impl Board<'_> {
         }
         let partner = match self.current_node(draft.unit).filter(|node| on_node[node.index()].is_some()) {
             Some(current) if row[current.index()] >= 0 => Some(current),
-            _ => self
-                .best_node(row, None, |node| on_node[node.index()].is_some() && row[node.index()] != ABSENT),
+            _ => self.best_node(row, |node| on_node[node.index()].is_some() && row[node.index()] != ABSENT),
         };
         match partner.and_then(|node| on_node[node.index()]) {
             Some(seat) => self.anchors_of(seat, affinity),

@@ -34,7 +34,7 @@ impl Board<'_> {
     /// By repeated choice, since capacities of several kinds have no total order that a sort could rely on.
     fn nodes_by_preference(&self) -> Vec<NodeIdx> {
         let mut row = vec![0; self.config.nodes.len()];
-        let next = || self.best_node(&row, None, |_| true).inspect(|node| row[node.index()] = ABSENT);
+        let next = || self.best_node(&row, |_| true).inspect(|node| row[node.index()] = ABSENT);
         std::iter::from_fn(next).collect()
     }
 

@@ -1,53 +1,72 @@
-//! The instances of a clone, and the containers of a bundle. `docs/internals/scheduler.md` has the rules, under "Instances".
+//! Places the instances of a clone, or the containers of a bundle.
 //!
-//! Nodes offer slots. An instance makes a [`Bid`] for them, which changes nothing until it is accepted.
+//! Nodes offer [`Slots`]. The instances are sorted by [`InstanceKey`] and take slots in the [`ROUNDS`].
+//! `docs/internals/scheduler.md` states the rules, under "Instances".
 
 use super::agenda::{self, Task};
 use super::draft::Draft;
 use super::influence::Count;
 use super::relatives::{Relatives, Side};
-use super::rows::{ABSENT, ban};
+use super::rows::ban;
 use super::{Board, Placed};
 use crate::config::{NodeIdx, ResourceIdx};
 use crate::lower::{Copies, Instance, Source};
 use std::cmp::Reverse;
 
-/// How many more instances each node, and the whole cluster, may get.
+/// The order in which instances get slots. The fields are compared in order, and the lowest key goes first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct InstanceKey {
+    is_banned_from_its_node: bool,
+    is_multiply_active: bool,
+    /// The configured priority or the best promotion score, whichever is higher.
+    priority: Reverse<i32>,
+    health: Health,
+    /// The votes of colocated resources for the instance's node; 0 if it has no usable one.
+    votes: Reverse<i32>,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Health {
+    Healthy,
+    Failed,
+    NodeUnusable,
+    Inactive,
+}
+
+/// A way for an instance to get a slot.
+#[derive(Clone, Copy)]
+enum Round {
+    KeepCurrentNode,
+    TakeBestFreeSlot,
+}
+
+/// Each round is offered to all unplaced instances before the next begins. Instances that remain are stopped.
+const ROUNDS: [Round; 2] = [Round::KeepCurrentNode, Round::TakeBestFreeSlot];
+
+/// The number of further instances that each node, and the whole cluster, may get.
 #[derive(Clone)]
 struct Slots {
     on_node: Vec<u32>,
     total: u32,
 }
 
-impl Slots {
-    fn take(&mut self, node: NodeIdx, count: u32) {
-        self.on_node[node.index()] = self.on_node[node.index()].saturating_sub(count);
-        self.total = self.total.saturating_sub(count);
-    }
-
-    fn is_full(&self, node: NodeIdx) -> bool {
-        self.on_node[node.index()] == 0
-    }
-}
-
-/// How an instance scores the nodes that have a slot for it.
-struct Bid {
-    seat: ResourceIdx,
+/// The limits that remain while the instances of one clone or bundle are placed.
+struct Quotas {
     slots: Slots,
-    /// Of a group, those of its first member.
-    scores: Draft,
-    /// What remains to be done to place it.
-    tasks: Vec<Task>,
+    /// For each node, how many more instances may keep it in [`Round::KeepCurrentNode`].
+    keepable: Vec<u32>,
 }
 
-/// How good an instance's title to its node is, from the best to the worst.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Standing {
-    /// With the votes of colocated resources for the node.
-    Healthy(Reverse<i32>),
-    Failed(Reverse<i32>),
-    NodeUnusable,
-    Inactive,
+/// The tentative placement of one instance. It changes nothing until it is accepted.
+struct Proposal {
+    instance: ResourceIdx,
+    /// The slots that the instance may choose from.
+    slots: Slots,
+    /// For a group, the scores of its first member.
+    scores: Draft,
+    /// The tasks that complete the placement.
+    tasks: Vec<Task>,
+    kept_node: Option<NodeIdx>,
 }
 
 impl Board<'_> {
@@ -58,45 +77,106 @@ impl Board<'_> {
         self.rows[owner].copy_from_slice(&row);
         self.report_collection(owner);
 
-        let scores =
-            row.iter().zip(&self.usable).map(|(&score, &usable)| if usable { score } else { ABSENT });
-        let on_node = scores.clone().map(|score| if score >= 0 { copies.node_max } else { 0 }).collect();
-        let mut slots = Slots { on_node, total: copies.max };
-        let even_share =
-            (copies.max / (scores.filter(|&score| score != ABSENT).count() as u32).max(1)).max(1);
-        let mut may_stay = vec![even_share; row.len()];
-
-        let ranking = self.by_seniority(owner, copies);
-        let mut movers = Vec::new();
-        for &Instance { seat, .. } in &ranking {
-            let home = self.home(seat).filter(|node| may_stay[node.index()] > 0);
-            match home.and_then(|node| Some((node, self.bid_to_stay(seat, node, slots.clone())?))) {
-                Some((node, bid)) => {
-                    may_stay[node.index()] -= 1;
-                    self.accept(bid, Some(node), &mut slots);
-                }
-                None => movers.push(seat),
-            }
+        let mut quotas = self.quotas(owner, copies);
+        let ranking = self.rank_instances(owner, copies);
+        let mut unplaced: Vec<ResourceIdx> = ranking.iter().map(|instance| instance.seat).collect();
+        for round in ROUNDS {
+            unplaced.retain(|&instance| {
+                let Some(proposal) = self.propose(round, instance, &quotas) else { return true };
+                self.accept(proposal, &mut quotas);
+                false
+            });
         }
-        for seat in movers {
-            match slots.total {
-                0 => self.leave_out(seat),
-                _ => self.accept(self.bid(seat, slots.clone()), None, &mut slots),
-            }
-        }
+        unplaced.into_iter().for_each(|instance| self.leave_out(instance));
         self.rankings.insert(owner, ranking);
     }
 
-    /// The node that an instance may ask to keep. A failed primitive restarts anyway.
-    fn home(&self, seat: ResourceIdx) -> Option<NodeIdx> {
-        self.current_node(seat)
-            .filter(|node| self.usable[node.index()] && !self.cluster.observed[seat].failed)
+    fn quotas(&self, owner: ResourceIdx, copies: &Copies) -> Quotas {
+        let score = |node: NodeIdx| self.rows.get(owner, node).filter(|_| self.usable[node.index()]);
+        let scores = self.config.node_indices().map(score);
+        let usable_nodes = scores.clone().flatten().count() as u32;
+        let even_share = (copies.max / usable_nodes.max(1)).max(1);
+        let on_node = scores.map(|score| if matches!(score, Some(0..)) { copies.node_max } else { 0 });
+        Quotas {
+            slots: Slots { on_node: on_node.collect(), total: copies.max },
+            keepable: vec![even_share; self.config.nodes.len()],
+        }
     }
 
-    fn bid(&self, seat: ResourceIdx, slots: Slots) -> Bid {
-        let mut scores = self.draft(self.head(seat));
+    fn rank_instances(&self, owner: ResourceIdx, copies: &Copies) -> Vec<Instance> {
+        let mut votes = vec![0; self.config.nodes.len()];
+        for side in [Side::Primaries, Side::Dependents] {
+            Relatives::all(self, side).poll_all(owner, Count::PerNode, &mut votes);
+        }
+        let mut instances = copies.instances.clone();
+        instances.sort_by_cached_key(|instance| self.instance_key(instance.seat, &votes));
+        instances
+    }
+
+    fn instance_key(&self, instance: ResourceIdx, votes: &[i32]) -> InstanceKey {
+        let observed = &self.cluster.observed;
+        let node = self.current_node(instance).map(NodeIdx::index);
+        let has_failed = || self.config.units_of(instance).any(|unit| observed[unit].failed);
+        let (health, votes) = match node {
+            None => (Health::Inactive, 0),
+            Some(node) if !self.usable[node] => (Health::NodeUnusable, 0),
+            Some(node) if has_failed() => (Health::Failed, votes[node]),
+            Some(node) => (Health::Healthy, votes[node]),
+        };
+        InstanceKey {
+            is_banned_from_its_node: node.is_some_and(|node| self.rows[instance][node] < 0),
+            is_multiply_active: observed[instance].active.len() > 1,
+            priority: Reverse(self.facts.item(instance).priority),
+            health,
+            votes: Reverse(votes),
+        }
+    }
+
+    /// Returns `None` if the instance gets no slot in this round.
+    fn propose(&self, round: Round, instance: ResourceIdx, quotas: &Quotas) -> Option<Proposal> {
+        match round {
+            _ if quotas.slots.total == 0 => None,
+            Round::KeepCurrentNode => {
+                let node = self.current_node(instance)?;
+                // A failed primitive restarts anyway, so it gains nothing by keeping its node.
+                let may_keep = self.usable[node.index()]
+                    && quotas.keepable[node.index()] > 0
+                    && !self.cluster.observed[instance].failed;
+                may_keep.then(|| self.propose_to_keep(instance, node, quotas.slots.clone()))?
+            }
+            Round::TakeBestFreeSlot => Some(self.score_slots(instance, quotas.slots.clone())),
+        }
+    }
+
+    /// Instances are interchangeable, so one that stays leaves the better nodes to later instances. Returns `None`
+    /// if too few instances remain to fill those nodes, or if this one cannot stay.
+    fn propose_to_keep(&self, instance: ResourceIdx, current: NodeIdx, mut slots: Slots) -> Option<Proposal> {
+        // Reserving a node can change which votes are void, so the scores are computed again each time.
+        while slots.total > 0 {
+            let proposal = Proposal { kept_node: Some(current), ..self.score_slots(instance, slots) };
+            let (unit, row) = (proposal.scores.unit, proposal.scores.row());
+            if !self.cluster.observed[unit].managed {
+                return Some(proposal);
+            }
+            let mut better = self.shortlist(unit, row).nodes;
+            let can_stay = better.contains(&current);
+            better.retain(|node| !can_stay || row[node.index()] > row[current.index()]);
+            if better.is_empty() {
+                // A group that cannot stay is stopped, and an idle instance starts in its place.
+                let is_group = unit != instance;
+                return (can_stay || is_group).then_some(proposal);
+            }
+            slots = proposal.slots;
+            better.into_iter().for_each(|node| slots.take(node, slots.on_node[node.index()]));
+        }
+        None
+    }
+
+    /// Scores the nodes that have a free slot, including the instance's colocations.
+    fn score_slots(&self, instance: ResourceIdx, slots: Slots) -> Proposal {
+        let mut scores = self.draft(self.head(instance));
         scores.ban_where(&Source::InstanceLimit, |node| slots.is_full(node));
-        let mut tasks = agenda::of_instance(self.config, self.facts, seat);
+        let mut tasks = agenda::of_instance(self.config, self.facts, instance);
         tasks.retain(|&task| match task {
             Task::Score(unit, term) if unit == scores.unit => {
                 self.score(&mut scores, term);
@@ -104,52 +184,34 @@ impl Board<'_> {
             }
             _ => true,
         });
-        Bid { seat, slots, scores, tasks }
+        Proposal { instance, slots, scores, tasks, kept_node: None }
     }
 
-    /// Instances are interchangeable, so one that stays leaves the better nodes to those after it. `None` if
-    /// there are too few of those, or if it cannot stay.
-    fn bid_to_stay(&self, seat: ResourceIdx, home: NodeIdx, mut slots: Slots) -> Option<Bid> {
-        // Each round fills a node, and with fewer nodes other votes are valid.
-        while slots.total > 0 {
-            let bid = self.bid(seat, slots);
-            let (unit, row) = (bid.scores.unit, bid.scores.row());
-            if !self.cluster.observed[unit].managed {
-                return Some(bid);
-            }
-            let mut better = self.shortlist(unit, row).nodes;
-            let can_stay = better.contains(&home);
-            better.retain(|node| !can_stay || row[node.index()] > row[home.index()]);
-            if better.is_empty() {
-                // A group that cannot stay is stopped, and an idle instance starts in its place.
-                return (can_stay || unit != seat).then_some(bid);
-            }
-            slots = bid.slots;
-            better.into_iter().for_each(|node| slots.take(node, slots.on_node[node.index()]));
-        }
-        None
-    }
-
-    fn accept(&mut self, bid: Bid, favourite: Option<NodeIdx>, slots: &mut Slots) {
-        let Bid { seat, scores, .. } = bid;
-        if scores.unit != seat {
-            // The report shows a group before its members follow anything. The bid explains the first one's bans.
+    fn accept(&mut self, proposal: Proposal, quotas: &mut Quotas) {
+        let Proposal { instance, slots, scores, tasks, kept_node } = proposal;
+        if scores.unit != instance {
+            // The score report shows a group with its bans, but before its members' colocations apply. The first
+            // member is banned directly, because its draft has already recorded these bans for `explain`.
             let cells = self.config.node_indices().zip(&mut self.rows[scores.unit]);
-            cells.filter(|(node, _)| bid.slots.is_full(*node)).for_each(|(_, cell)| *cell = ban(*cell));
-            for part in self.config.subtree(seat) {
-                self.ban_where(part, &Source::InstanceLimit, |node| bid.slots.is_full(node));
+            cells.filter(|(node, _)| slots.is_full(*node)).for_each(|(_, cell)| *cell = ban(*cell));
+            for part in self.config.subtree(instance) {
+                self.ban_where(part, &Source::InstanceLimit, |node| slots.is_full(node));
             }
-            self.report_collection(seat);
+            self.report_collection(instance);
         }
         self.commit(scores);
-        bid.tasks.into_iter().for_each(|task| self.perform(task, favourite));
-        if let Some(node) = self.node_of_any(seat) {
-            slots.take(node, 1);
+        tasks.into_iter().for_each(|task| self.perform(task, kept_node));
+        if let Some(node) = kept_node {
+            quotas.keepable[node.index()] -= 1;
+        }
+        if let Some(node) = self.node_of_any(instance) {
+            quotas.slots.take(node, 1);
         }
     }
 
-    fn leave_out(&mut self, seat: ResourceIdx) {
-        for unit in self.config.units_of(seat) {
+    /// Stops an instance that got no slot. Its unmanaged units stay where they are.
+    fn leave_out(&mut self, instance: ResourceIdx) {
+        for unit in self.config.units_of(instance) {
             self.ban_where(unit, &Source::InstanceLimit, |_| true);
             if self.cluster.observed[unit].managed {
                 self.placed[unit.index()] = Some(Placed::NOWHERE);
@@ -158,26 +220,15 @@ impl Board<'_> {
             }
         }
     }
+}
 
-    fn by_seniority(&self, owner: ResourceIdx, copies: &Copies) -> Vec<Instance> {
-        let observed = &self.cluster.observed;
-        let mut votes = vec![0; self.config.nodes.len()];
-        for side in [Side::Primaries, Side::Dependents] {
-            Relatives::all(self, side).poll_all(owner, Count::PerNode, &mut votes);
-        }
-        let mut instances = copies.instances.clone();
-        instances.sort_by_cached_key(|&Instance { seat, .. }| {
-            let node = self.current_node(seat).map(NodeIdx::index);
-            let has_failed = self.config.units_of(seat).any(|unit| observed[unit].failed);
-            let standing = match node {
-                None => Standing::Inactive,
-                Some(node) if !self.usable[node] => Standing::NodeUnusable,
-                Some(node) if has_failed => Standing::Failed(Reverse(votes[node])),
-                Some(node) => Standing::Healthy(Reverse(votes[node])),
-            };
-            let is_banned = node.is_some_and(|node| self.rows[seat][node] < 0);
-            (is_banned, observed[seat].active.len() > 1, Reverse(self.facts.item(seat).priority), standing)
-        });
-        instances
+impl Slots {
+    fn take(&mut self, node: NodeIdx, count: u32) {
+        self.on_node[node.index()] = self.on_node[node.index()].saturating_sub(count);
+        self.total = self.total.saturating_sub(count);
+    }
+
+    fn is_full(&self, node: NodeIdx) -> bool {
+        self.on_node[node.index()] == 0
     }
 }

@@ -8,6 +8,7 @@ mod bundle;
 mod collection;
 mod colocation;
 mod constraint;
+mod fencing;
 mod limits;
 mod node;
 mod order;
@@ -117,6 +118,7 @@ pub fn lower(scene: Scene, steps: &Steps, orders: &Orders) -> Precedences {
     }
     colocation::lower(scene, steps, &mut out);
     remote::lower(scene, steps, &mut out);
+    fencing::lower(scene, steps, &mut out);
     node::lower(scene, steps, &mut out);
     out
 }

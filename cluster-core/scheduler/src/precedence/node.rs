@@ -1,31 +1,113 @@
-//! The order that fencing, unfencing, shutdown and the capacity of nodes ask for.
+//! Orders the steps of nodes: fencing, unfencing, shutdown and the release of capacity.
+//!
+//! The rules are the tables [`OF_DEPARTING_NODE`] and [`ON_SAME_NODE`]; [`super::fencing`] has a third.
+//! `docs/internals/scheduler.md` states them, under "Ordering rules".
 
 use super::{Kind, Precedence, Precedences};
 use crate::config::{NodeIdx, Requires, ResourceIdx};
 use crate::observe::ChoreKind;
 use crate::plan::Scene;
-use crate::steps::{Need, Step, StepIdx, Steps, Task, Verb, needs_unfencing};
+use crate::steps::{Need, StepIdx, Steps, Task, Verb, needs_unfencing};
+
+/// The first element comes before the second, in the given kind of order, if the condition holds.
+type Rule<T, Condition> = (T, T, Kind, Condition);
+
+type NodeCondition = fn(&Departure) -> bool;
+type StepCondition = fn(&UnitStep) -> bool;
+
+/// The rules for each node that is fenced or shut down. The DC goes last, because it runs the transition.
+const OF_DEPARTING_NODE: [Rule<Selection, NodeCondition>; 7] = {
+    use Kind::{Enables, Sequence};
+    use Selection::*;
+    [
+        (Fence, ConnectionCleanup, Sequence, |_| true),
+        // A guest is fenced along with its host, or else by stopping its container.
+        (HostFence, Fence, Sequence, |_| true),
+        (ContainerStops, Fence, Enables, |n| n.is_guest_fenced_alone() && n.has_active_container()),
+        (ConnectionStops, Fence, Sequence, |n| n.is_guest_fenced_alone() && !n.has_active_container()),
+        (Fence, NextFence, Sequence, |n| n.is_fenced_before_dc()),
+        (Fence, DcDeparture, Sequence, |n| n.is_fenced_before_dc() && n.next_fence().is_none()),
+        (Shutdown, DcShutdown, Sequence, |n| !n.is_dc()),
+    ]
+};
+
+/// The rules between a step of a unit and a step of the node on which it is done.
+const ON_SAME_NODE: [Rule<Task, StepCondition>; 6] = {
+    use Kind::{Enables, Sequence, Triggers};
+    use Task::{Change, Probe, Shutdown, Unfence, Vacated};
+    use Verb::{Start, Stop};
+    [
+        (Unfence, Probe, Sequence, |s| needs_unfencing(s.scene, s.unit)),
+        (Unfence, Change(Start), Triggers, |s| needs_unfencing(s.scene, s.unit)),
+        (Change(Stop), Unfence, Sequence, |s| s.uses_unfenced_device()),
+        (Change(Stop), Vacated, Sequence, |s| s.takes_capacity() && s.is_active_on_node()),
+        (Vacated, Change(Start), Sequence, |s| s.takes_capacity()),
+        (Change(Stop), Shutdown, Enables, |s| !s.is_left_running()),
+    ]
+};
+
+/// A set of steps, relative to a departing node. It is empty if the transition has no such step.
+#[derive(Clone, Copy)]
+enum Selection {
+    Fence,
+    Shutdown,
+    /// The fencing of the node that runs a guest's container.
+    HostFence,
+    ContainerStops,
+    ConnectionStops,
+    /// The clearing of the connection's expired failures, which allows it to reconnect.
+    ConnectionCleanup,
+    /// The fencing that follows this node's when `concurrent-fencing` is off.
+    NextFence,
+    /// The fencing of the DC, or else its shutdown.
+    DcDeparture,
+    DcShutdown,
+}
 
 pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
-    let with =
-        |task| scene.config.node_indices().filter_map(move |node| Some((node, steps.of_node(node, task)?)));
-    let fences: Vec<(NodeIdx, StepIdx)> = with(Task::Fence).collect();
-    for &(node, fence) in &fences {
-        after_fencing(scene, steps, node, fence, out);
-    }
-    migrations_await_capacity(scene, steps, out);
-    among_nodes(scene, steps, &fences, &with(Task::Shutdown).collect::<Vec<_>>(), out);
-    if [Task::Unfence, Task::Shutdown, Task::Vacated].into_iter().any(|task| with(task).next().is_some()) {
-        for (at, step) in steps.iter() {
-            if let Some((unit, node)) = step.resource.zip(step.node) {
-                on_node(scene, steps, at, unit, node, out);
+    order_departures(scene, steps, out);
+    order_on_same_node(scene, steps, out);
+    order_migrations_after_vacating(scene, steps, out);
+}
+
+fn order_departures(scene: Scene, steps: &Steps, out: &mut Precedences) {
+    let departs =
+        |&node: &NodeIdx| steps.of_node(node, Task::Fence).or(steps.of_node(node, Task::Shutdown)).is_some();
+    for node in scene.config.node_indices().filter(departs) {
+        let departure = Departure { scene, steps, node };
+        for &(first, then, kind, applies) in &OF_DEPARTING_NODE {
+            if applies(&departure) {
+                out.link_all(departure.select(first), kind, departure.select(then));
             }
         }
     }
 }
 
-/// Two units that change places cannot both wait for the other to leave: the one placed last goes ahead.
-fn migrations_await_capacity(scene: Scene, steps: &Steps, out: &mut Precedences) {
+fn order_on_same_node(scene: Scene, steps: &Steps, out: &mut Precedences) {
+    // Most transitions have no steps of nodes, and then the steps of units need not be visited.
+    let occurs = |task| scene.config.node_indices().any(|node| steps.of_node(node, task).is_some());
+    for &(first, then, kind, applies) in &ON_SAME_NODE {
+        let (node_task, unit_task) = if first.is_of_node() { (first, then) } else { (then, first) };
+        if !occurs(node_task) {
+            continue;
+        }
+        for unit in scene.config.units() {
+            for step in steps.doing(unit, unit_task) {
+                if let Some(node) = steps[step].node
+                    && applies(&UnitStep { scene, steps, step, unit, node })
+                    && let Some(node_step) = steps.of_node(node, node_task)
+                {
+                    let (before, after) =
+                        if first.is_of_node() { (node_step, step) } else { (step, node_step) };
+                    out.link(before, kind, after);
+                }
+            }
+        }
+    }
+}
+
+/// These waits are weak, because two units that swap nodes cannot both wait. The unit placed last goes ahead.
+fn order_migrations_after_vacating(scene: Scene, steps: &Steps, out: &mut Precedences) {
     let units = scene.placement.order.iter().rev().copied();
     for unit in units.filter(|unit| steps.takes_capacity[unit.index()]) {
         let vacated = scene.target(unit).and_then(|node| steps.of_node(node, Task::Vacated));
@@ -34,131 +116,104 @@ fn migrations_await_capacity(scene: Scene, steps: &Steps, out: &mut Precedences)
     }
 }
 
-/// Pacemaker Explained, "Resource Meta-Attributes": `requires`.
-fn after_fencing(scene: Scene, steps: &Steps, node: NodeIdx, fence: StepIdx, out: &mut Precedences) {
-    let config = scene.config;
-    for unit in config.units().filter(|&unit| scene.observed[unit].managed) {
-        let (resource, state) = (&config[unit], &scene.observed[unit]);
-        // Even what needs no fencing must not start while it may be active on the node unnoticed.
-        let is_instance = resource.parent.is_some_and(|parent| config[parent].as_clone().is_some());
-        let is_known = || if is_instance { scene.is_known_on(unit, node) } else { state.is_known_on(node) };
-        let may_be_there =
-            || !scene.starts_unconditionally(unit) && scene.is_candidate(unit, node) && !is_known();
-        if resource.needs_fencing() {
-            let raises = steps.begin(unit, Verb::Start).chain(steps.begin(unit, Verb::Promote));
-            out.link_all([fence], Kind::Sequence, raises.chain(steps.find(unit, Task::MigrateTo)));
-        } else if may_be_there() {
-            out.link_all([fence], Kind::Sequence, steps.start(unit));
-        }
-        if !state.active.contains(&node) && !state.dangling.contains(&node) {
-            continue;
-        }
-        let is_bundled = config[node].reserved_for.is_some();
-        let there = |verb| steps.begin(unit, verb).filter(|&step| steps[step].node == Some(node));
-        if resource.needs_fencing() || config[node].container.is_some() {
-            let parent = resource.parent.filter(|&parent| config[parent].as_bundle().is_none());
-            let top = parent.map(|parent| config.clone_of(parent).map_or(parent, |(clone, _)| clone));
-            out.link_all(
-                [fence],
-                Kind::Sequence,
-                top.into_iter().flat_map(|top| steps.begin(top, Verb::Stop)),
-            );
-            // A guest is not fenced if its container cannot be stopped, and what is in it runs on.
-            for step in there(Verb::Stop).chain(there(Verb::Demote)) {
-                out.couple(fence, Kind::Enables, step);
+/// A node that is fenced or shut down.
+#[derive(Clone, Copy)]
+struct Departure<'a> {
+    scene: Scene<'a>,
+    steps: &'a Steps,
+    node: NodeIdx,
+}
+
+impl Departure<'_> {
+    fn select(&self, selection: Selection) -> Vec<StepIdx> {
+        let Departure { scene, steps, node } = *self;
+        let of_dc = |task| steps.of_node(scene.observed.dc?, task);
+        let stops = |unit: Option<ResourceIdx>| unit.into_iter().flat_map(|unit| steps.stops(unit)).collect();
+        match selection {
+            Selection::Fence => Vec::from_iter(steps.of_node(node, Task::Fence)),
+            Selection::Shutdown => Vec::from_iter(steps.of_node(node, Task::Shutdown)),
+            Selection::HostFence => Vec::from_iter(self.host_fence()),
+            Selection::ContainerStops => stops(scene.config[node].container),
+            Selection::ConnectionStops => stops(scene.config[node].connection),
+            Selection::ConnectionCleanup => {
+                let cleanup = scene.observed.chores.iter().find(|cleanup| {
+                    cleanup.kind == ChoreKind::ClearFailuresAfterFencing
+                        && scene.config[cleanup.unit].connects == Some(node)
+                });
+                cleanup
+                    .into_iter()
+                    .flat_map(|cleanup| steps.doing(cleanup.unit, Task::ClearFailures))
+                    .collect()
             }
-            if !is_bundled {
-                out.link_all([fence], Kind::Sequence, there(Verb::Stop).chain(there(Verb::Demote)));
-            }
-            // Further copies stop after the first one is fenced (fencing/second-copy-waits).
-            if state.active.first() == Some(&node) {
-                let is_copy =
-                    |stop: &Step| !stop.implied && stop.node.is_some_and(|at| state.active.contains(&at));
-                out.link_all(
-                    [fence],
-                    Kind::Sequence,
-                    steps.stops(unit).filter(|&stop| is_copy(&steps[stop])),
-                );
-            }
+            Selection::NextFence => Vec::from_iter(self.next_fence()),
+            Selection::DcDeparture => Vec::from_iter(of_dc(Task::Fence).or(of_dc(Task::Shutdown))),
+            Selection::DcShutdown => Vec::from_iter(of_dc(Task::Shutdown)),
         }
     }
-    let mut chores =
-        scene.observed.chores.iter().filter(|chore| chore.kind == ChoreKind::ClearFailuresAfterFencing);
-    if let Some(chore) = chores.find(|chore| config[chore.unit].connects == Some(node)) {
-        out.link_all([fence], Kind::Sequence, steps.doing(chore.unit, Task::ClearFailures));
+
+    fn is_dc(&self) -> bool {
+        self.scene.observed.dc == Some(self.node)
     }
-    if let Some(container) = config[node].container {
-        // Fencing the host takes the guest along.
-        let host = scene.current(container).filter(|&host| host < node);
-        match host.and_then(|host| steps.of_node(host, Task::Fence)) {
-            Some(of_host) => out.link(of_host, Kind::Sequence, fence),
-            None if scene.is_active(container) => {
-                out.link_all(steps.stops(container), Kind::Enables, [fence])
-            }
-            None => {
-                let stops =
-                    config[node].connection.into_iter().flat_map(|connection| steps.stops(connection));
-                out.link_all(stops, Kind::Sequence, [fence]);
-            }
+
+    fn is_guest(&self) -> bool {
+        self.scene.config[self.node].container.is_some()
+    }
+
+    fn is_guest_fenced_alone(&self) -> bool {
+        self.is_guest() && self.host_fence().is_none()
+    }
+
+    /// Guests are exempt from the order among fence actions, because no fence device is involved.
+    fn is_fenced_before_dc(&self) -> bool {
+        !self.is_dc() && !self.is_guest()
+    }
+
+    fn has_active_container(&self) -> bool {
+        self.scene.config[self.node].container.is_some_and(|container| self.scene.is_active(container))
+    }
+
+    /// Only a host that precedes its guest in the order of nodes counts.
+    fn host_fence(&self) -> Option<StepIdx> {
+        let host = self.scene.current(self.scene.config[self.node].container?)?;
+        self.steps.of_node(host, Task::Fence).filter(|_| host < self.node)
+    }
+
+    fn next_fence(&self) -> Option<StepIdx> {
+        if self.scene.config.settings.concurrent_fencing {
+            return None;
         }
+        let later = self.scene.config.node_indices().skip(self.node.index() + 1);
+        let mut later = later.filter(|&node| Departure { node, ..*self }.is_fenced_before_dc());
+        later.find_map(|node| self.steps.of_node(node, Task::Fence))
     }
 }
 
-/// The DC goes last, since it carries the transition out; and `concurrent-fencing`.
-fn among_nodes(
-    scene: Scene,
-    steps: &Steps,
-    fences: &[(NodeIdx, StepIdx)],
-    shutdowns: &[(NodeIdx, StepIdx)],
-    out: &mut Precedences,
-) {
-    let is_dc = |node| scene.observed.dc == Some(node);
-    let others = |all: &[(NodeIdx, StepIdx)]| -> Vec<StepIdx> {
-        all.iter()
-            .filter(|&&(node, step)| !is_dc(node) && !steps[step].implied)
-            .map(|&(_, step)| step)
-            .collect()
-    };
-    let of_dc = |all: &[(NodeIdx, StepIdx)]| all.iter().find(|(node, _)| is_dc(*node)).map(|&(_, step)| step);
-    let mut fenced = others(fences);
-    if !scene.config.settings.concurrent_fencing {
-        fenced.windows(2).for_each(|pair| out.link(pair[0], Kind::Sequence, pair[1]));
-        fenced.drain(..fenced.len().saturating_sub(1));
-    }
-    out.link_all(fenced, Kind::Sequence, of_dc(fences).or(of_dc(shutdowns)));
-    out.link_all(others(shutdowns), Kind::Sequence, of_dc(shutdowns));
-}
-
-fn on_node(
-    scene: Scene,
-    steps: &Steps,
-    at: StepIdx,
+/// A step of a unit, with the node on which it is done.
+struct UnitStep<'a> {
+    scene: Scene<'a>,
+    steps: &'a Steps,
+    step: StepIdx,
     unit: ResourceIdx,
     node: NodeIdx,
-    out: &mut Precedences,
-) {
-    let resource = &scene.config[unit];
-    let unfence = || steps.of_node(node, Task::Unfence).filter(|_| needs_unfencing(scene, unit));
-    let vacated = |node| steps.of_node(node, Task::Vacated).filter(|_| steps.takes_capacity[unit.index()]);
-    match steps[at].task {
-        Task::Probe => out.link_all(unfence(), Kind::Sequence, [at]),
-        Task::Change(Verb::Start) => {
-            out.link_all(unfence(), Kind::Triggers, [at]);
-            out.link_all(vacated(node), Kind::Sequence, [at]);
-        }
-        Task::Change(Verb::Stop) => {
-            if resource.requires == Requires::Unfencing && !resource.is_fence_device() {
-                out.link_all([at], Kind::Sequence, unfence());
-            }
-            if scene.observed[unit].active.contains(&node) {
-                out.link_all([at], Kind::Sequence, vacated(node));
-            }
-            let state = &scene.observed[unit];
-            let is_left_running = steps[at].need == Need::Never && (!state.blocked || state.maintenance);
-            if !is_left_running {
-                out.link_all([at], Kind::Enables, steps.of_node(node, Task::Shutdown));
-            }
-        }
-        _ => {}
+}
+
+impl UnitStep<'_> {
+    fn uses_unfenced_device(&self) -> bool {
+        let resource = &self.scene.config[self.unit];
+        resource.requires == Requires::Unfencing && !resource.is_fence_device()
+    }
+
+    fn takes_capacity(&self) -> bool {
+        self.steps.takes_capacity[self.unit.index()]
+    }
+
+    fn is_active_on_node(&self) -> bool {
+        self.scene.observed[self.unit].active.contains(&self.node)
+    }
+
+    /// An unmanaged unit does not hold up a shutdown, unless it is blocked and not in maintenance.
+    fn is_left_running(&self) -> bool {
+        let state = &self.scene.observed[self.unit];
+        self.steps[self.step].need == Need::Never && (!state.blocked || state.maintenance)
     }
 }

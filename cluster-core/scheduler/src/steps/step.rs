@@ -122,6 +122,13 @@ impl Step {
     }
 }
 
+impl Task {
+    /// Whether the task acts on a node and not on a resource.
+    pub fn is_of_node(self) -> bool {
+        matches!(self, Task::Fence | Task::Unfence | Task::Shutdown | Task::Vacated)
+    }
+}
+
 impl Need {
     pub fn required_if(condition: bool) -> Need {
         if condition { Need::Required } else { Need::Optional }

@@ -1,0 +1,133 @@
+//! Orders the steps of units after the fencing of a node, as listed in [`AFTER_FENCING`].
+//!
+//! `docs/internals/scheduler.md` states the rules, under "After fencing".
+
+use super::{Kind, Precedences};
+use crate::config::{NodeIdx, ResourceIdx};
+use crate::plan::Scene;
+use crate::steps::{StepIdx, Steps, Task, Verb};
+
+/// If the condition holds for a managed unit and a fenced node, the selected steps depend on the fencing.
+type Rule = (fn(&Subject) -> bool, Selection, Dependency);
+
+const AFTER_FENCING: [Rule; 6] = {
+    use Dependency::{Blocks, Waits};
+    use Kind::{Enables, Sequence};
+    use Selection::{Activations, CollectionStop, Deactivations, OtherStops, Start};
+    [
+        (|s| s.needs_fencing, Activations, Waits(Sequence)),
+        (|s| !s.needs_fencing && s.may_be_active_unnoticed(), Start, Waits(Sequence)),
+        (|s| s.is_stopped_by_fencing, CollectionStop, Waits(Sequence)),
+        // A guest is not fenced if its container cannot be stopped, and its resources then keep running.
+        (|s| s.is_stopped_by_fencing && !s.is_bundle_node(), Deactivations, Waits(Enables)),
+        (|s| s.is_stopped_by_fencing && s.is_bundle_node(), Deactivations, Blocks),
+        // See the case `fencing/second-copy-waits`.
+        (|s| s.is_stopped_by_fencing && s.is_first_copy(), OtherStops, Waits(Sequence)),
+    ]
+};
+
+/// A set of steps, relative to a unit and a fenced node.
+#[derive(Clone, Copy)]
+enum Selection {
+    /// The unit's start, promote and `migrate_to`, on any node.
+    Activations,
+    Start,
+    /// The milestone at which the unit's clone, or else its group, begins to stop.
+    CollectionStop,
+    /// The unit's stop and demote on the fenced node.
+    Deactivations,
+    /// The unit's stops on the nodes where it is active and that are not fenced.
+    OtherStops,
+}
+
+#[derive(Clone, Copy)]
+enum Dependency {
+    Waits(Kind),
+    /// The steps are blocked if the fencing is, but do not wait for it.
+    Blocks,
+}
+
+/// A managed unit and a node that is fenced.
+struct Subject<'a> {
+    scene: Scene<'a>,
+    unit: ResourceIdx,
+    node: NodeIdx,
+    /// See Pacemaker Explained, "Resource Meta-Attributes": `requires`.
+    needs_fencing: bool,
+    /// The unit needs a stop on the node, and that stop is complete only once the node is fenced.
+    is_stopped_by_fencing: bool,
+}
+
+pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
+    for node in scene.config.node_indices() {
+        let Some(fence) = steps.of_node(node, Task::Fence) else { continue };
+        for unit in scene.config.units().filter(|&unit| scene.observed[unit].managed) {
+            let subject = Subject::new(scene, unit, node);
+            for &(applies, selection, dependency) in &AFTER_FENCING {
+                if applies(&subject) {
+                    subject.select(steps, selection, |step| match dependency {
+                        Dependency::Waits(kind) => out.link(fence, kind, step),
+                        Dependency::Blocks => out.couple(fence, Kind::Enables, step),
+                    });
+                }
+            }
+        }
+    }
+}
+
+impl<'a> Subject<'a> {
+    fn new(scene: Scene<'a>, unit: ResourceIdx, node: NodeIdx) -> Subject<'a> {
+        let state = &scene.observed[unit];
+        let needs_fencing = scene.config[unit].needs_fencing();
+        let needs_stop = state.active.contains(&node) || state.dangling.contains(&node);
+        let is_stopped_by_fencing = needs_stop && (needs_fencing || scene.config[node].container.is_some());
+        Subject { scene, unit, node, needs_fencing, is_stopped_by_fencing }
+    }
+
+    /// Whether the unit could run on the node and was never probed there.
+    fn may_be_active_unnoticed(&self) -> bool {
+        let Subject { scene, unit, node, .. } = *self;
+        let is_known = || match scene.config[unit].parent {
+            Some(parent) if scene.config[parent].as_clone().is_some() => scene.is_known_on(unit, node),
+            _ => scene.observed[unit].is_known_on(node),
+        };
+        !scene.starts_unconditionally(unit) && scene.is_candidate(unit, node) && !is_known()
+    }
+
+    fn is_bundle_node(&self) -> bool {
+        self.scene.config[self.node].reserved_for.is_some()
+    }
+
+    fn is_first_copy(&self) -> bool {
+        self.scene.observed[self.unit].active.first() == Some(&self.node)
+    }
+
+    /// Calls `visit` for each step of the selection.
+    fn select(&self, steps: &Steps, selection: Selection, visit: impl FnMut(StepIdx)) {
+        let Subject { scene, unit, node, .. } = *self;
+        let doing = |verb| steps.doing(unit, Task::Change(verb));
+        match selection {
+            Selection::Activations => {
+                let migration = steps.find(unit, Task::MigrateTo);
+                doing(Verb::Start).chain(doing(Verb::Promote)).chain(migration).for_each(visit);
+            }
+            Selection::Start => doing(Verb::Start).for_each(visit),
+            Selection::CollectionStop => {
+                let config = scene.config;
+                let parent = config[unit].parent.filter(|&parent| config[parent].as_bundle().is_none());
+                let collection =
+                    parent.map(|parent| config.clone_of(parent).map_or(parent, |(clone, _)| clone));
+                collection.into_iter().flat_map(|rsc| steps.begin(rsc, Verb::Stop)).for_each(visit);
+            }
+            Selection::Deactivations => {
+                let all = doing(Verb::Stop).chain(doing(Verb::Demote));
+                all.filter(|&step| steps[step].node == Some(node)).for_each(visit);
+            }
+            Selection::OtherStops => {
+                let is_active_on = |node: NodeIdx| scene.observed[unit].active.contains(&node);
+                let executed = doing(Verb::Stop).filter(|&stop| !steps[stop].implied);
+                executed.filter(|&stop| steps[stop].node.is_some_and(is_active_on)).for_each(visit);
+            }
+        }
+    }
+}
