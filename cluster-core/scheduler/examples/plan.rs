@@ -1,4 +1,4 @@
-//! Print the actions planned for a CIB: `plan FILE`.
+//! Prints the scores, actions and issues for a CIB: `plan FILE`.
 
 fn main() {
     let path = std::env::args().nth(1).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! The result of the first two stages, which is all that a status needs.
+//! The configuration and the observed state: the results of the first two stages, which suffice to show a status.
 
 use crate::config::Config;
 use crate::observe::{self, Observed};
@@ -17,7 +17,7 @@ pub struct Cluster {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct InstanceCounts {
     pub all: usize,
-    /// Held back by their `target-role`.
+    /// The units that their `target-role` limits.
     pub disabled: usize,
     pub blocked: usize,
 }
@@ -28,8 +28,8 @@ impl Cluster {
         Cluster { now: input.now, config, observed }
     }
 
-    /// Applies the loss policies `fence` and `freeze`, begins shutdown locks, and unmanages everything if fencing
-    /// is on without a device. Planning starts from the result.
+    /// Applies the loss policies `fence` and `freeze`, begins shutdown locks, and unmanages everything if fencing is
+    /// on without a device. Placement starts from the result.
     pub fn for_planning(self) -> Cluster {
         Cluster { observed: observe::for_planning(&self.config, self.observed, self.now), ..self }
     }

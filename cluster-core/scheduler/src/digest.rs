@@ -1,24 +1,24 @@
-//! The parameters that an agent gets, and their digests, by which a history shows whether they have changed.
+//! Computes the parameters of agents and their digests, which show whether parameters changed since an operation ran.
 
 use crate::config::{Config, NodeIdx, ResourceIdx, Task, Values};
 use crate::observe::{Observed, Record};
 use crate::place::Placement;
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::{Cluster, Input};
 use rhapsody_cib::digest::{in_op_digest, op_digest};
 
-/// Where a history does not say which parameters are private.
+/// The private parameters, for a history entry that does not list them.
 const PRIVATE: &str = "passwd password user";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Change {
     None,
-    /// Only in parameters that the agent can take over while it runs.
+    /// Only parameters that the agent can reload have changed.
     Reloadable,
     Other,
 }
 
-/// What parameters depend on.
+/// The inputs from which parameters are evaluated.
 #[derive(Clone, Copy)]
 pub struct Context<'a> {
     input: &'a Input<'a>,
@@ -27,13 +27,13 @@ pub struct Context<'a> {
     placement: Option<&'a Placement>,
 }
 
-impl<'a> From<Scene<'a>> for Context<'a> {
-    fn from(scene: Scene<'a>) -> Context<'a> {
+impl<'a> From<PlanContext<'a>> for Context<'a> {
+    fn from(ctx: PlanContext<'a>) -> Context<'a> {
         Context {
-            input: scene.input,
-            config: scene.config,
-            observed: scene.observed,
-            placement: Some(scene.placement),
+            input: ctx.input,
+            config: ctx.config,
+            observed: ctx.observed,
+            placement: Some(ctx.placement),
         }
     }
 }
@@ -53,7 +53,7 @@ impl<'a> Context<'a> {
     }
 }
 
-/// A start or monitor that failed with other parameters than it has now, or is gone, is forgiven.
+/// Whether a failed start or monitor is to be cleared, because its parameters changed or the monitor was removed.
 pub fn failure_is_obsolete<'a>(
     context: impl Into<Context<'a>>,
     unit: ResourceIdx,
@@ -75,7 +75,7 @@ pub fn failure_is_obsolete<'a>(
             && compare(context, unit, node, record) != Change::None)
 }
 
-/// Those of the resource on a node, and those of the operation.
+/// The parameters of the resource on a node, together with those of the operation.
 pub fn parameters<'a>(
     context: impl Into<Context<'a>>,
     rsc: ResourceIdx,
@@ -97,7 +97,7 @@ pub fn parameters<'a>(
     parameters
 }
 
-/// How the configuration differs from what a recorded operation was run with.
+/// Compares the configured parameters with those of a recorded operation.
 pub fn compare<'a>(
     context: impl Into<Context<'a>>,
     unit: ResourceIdx,
@@ -107,7 +107,7 @@ pub fn compare<'a>(
     let context = context.into();
     let recorded = |name| context.input.doc.attr(record.element, name);
     let interval_ms = u64::from(record.interval_ms);
-    // Whatever made the unit active did so with the parameters of a start.
+    // Every one-time operation is compared with the parameters of a start.
     let name = if interval_ms == 0 { "start" } else { recorded("operation").unwrap_or_default() };
     let mut parameters = parameters(context, unit, Some(node), name, interval_ms);
     if interval_ms > 0 {
@@ -123,7 +123,7 @@ pub fn compare<'a>(
     let change = match needs_restart {
         Some(true) => Change::Other,
         _ if recorded("op-digest") == Some(&digest_of(&parameters, |_| true)) => return Change::None,
-        // The agent has not said that it can reload what belongs to an operation.
+        // The operation's own parameters differ, and the agent has not declared those reloadable.
         Some(false) if recorded("op-digest") == Some(&of_unit(context, unit, node)[0]) => Change::Other,
         Some(false) => Change::Reloadable,
         None => Change::Other,

@@ -1,4 +1,4 @@
-//! What every stage reads: the document, the time, and who will carry the plan out.
+//! The input that every stage reads: the document, the time and the mode of the run.
 
 use rhapsody_cib::{RuleContext, time};
 use rhapsody_xml::{Document, Element};
@@ -10,13 +10,13 @@ pub struct Input<'a> {
     pub doc: &'a Document,
     /// Seconds since 1970, UTC.
     pub now: i64,
-    /// Of the clock by which rules count hours and days.
+    /// The UTC offset with which rules evaluate hours and days.
     pub utc_offset_s: i32,
     /// See [`crate::Options::live`].
     pub live: bool,
     /// The document may come from a bug report in which private parameters were overwritten.
     pub sanitized: bool,
-    /// Rules are evaluated on demand, and each evaluation tells when its verdict changes.
+    /// Rules are evaluated on demand, and each evaluation records when its result will change.
     next_rule_change: Cell<Option<i64>>,
 }
 
@@ -36,7 +36,7 @@ impl<'a> Input<'a> {
         }
     }
 
-    /// The earliest time at which one of the rules evaluated so far gives another verdict.
+    /// The earliest time at which one of the rules evaluated so far changes its result.
     pub fn next_rule_change(&self) -> Option<i64> {
         self.next_rule_change.get()
     }

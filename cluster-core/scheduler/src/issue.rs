@@ -1,4 +1,4 @@
-//! What is wrong with a configuration. The scheduler goes on without the element and says so.
+//! Errors and warnings about a configuration. The scheduler reports them and continues without the element.
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Issue {

@@ -1,4 +1,4 @@
-//! From a placement to the actions that reach it: steps, their precedences, and what is left of them.
+//! Runs the stages that turn a placement into actions: steps, precedences, resolution and graph.
 
 use crate::config::{Config, NoQuorum, NodeIdx, ResourceIdx, Values};
 use crate::graph::Graph;
@@ -12,7 +12,7 @@ use crate::{Cluster, Input, Issue, graph, precedence, resolve, steps};
 
 /// The results of the stages up to placement, which all later ones read.
 #[derive(Clone, Copy)]
-pub struct Scene<'a> {
+pub struct PlanContext<'a> {
     pub input: &'a Input<'a>,
     pub cluster: &'a Cluster,
     pub config: &'a Config,
@@ -22,43 +22,43 @@ pub struct Scene<'a> {
 }
 
 pub struct Plan {
-    /// Everything that might have to be done.
+    /// All candidate steps.
     pub steps: Steps,
-    /// Among all of them.
+    /// The waits among all candidate steps, including those that do not run.
     pub waits: Vec<Precedence>,
     pub resolution: Resolution,
-    /// What is done, and in which order.
+    /// The steps that run, and their order.
     pub graph: Graph,
     pub issues: Vec<Issue>,
 }
 
-pub fn plan(scene: Scene) -> Plan {
-    let (orders, mut issues) = precedence::read_orders(scene.input, scene.cluster);
-    let steps = steps::derive(scene, &orders);
-    let precedences = precedence::lower(scene, &steps, &orders);
+pub fn plan(ctx: PlanContext) -> Plan {
+    let (orders, mut issues) = precedence::read_orders(ctx.input, ctx.cluster);
+    let steps = steps::derive(ctx, &orders);
+    let precedences = precedence::lower(ctx, &steps, &orders);
     let resolution = resolve::resolve(&steps, &precedences);
-    let graph = graph::select(scene, &steps, &precedences, &resolution);
-    issues.extend(graph::cycles(scene, &steps, &precedences, &graph));
+    let graph = graph::select(ctx, &steps, &precedences, &resolution);
+    issues.extend(graph::cycles(ctx, &steps, &precedences, &graph));
     Plan { steps, waits: precedences.waits, resolution, graph, issues }
 }
 
-impl<'a> Scene<'a> {
+impl<'a> PlanContext<'a> {
     pub fn new(input: &'a Input, cluster: &'a Cluster, facts: &'a Facts, placement: &'a Placement) -> Self {
-        Scene { input, cluster, config: &cluster.config, observed: &cluster.observed, facts, placement }
+        PlanContext { input, cluster, config: &cluster.config, observed: &cluster.observed, facts, placement }
     }
 
-    /// Where a unit is active; of a group, its first member that is.
+    /// The node on which a unit is active. For a group, that of its first active member.
     pub fn current(self, rsc: ResourceIdx) -> Option<NodeIdx> {
         let state = &self.observed[rsc];
         let up = || state.active.iter().copied().find(|&node| self.is_up(node));
         let source =
             state.migration.map(|migration| migration.source).filter(|node| state.active.contains(node));
-        // A lost node does not hold back what needs no fencing.
+        // A unit that needs no fencing prefers its copy on a healthy node to one on a lost node.
         let clean = || if self.config[rsc].needs_fencing() { None } else { up() };
         source.or_else(clean).or(state.active.first().copied())
     }
 
-    /// Where a unit is placed; of a group, its first member that is.
+    /// The node on which a unit is placed. For a group, that of its first placed member.
     pub fn target(self, rsc: ResourceIdx) -> Option<NodeIdx> {
         if self.config[rsc].is_unit() {
             return self.placement[rsc].node;
@@ -75,18 +75,18 @@ impl<'a> Scene<'a> {
         self.observed[node].online && !self.is_unclean(node)
     }
 
-    /// A remote node of which nothing is known yet is spared if its connection can be made.
+    /// A remote node that has not been seen yet does not count as unclean if its connection is placed.
     pub fn is_unclean(self, node: NodeIdx) -> bool {
         let can_connect = || self.config[node].connection.is_some_and(|unit| self.target(unit).is_some());
         self.observed[node].is_unclean() && !(self.observed[node].unseen && can_connect())
     }
 
-    /// Was the node ever considered for the resource, be it with a score that forbids it?
+    /// Whether the resource has a score for the node, even a negative one.
     pub fn is_candidate(self, rsc: ResourceIdx, node: NodeIdx) -> bool {
         self.placement.score(rsc, node).is_some()
     }
 
-    /// Does nothing hold the unit's start back, neither quorum nor fencing?
+    /// Whether the unit may start without quorum and without fencing.
     pub fn starts_unconditionally(self, unit: ResourceIdx) -> bool {
         let resource = &self.config[unit];
         let ignores_quorum =
@@ -99,7 +99,7 @@ impl<'a> Scene<'a> {
         node.map(|node| &self.observed[node].attributes)
     }
 
-    /// Is it known whether the unit is active on the node? Anonymous instances answer for each other.
+    /// Whether the unit's state on the node is known. The history of any anonymous instance counts for all.
     pub fn is_known_on(self, unit: ResourceIdx, node: NodeIdx) -> bool {
         if self.observed[unit].is_known_on(node) {
             return true;

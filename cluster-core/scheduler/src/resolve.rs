@@ -1,4 +1,4 @@
-//! Which steps are required, and which are blocked.
+//! Determines which steps are required and which are blocked.
 //!
 //! Both properties only ever turn true, and every rule has the form "if so many of these facts hold, so
 //! does that one". One worklist therefore reaches the same result in any order, in linear time, and
@@ -9,7 +9,7 @@ use crate::steps::{Need, StepIdx, Steps};
 use std::collections::VecDeque;
 
 pub struct Resolution {
-    /// By [`slot`].
+    /// Indexed by [`slot`].
     holds: Vec<bool>,
     causes: Vec<Option<Cause>>,
 }
@@ -69,12 +69,12 @@ impl Resolution {
         self.holds[slot(Fact::Blocked(step))]
     }
 
-    /// The first thing outside of the step's own unit from which the fact followed.
+    /// The first cause outside the step's own unit from which the fact followed.
     pub fn cause(&self, fact: Fact) -> Option<Cause> {
         self.causes[slot(fact)]
     }
 
-    /// Is the step carried out?
+    /// Whether the step is part of the transition.
     pub fn runs(&self, steps: &Steps, step: StepIdx) -> bool {
         let is_due = match steps[step].need {
             Need::Never => false,
@@ -85,7 +85,7 @@ impl Resolution {
     }
 }
 
-/// Lists of values by a small number, in two allocations.
+/// A list of values for each small integer key, stored in two allocations.
 pub struct Adjacency<T> {
     starts: Vec<u32>,
     values: Vec<T>,

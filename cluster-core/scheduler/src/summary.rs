@@ -1,9 +1,9 @@
-//! The transition summary: one entry for each node that is fenced and each unit that changes, or
-//! should and cannot.
+//! Builds the transition summary: an entry for each fenced node, and for each unit that changes or is blocked from
+//! changing.
 
 use crate::config::{NodeIdx, ResourceIdx, Role};
 use crate::export;
-use crate::plan::{Plan, Scene};
+use crate::plan::{Plan, PlanContext};
 use crate::precedence::{Cause, Fact};
 use crate::steps::{Need, Obstacle, StepIdx, Task, Verb};
 use smol_str::SmolStr;
@@ -14,7 +14,7 @@ pub enum Change {
         /// `Fence (reboot)`.
         task: String,
         node: SmolStr,
-        /// Of a guest node.
+        /// The container, if the node is a guest.
         container: Option<SmolStr>,
         reason: Option<String>,
     },
@@ -35,23 +35,23 @@ pub struct ResourceChange {
 }
 
 impl ResourceChange {
-    /// Do the roles say more than the kind of change does?
+    /// Whether the roles add information to the kind of change.
     pub fn needs_role(&self) -> bool {
         self.role > Role::Started || self.next_role > Role::Unpromoted
     }
 }
 
-pub(crate) fn changes(scene: Scene, plan: &Plan) -> Vec<Change> {
-    let config = scene.config;
-    let fencings = config.node_indices().rev().filter_map(|node| of_node(scene, plan, node));
-    let units = config.top.iter().flat_map(|&top| in_listed_order(scene, top));
-    let resources = units.flat_map(|unit| Unit { scene, plan, unit }.changes()).map(Change::Resource);
+pub(crate) fn changes(ctx: PlanContext, plan: &Plan) -> Vec<Change> {
+    let config = ctx.config;
+    let fencings = config.node_indices().rev().filter_map(|node| of_node(ctx, plan, node));
+    let units = config.top.iter().flat_map(|&top| in_listed_order(ctx, top));
+    let resources = units.flat_map(|unit| Unit { ctx, plan, unit }.changes()).map(Change::Resource);
     fencings.chain(resources).collect()
 }
 
-/// A bundle is told replica by replica.
-fn in_listed_order(scene: Scene, top: ResourceIdx) -> Vec<ResourceIdx> {
-    let Some(bundle) = scene.config[top].as_bundle() else { return scene.config.units_of(top).collect() };
+/// A bundle is listed replica by replica.
+fn in_listed_order(ctx: PlanContext, top: ResourceIdx) -> Vec<ResourceIdx> {
+    let Some(bundle) = ctx.config[top].as_bundle() else { return ctx.config.units_of(top).collect() };
     bundle
         .replicas
         .iter()
@@ -60,35 +60,35 @@ fn in_listed_order(scene: Scene, top: ResourceIdx) -> Vec<ResourceIdx> {
         .collect()
 }
 
-fn of_node(scene: Scene, plan: &Plan, at: NodeIdx) -> Option<Change> {
+fn of_node(ctx: PlanContext, plan: &Plan, at: NodeIdx) -> Option<Change> {
     let (action, reason) = match &plan.steps.fencings[at.index()] {
         Some(fencing) => (fencing.action, &fencing.reason),
         None => ("on", plan.steps.unfencings[at.index()].as_ref()?.reason.as_ref()?),
     };
-    let node = &scene.config[at];
+    let node = &ctx.config[at];
     Some(Change::Fence {
         task: format!("Fence ({action})"),
         node: node.name.clone(),
-        container: node.container.map(|container| scene.config[container].id.clone()),
+        container: node.container.map(|container| ctx.config[container].id.clone()),
         reason: Some(reason.clone()),
     })
 }
 
 #[derive(Clone, Copy)]
 struct Unit<'a> {
-    scene: Scene<'a>,
+    ctx: PlanContext<'a>,
     plan: &'a Plan,
     unit: ResourceIdx,
 }
 
 impl Unit<'_> {
     fn changes(self) -> Vec<ResourceChange> {
-        let Unit { scene, plan, unit } = self;
-        let (state, placed) = (&scene.observed[unit], &scene.placement[unit]);
+        let Unit { ctx, plan, unit } = self;
+        let (state, placed) = (&ctx.observed[unit], &ctx.placement[unit]);
         let Some(start) = plan.steps.start(unit).filter(|_| state.managed) else { return Vec::new() };
         let required = |task| plan.steps.doing(unit, task).find(|&step| plan.resolution.is_required(step));
         let running = |task| plan.steps.find(unit, task).filter(|&step| plan.graph.runs(step));
-        let (from, to) = (scene.current(unit), placed.node);
+        let (from, to) = (ctx.current(unit), placed.node);
         let promote = required(Task::Change(Verb::Promote)).filter(|_| placed.role == Role::Promoted);
         let demote = required(Task::Change(Verb::Demote));
         let one = |change, step, from, to| vec![self.entry(change, step, self.reason(step), from, to)];
@@ -122,7 +122,7 @@ impl Unit<'_> {
             };
             return stops.map(entry).collect();
         }
-        // With `multiple-active=stop_unexpected` the copy that stays is the one to speak of.
+        // With `multiple-active=stop_unexpected` the copy that stays is the one to report.
         let from = if plan.steps[start].implied { to } else { from };
         let change = match () {
             () if state.failed => "Recover",
@@ -144,13 +144,13 @@ impl Unit<'_> {
         from: Option<NodeIdx>,
         to: Option<NodeIdx>,
     ) -> ResourceChange {
-        let Unit { scene, unit, .. } = self;
-        let name = |node: NodeIdx| scene.config[node].name.clone();
+        let Unit { ctx, unit, .. } = self;
+        let name = |node: NodeIdx| ctx.config[node].name.clone();
         ResourceChange {
             change,
-            id: scene.config[unit].id.clone(),
-            role: scene.observed[unit].role,
-            next_role: scene.placement[unit].role,
+            id: ctx.config[unit].id.clone(),
+            role: ctx.observed[unit].role,
+            next_role: ctx.placement[unit].role,
             from: from.map(name),
             to: to.map(name),
             reason,
@@ -177,10 +177,10 @@ impl Unit<'_> {
         migration.or_else(|| self.reason(first)).or_else(|| self.reason(second))
     }
 
-    /// A member of a group goes down both because the one before it stops, and because that one cannot start.
-    /// Along the group the summary names the two by turns (cloned-group-stop).
+    /// A member of a group goes down both because the one before it stops, and because that one cannot start. The
+    /// summary alternates between these two reasons along the group (conformance case `cloned-group-stop`).
     fn stops_for_previous_member(self, start: StepIdx) -> bool {
-        let (steps, config) = (&self.plan.steps, self.scene.config);
+        let (steps, config) = (&self.plan.steps, self.ctx.config);
         let cause = |step| match self.plan.resolution.cause(Fact::Required(step)) {
             Some(Cause::Step(before)) => Some(before),
             _ => None,
@@ -195,9 +195,9 @@ impl Unit<'_> {
         length > 0 && length % 2 == 0
     }
 
-    /// Is it an interleaved instance without a partner on its node, or with one that lacks its own?
+    /// Whether this is an interleaved instance that has no partner on its node, or whose partner has none.
     fn lacks_partner(self, start: StepIdx) -> bool {
-        let (steps, config) = (&self.plan.steps, self.scene.config);
+        let (steps, config) = (&self.plan.steps, self.ctx.config);
         let cause = |step| self.plan.resolution.cause(Fact::Blocked(step));
         let is_instance =
             |step: StepIdx| steps[step].resource.is_some_and(|rsc| config[rsc].instance.is_some());
@@ -219,8 +219,7 @@ impl Unit<'_> {
             (Some(Obstacle::NoQuorum), _) => Some("no quorum".to_owned()),
             (Some(Obstacle::QuorumFreeze), _) => Some("quorum freeze".to_owned()),
             (_, Need::Redefined)
-                if !self.scene.starts_unconditionally(self.unit)
-                    && !self.scene.observed[self.unit].failed =>
+                if !self.ctx.starts_unconditionally(self.unit) && !self.ctx.observed[self.unit].failed =>
             {
                 Some("resource definition change".to_owned())
             }
@@ -236,13 +235,13 @@ impl Unit<'_> {
     }
 
     fn describe(self, adjective: &str, cause: Cause) -> String {
-        let config = self.scene.config;
+        let config = self.ctx.config;
         match cause {
             Cause::Colocation { with, .. } => format!("colocation with {}", config[with].id),
             Cause::NoPartner => "node availability".to_owned(),
             Cause::Step(step) => {
                 let step = &self.plan.steps[step];
-                let task = export::task_name(self.scene, &self.plan.steps, step);
+                let task = export::task_name(self.ctx, &self.plan.steps, step);
                 match step.resource {
                     Some(rsc) => format!("{adjective} {} {task}", config[rsc].id),
                     None => format!("{adjective} {task}"),

@@ -1,8 +1,7 @@
-//! Small clusters and what becomes of them: `testdata/FOLDER/NAME.xml` -> `NAME.txt`. The first line
-//! of a case is the rule that it shows. The text is that of a simulation with scores, then the planned
-//! actions with what each waits for, then what a second run would still do (most often nothing).
-//! Where a `NAME.graph` exists, it is the transition graph with all parameters.
-//! `UPDATE=1 cargo test` rewrites the texts; read the difference.
+//! Snapshot tests of small clusters: `testdata/AREA/NAME.xml` must produce `NAME.txt`. The first line of a case
+//! states the rule that it shows. The text has the simulation with scores, then the actions with their inputs, then
+//! the actions of a second run (usually none). A `NAME.graph`, where it exists, holds the transition graph with all
+//! parameters. `UPDATE=1 cargo test` rewrites these files; review the difference.
 
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::simulate::{Answer, Request, read_cib, simulate};
@@ -15,10 +14,12 @@ use std::path::{Path, PathBuf};
 const NOW: i64 = 1_790_000_000;
 
 fn cases() -> Vec<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata");
     let entries = |p: &Path| std::fs::read_dir(p).unwrap().map(|e| e.unwrap().path()).collect::<Vec<_>>();
-    let mut files: Vec<_> =
-        entries(&folder).iter().flat_map(|p| if p.is_dir() { entries(p) } else { vec![p.clone()] }).collect();
+    let mut files: Vec<_> = entries(&directory)
+        .iter()
+        .flat_map(|p| if p.is_dir() { entries(p) } else { vec![p.clone()] })
+        .collect();
     files.retain(|p| p.extension().is_some_and(|e| e == "xml"));
     files.sort();
     files
@@ -28,7 +29,7 @@ fn cases() -> Vec<PathBuf> {
 fn action_lines(t: &Transition, inputs: bool) -> String {
     let label = |a: &rhapsody_transition::Action| {
         let key = a.internal_key.as_deref().unwrap_or(&a.key);
-        // A cancellation has the key of what it cancels.
+        // A cancellation has the key of the operation that it cancels.
         let cancel = if a.task == "cancel" { "cancel " } else { "" };
         a.node.as_ref().map_or(key.to_owned(), |n| format!("{cancel}{key} on {n}"))
     };
@@ -47,7 +48,7 @@ fn action_lines(t: &Transition, inputs: bool) -> String {
     text
 }
 
-/// Everything about one case: the text, and the answer that it comes from.
+/// Returns the text of a case and the result of its simulation.
 fn outcome(source: &str) -> (String, Answer) {
     let request = Request { now: NOW, simulate: true, show_scores: true, graph: true, ..Request::default() };
     let mut out = Text { show_scores: true, ..Text::default() };
@@ -66,7 +67,7 @@ fn outcome(source: &str) -> (String, Answer) {
     (text, answer)
 }
 
-fn holds(expected: &Path, text: &str) -> bool {
+fn matches_snapshot(expected: &Path, text: &str) -> bool {
     if std::env::var_os("UPDATE").is_some() {
         std::fs::write(expected, text).unwrap();
     }
@@ -74,27 +75,27 @@ fn holds(expected: &Path, text: &str) -> bool {
 }
 
 #[test]
-fn own_cases() {
+fn cases_match_their_snapshots() {
     let mut wrong = Vec::new();
     for path in cases() {
         let source = std::fs::read_to_string(&path).unwrap();
-        assert!(source.starts_with("<!-- "), "{}: which rule is it?", path.display());
+        assert!(source.starts_with("<!-- "), "{}: the first line must state the rule", path.display());
         let (text, answer) = outcome(&source);
-        assert_eq!(text, outcome(&source).0, "{}: the same input, another text", path.display());
-        if !holds(&path.with_extension("txt"), &text) {
+        assert_eq!(text, outcome(&source).0, "{}: the output is not deterministic", path.display());
+        if !matches_snapshot(&path.with_extension("txt"), &text) {
             wrong.push(format!("{}:\n{text}", path.display()));
         }
         let graph = path.with_extension("graph");
-        if graph.exists() && !holds(&graph, &answer.graph.unwrap_or_default()) {
+        if graph.exists() && !matches_snapshot(&graph, &answer.graph.unwrap_or_default()) {
             wrong.push(graph.display().to_string());
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// The plan says that `vip` comes from n1 to n2 while the instance of `db` there is being started.
+/// `vip` moves from n1 to n2 while the instance of `db` on n2 is still starting.
 #[test]
-fn what_is_ordered_after_a_clone_awaits_the_instance_that_is_being_started() {
+fn a_resource_ordered_after_a_clone_waits_for_a_pending_start() {
     let digest = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
     let entry = |id: &str, task: &str, rc: i32, status: i32| {
         format!(
@@ -142,16 +143,16 @@ fn what_is_ordered_after_a_clone_awaits_the_instance_that_is_being_started() {
     assert!(line.contains("db:1_start_0 on n2"), "{line}");
     let sets = "><resource_set id='a' sequential='false' require-all='false'><resource_ref id='db'/></resource_set>\
                 <resource_set id='z'><resource_ref id='vip'/></resource_set></rsc_order>";
-    // Of a clone such a set awaits only that it begins to start, with crm_simulate too.
+    // For a clone, such a set waits only for the beginning of its start, as with crm_simulate.
     let source = source.replace("<clone id=\"all\">", "").replace("</clone>", "");
     let source = source.replace(&entry("db", "start", 0, 0), &entry("db", "monitor", 7, 0));
     let line = vip_starts(&source.replace("first=\"all\" then=\"vip\"/>", sets), true);
     assert!(line.contains("db_start_0 on n2"), "{line}");
 }
 
-/// Rhapsody speaks to no remote and guest nodes yet: they must not keep the rest from running.
+/// Rhapsody does not connect to remote and guest nodes, and they must not keep other resources from running.
 #[test]
-fn who_cannot_connect_fences_no_remote_node() {
+fn a_rhapsody_cluster_does_not_fence_remote_nodes() {
     let plan = |version: &str| {
         let source = format!(
             r#"<cib validate-with="pacemaker-3.7" epoch="9" num_updates="0" admin_epoch="0" have-quorum="1" dc-uuid="1">

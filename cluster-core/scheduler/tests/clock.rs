@@ -1,4 +1,4 @@
-//! Rules about hours are judged by the clock that a time is given with.
+//! Rules about hours are evaluated in the time zone of the given time.
 
 use rhapsody_scheduler::simulate::{Request, simulate};
 use rhapsody_status::simulation::Text;
@@ -13,7 +13,7 @@ const OFFICE_HOURS: &str = "<cib have-quorum='1'><configuration><crm_config><clu
   <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'/></status></cib>";
 
 #[test]
-fn office_hours_begin_when_it_is_nine_there() {
+fn date_rules_use_the_offset_of_the_given_time() {
     let cib = Document::parse(OFFICE_HOURS).unwrap();
     for (time, is_open) in [
         ("2026-07-01 09:30:00Z", true),

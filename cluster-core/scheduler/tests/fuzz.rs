@@ -1,5 +1,5 @@
-//! Generated configurations and histories: planning never panics, ends, and is the same twice.
-//! A second in `cargo test`; RHAPSODY_FUZZ_SECONDS=N for N.
+//! Fuzzes the scheduler with mutated CIBs: it must terminate, not panic, and be deterministic. The test runs for one
+//! second, or for `RHAPSODY_FUZZ_SECONDS`.
 
 use rhapsody_cib::{Cib, Document, Element};
 use rhapsody_scheduler::{Options, schedule};

@@ -1,17 +1,17 @@
-//! What may be changed before planning, and what comes of it: `testdata/injections/NAME.txt`.
-//! `UPDATE=1 cargo test` rewrites the texts; read the difference.
+//! Tests of the changes that `simulate` injects. The expected texts are `testdata/injections/NAME.txt`. `UPDATE=1
+//! cargo test` rewrites them; review the difference.
 
 use rhapsody_scheduler::simulate::{Injections, OpSpec, Request, simulate};
 use rhapsody_status::simulation::Text;
 use rhapsody_xml::Document;
 use std::path::{Path, PathBuf};
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/injections")
 }
 
 fn cluster() -> Document {
-    Document::parse(&std::fs::read_to_string(folder().join("cluster.cib")).unwrap()).unwrap()
+    Document::parse(&std::fs::read_to_string(directory().join("cluster.cib")).unwrap()).unwrap()
 }
 
 fn some(words: &[&str]) -> Vec<String> {
@@ -33,7 +33,7 @@ fn request(injections: Injections, to_fail: &[&str]) -> Request {
 }
 
 #[test]
-fn texts_are_as_written() {
+fn injections_match_their_snapshots() {
     let none = Injections::default;
     let cases = [
         ("node-down", Injections { nodes_down: some(&["n1"]), ..none() }, vec![]),
@@ -47,7 +47,7 @@ fn texts_are_as_written() {
             Injections { operations: operations(&["vip_monitor_10000@n1=7"]), ..none() },
             vec![],
         ),
-        // Only a recurring monitor fails by that; nothing is counted.
+        // "Not running" is a failure only for a recurring monitor, so nothing is counted.
         ("found-stopped", Injections { operations: operations(&["vip_monitor_0@n1=7"]), ..none() }, vec![]),
         (
             "instance-failed",
@@ -76,7 +76,7 @@ fn texts_are_as_written() {
     for (name, injections, to_fail) in cases {
         let mut out = Text::default();
         simulate(&cluster(), &request(injections, &to_fail), &mut out).unwrap();
-        let path = folder().join(name).with_extension("txt");
+        let path = directory().join(name).with_extension("txt");
         if std::env::var_os("UPDATE").is_some() {
             std::fs::write(&path, &out.text).unwrap();
         }
@@ -88,7 +88,7 @@ fn texts_are_as_written() {
 }
 
 #[test]
-fn what_is_not_there_is_refused_by_name() {
+fn an_unknown_object_is_rejected_by_name() {
     let none = Injections::default;
     for (injections, part) in [
         (Injections { nodes_down: some(&["n9"]), ..none() }, "'n9'"),
@@ -105,9 +105,9 @@ fn what_is_not_there_is_refused_by_name() {
     }
 }
 
-/// A result can be kept and simulated on, and failures add up.
+/// A result can be the input of another simulation, and the failures add up.
 #[test]
-fn failures_are_counted_on() {
+fn fail_counts_accumulate_across_simulations() {
     let mut doc = cluster();
     for expected in ["1", "2"] {
         let injections =
@@ -133,7 +133,7 @@ fn capacity_is_shown_before_and_after() {
 }
 
 #[test]
-fn the_drawing_says_what_is_done_and_what_cannot_be() {
+fn the_dot_graph_shows_actions_and_their_order() {
     let injections = Injections { nodes_down: some(&["n1"]), ..Injections::default() };
     let request = Request { dot: true, injections, now: 1_790_000_000, ..Request::default() };
     let dot = simulate(&cluster(), &request, &mut ()).unwrap().dot.unwrap();
@@ -145,8 +145,8 @@ fn the_drawing_says_what_is_done_and_what_cannot_be() {
 }
 
 #[test]
-fn the_drawing_names_the_node_of_a_pseudo_action() {
-    let source = std::fs::read_to_string(folder().join("../basic/lost-node-fenced.xml")).unwrap();
+fn the_dot_graph_names_the_node_of_a_pseudo_action() {
+    let source = std::fs::read_to_string(directory().join("../basic/lost-node-fenced.xml")).unwrap();
     let request = Request { dot: true, now: 1_790_000_000, ..Request::default() };
     let dot = simulate(&Document::parse(&source).unwrap(), &request, &mut ()).unwrap().dot.unwrap();
     let stop = dot.lines().find(|line| line.contains("_stop_0") && line.contains("orange")).unwrap();

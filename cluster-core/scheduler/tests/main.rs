@@ -2,7 +2,7 @@
 
 mod cases;
 mod clock;
-mod ends;
+mod edge_cases;
 mod fuzz;
 mod generated;
 mod injections;

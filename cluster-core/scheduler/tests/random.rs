@@ -1,4 +1,4 @@
-//! Any configuration is planned: no panic, no primitive started in two places.
+//! A property test: no configuration makes the scheduler panic or start a primitive on two nodes.
 
 use proptest::prelude::*;
 use rhapsody_scheduler::{Options, schedule_document};
@@ -10,7 +10,7 @@ use std::fmt::Write;
 const SCORES: [&str; 8] = ["INFINITY", "-INFINITY", "100", "-5", "0", "x", "99999999999", "1"];
 const ROLES: [&str; 5] = ["Started", "Stopped", "Promoted", "Unpromoted", "nonsense"];
 
-/// A word of random numbers makes a CIB; every reference may dangle.
+/// Builds a CIB from a sequence of random numbers. Any reference in it may dangle.
 fn cib(seed: &[u32]) -> String {
     let mut numbers = seed.iter().copied().cycle();
     let mut pick = |n: u32| numbers.next().unwrap_or(0) % n;

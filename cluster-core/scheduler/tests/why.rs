@@ -1,4 +1,4 @@
-//! The explanation of a plan names each thing that was added to a score, and what stands in the way.
+//! Tests of `explain`: it names each contribution to a score, and each obstacle.
 
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::config::INFINITY;
@@ -56,7 +56,7 @@ fn parts(r: &Reasons, node: &str) -> Vec<(i32, Cause)> {
 }
 
 #[test]
-fn scores_are_told_with_their_source() {
+fn scores_are_explained_with_their_source() {
     let cib = cib(
         "",
         "<rsc_location id='likes-n1' rsc='a' node='n1' score='100'/>\
@@ -67,7 +67,7 @@ fn scores_are_told_with_their_source() {
     assert_eq!(parts(&a, "n1"), [(100, Cause::Location("likes-n1".into())), (10, Cause::Stickiness)]);
     assert_eq!(on(&a, "n1").score, Some(110));
     assert!(on(&a, "n1").is_chosen);
-    // Both bans, although one would do: who lifts one must know of the other.
+    // Both bans are listed, because a user who lifts one needs to know about the other.
     let failures = Cause::Failures { count: 3, threshold: 3 };
     assert_eq!(parts(&a, "n2"), [(-INFINITY, Cause::Location("never-n2".into())), (-INFINITY, failures)]);
     assert_eq!(on(&a, "n3").obstacles, ["the node is in standby"]);
@@ -83,7 +83,7 @@ fn a_colocation_is_named_on_both_sides() {
 }
 
 #[test]
-fn what_keeps_it_from_running_is_told() {
+fn the_reason_for_not_running_is_explained() {
     let others = "<primitive id='off' class='ocf' provider='p' type='t'><meta_attributes id='off-m'>\
                   <nvpair id='off-m1' name='target-role' value='Stopped'/></meta_attributes></primitive>\
                   <primitive id='kept' class='ocf' provider='p' type='t'/>";
@@ -96,7 +96,7 @@ fn what_keeps_it_from_running_is_told() {
 }
 
 #[test]
-fn each_instance_of_a_clone_and_member_of_a_group_is_told() {
+fn each_instance_and_group_member_is_explained() {
     let others = "<clone id='c'><primitive id='x' class='ocf' provider='p' type='t'/></clone>\
                   <group id='g'><primitive id='m1' class='ocf' provider='p' type='t'/>\
                   <primitive id='m2' class='ocf' provider='p' type='t'/></group>";
@@ -112,7 +112,7 @@ fn each_instance_of_a_clone_and_member_of_a_group_is_told() {
     assert_eq!(explain(&cib, NOW, "nope").unwrap_err(), "resource 'nope' does not exist");
 }
 
-/// The sum of what is told is the score, and listening changes no decision.
+/// The parts add up to the score, and explaining changes no decision.
 #[test]
 fn parts_add_up() {
     let b = "<primitive id='b' class='ocf' provider='p' type='t'/>";
@@ -125,8 +125,8 @@ fn parts_add_up() {
     let start = starts.iter().find(|action| action.key == "b_start_0").unwrap();
     assert_eq!(one(&cib, "b").assigned.as_deref(), start.node.as_deref());
     for id in ["a", "b"] {
-        let told = one(&cib, id);
-        for node in told.nodes.iter().filter(|n| n.obstacles.is_empty()) {
+        let reasons = one(&cib, id);
+        for node in reasons.nodes.iter().filter(|n| n.obstacles.is_empty()) {
             let sum = node.parts.iter().map(|p| p.score).sum::<i32>().max(-INFINITY);
             assert_eq!(Some(sum), node.score, "{id} on {}: {:?}", node.node, node.parts);
         }
@@ -137,7 +137,7 @@ const GROUP: &str = "<group id='g'><primitive id='m1' class='ocf' provider='p' t
                      <primitive id='m2' class='ocf' provider='p' type='t'/>\
                      <primitive id='m3' class='ocf' provider='p' type='t'/></group>";
 
-/// The bans that other resources pass on: whose they are, and their cause.
+/// The bans that other resources pass on, each as the banned resource and the cause.
 fn origins(r: &Reasons, node: &str) -> Vec<(String, Cause)> {
     let origins = on(r, node).parts.iter().flat_map(|part| &part.origins);
     origins.map(|origin| (origin.resource.to_string(), origin.part.cause.clone())).collect()

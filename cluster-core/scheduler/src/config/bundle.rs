@@ -1,5 +1,5 @@
-//! A bundle as the resources that it stands for (Pacemaker Explained, "Bundles"): for each replica an
-//! address, a container and a connection, and a clone of its primitive.
+//! Expands a bundle into its implicit resources (Pacemaker Explained, "Bundles"): an address, a container and a
+//! connection for each replica, and a clone of its primitive.
 
 use super::definition::{Outline, Reader};
 use super::{
@@ -16,7 +16,7 @@ const DEFAULT_CONTROL_PORT: &str = "3121";
 const AUTHKEY: &str = "/etc/pacemaker/authkey";
 const LOG_ROOT: &str = "/var/log/pacemaker/bundles";
 
-/// A `<bundle>`, checked.
+/// A validated `<bundle>`.
 struct Spec<'a> {
     doc: &'a Document,
     id: &'a str,
@@ -98,7 +98,7 @@ fn add_replica(
     meta: &Values,
     number: u32,
 ) -> Replica {
-    // A role of the primitive inside means nothing to the parts around it.
+    // A promotable `target-role` applies only to the inner primitive, not to the implicit resources.
     let mut meta = meta.clone();
     meta.retain(|name, value| {
         name != "target-role"
@@ -208,7 +208,8 @@ impl<'a> Spec<'a> {
         format_smolstr!("{}-{number}", self.id)
     }
 
-    /// They count in the digests of running containers, so every space of `run_opts` matters.
+    /// These parameters are part of the digests of running containers, so even the spaces in `run_opts` must not
+    /// change.
     fn container_parameters(&self, number: u32) -> Values {
         let name = self.replica_name(number);
         let address = self.addresses.get(number as usize);
@@ -276,7 +277,7 @@ impl<'a> Spec<'a> {
         mounts
     }
 
-    /// On the host and in the container.
+    /// The mapped ports, each as a pair of host port and container port.
     fn ports(&self) -> impl Iterator<Item = (&'a str, &'a str)> {
         let doc = self.doc;
         let mappings = self.network.into_iter().flat_map(|network| doc.children(network));
@@ -296,7 +297,7 @@ struct Mount<'a> {
     options: Option<&'a str>,
 }
 
-/// Leaves out those that end in 0 or 255.
+/// Skips addresses that end in 0 or 255.
 fn next_address(address: &Ipv4Addr) -> Option<Ipv4Addr> {
     let later = (address.to_bits().checked_add(1)?..=u32::MAX).map(Ipv4Addr::from_bits);
     later.into_iter().find(|address| !matches!(address.octets()[3], 0 | 255))

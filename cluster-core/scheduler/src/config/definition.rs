@@ -1,5 +1,5 @@
-//! From the elements of `<resources>` to [`Definition`]s (Pacemaker Explained, "Resource Options",
-//! "Groups", "Clones" and "Reusing Resource Definitions").
+//! Reads the elements of `<resources>` into [`Definition`]s (Pacemaker Explained, "Resource Options", "Groups",
+//! "Clones" and "Reusing Resource Definitions").
 
 use super::{
     Agent, CloneSet, Definition, Group, INFINITY, Kind, MultipleActive, Requires, Role, Settings, Values,
@@ -11,7 +11,7 @@ use rhapsody_xml::Element;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 
-/// More instances of one clone or bundle are a slip of the finger, and would take all memory.
+/// The limit for one clone or bundle. A larger number is likely a typing error, and could exhaust memory.
 pub(super) const MAX_INSTANCES: u32 = 1000;
 
 /// A resource before its instances are made: a clone has one child here.
@@ -20,10 +20,10 @@ pub(super) struct Outline {
     pub children: Vec<Outline>,
 }
 
-/// What a resource takes from those it is in.
+/// The settings that a resource inherits from its ancestors.
 #[derive(Clone, Copy)]
 pub(super) struct Parent<'a> {
-    /// Their meta-attributes, without defaults.
+    /// The ancestors' meta-attributes, without defaults.
     pub meta: &'a Values,
     /// `Some` inside a clone: whether its instances are unique.
     pub clone_is_unique: Option<bool>,
@@ -118,7 +118,7 @@ impl<'a> Reader<'a> {
         self.clone_of(id, Some(element), meta, child.ok_or("it has no primitive or group to clone")?)
     }
 
-    /// A clone of `child`; that of a bundle has no element.
+    /// Reads a clone of `child`. The inner clone of a bundle has no `element`.
     pub fn clone_of(
         &mut self,
         id: &str,
@@ -272,7 +272,7 @@ impl<'a> Reader<'a> {
             Some(Role::Stopped) => return Some(Role::Stopped),
             Some(Role::Started) => return None,
             Some(Role::Unpromoted) if promotable => return Some(Role::Unpromoted),
-            // Which instances are promoted is still up to their scores.
+            // The promotion scores still decide which instances are promoted.
             Some(Role::Promoted) if promotable => return None,
             Some(Role::Unpromoted | Role::Promoted) => (Issue::warning, "is only for promotable clones"),
             Some(Role::Unknown) | None => (Issue::error, "is not a role"),

@@ -65,7 +65,7 @@ impl Config {
         config
     }
 
-    /// Adds a resource that only a history knows.
+    /// Adds a resource that appears only in the status section.
     pub(crate) fn add_removed(&mut self, input: &Input, history: Element) -> Option<ResourceIdx> {
         let doc = input.doc;
         let (id, agent) = (doc.attr(history, "id")?, Agent::of(doc, history)?);
@@ -90,7 +90,7 @@ impl Config {
         }
     }
 
-    /// Is `inner` the same as `outer`, or inside it?
+    /// Whether `inner` is `outer` or runs inside it.
     fn encloses(&self, outer: ResourceIdx, inner: ResourceIdx) -> bool {
         std::iter::successors(Some(inner), |&at| self[at].container).any(|at| at == outer)
     }
@@ -131,7 +131,7 @@ impl Config {
         for child in &outline.children {
             match outline.definition.as_clone().map(|clone| clone.max) {
                 None => drop(self.instantiate(child, Some(rsc), instance, origin)),
-                // What is still active of it has to be recognized.
+                // With `clone-max=0`, one removed instance is needed to match a history that is still active.
                 Some(0) => drop(self.instantiate(child, Some(rsc), Some(0), Origin::Removed)),
                 Some(max) => {
                     for number in 0..max {

@@ -1,8 +1,8 @@
 //! The configuration as typed data: settings, nodes, and the tree of resources.
 //!
-//! Templates, defaults and inheritance are resolved here, and clones and bundles are expanded: every
-//! instance is an entry of its own. The leaves of the tree are the *units*, the things that are placed.
-//! Nothing here says what is running; that is [`crate::observe`].
+//! Templates, defaults and inheritance are resolved here, and clones and bundles are expanded: every instance is an
+//! entry of its own. The leaves of the tree are the *units*, which are placed on nodes. The running state is in
+//! [`crate::observe`].
 
 mod bundle;
 mod definition;
@@ -58,7 +58,7 @@ impl ResourceIdx {
 pub struct Config {
     pub settings: Settings,
     pub nodes: Vec<Node>,
-    /// Units and collections alike. Those that only the status knows come last.
+    /// Units and collections alike. Those that appear only in the status come last.
     pub resources: Vec<Resource>,
     /// Resources without a parent: by descending priority, else as configured; removed ones last.
     pub top: Vec<ResourceIdx>,
@@ -73,7 +73,7 @@ pub struct Config {
     pub unfencing: bool,
     pub issues: Vec<Issue>,
     resource_by_id: FxHashMap<SmolStr, ResourceIdx>,
-    /// What is cloned has no entry under its own id: this leads to its first instance.
+    /// Maps the id of a cloned resource, which has no entry of its own, to its first instance.
     first_instance: FxHashMap<SmolStr, ResourceIdx>,
     node_by_name: FxHashMap<SmolStr, NodeIdx>,
 }
@@ -92,18 +92,18 @@ impl Config {
         self.resource_indices().filter(|&rsc| self[rsc].is_unit())
     }
 
-    /// By name, in any case.
+    /// Finds a node by name, ignoring case.
     pub fn node(&self, name: &str) -> Option<NodeIdx> {
         let known = |name: &str| self.node_by_name.get(name).copied();
         known(name).or_else(|| known(&name.to_ascii_lowercase()))
     }
 
-    /// By exact id: `db`, `db:1`, `db-clone`.
+    /// Finds a resource by its exact id, such as `db`, `db:1` or `db-clone`.
     pub fn resource(&self, id: &str) -> Option<ResourceIdx> {
         self.resource_by_id.get(id).copied()
     }
 
-    /// As [`Config::resource`], but the id of something that is cloned gives its first instance.
+    /// Like [`Config::resource`], but the id of a cloned resource yields its first instance.
     pub fn resource_or_instance(&self, id: &str) -> Option<ResourceIdx> {
         self.resource(id).or_else(|| self.first_instance.get(id).copied())
     }
@@ -133,7 +133,7 @@ impl Config {
         Some((top, self[top].as_bundle()?))
     }
 
-    /// Is it a promotable clone, or in one?
+    /// Whether the resource is a promotable clone or part of one.
     pub fn is_promotable(&self, rsc: ResourceIdx) -> bool {
         self.clone_of(rsc).is_some_and(|(_, clone)| clone.promotable)
     }
@@ -153,7 +153,7 @@ impl Config {
         self.subtree(rsc).filter(|&at| self[at].is_unit())
     }
 
-    /// Fencing is enabled and there is something to do it with.
+    /// Whether fencing is enabled and there is a fence device or a watchdog.
     pub fn can_fence(&self) -> bool {
         self.settings.fencing && (self.has_fence_device || self.settings.have_watchdog)
     }

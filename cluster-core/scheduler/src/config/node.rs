@@ -21,11 +21,11 @@ pub struct Node {
     pub kind: NodeKind,
     /// Its entry in `<nodes>`, which a remote node need not have.
     pub element: Option<Element>,
-    /// The `score` of that entry: every resource's first preference for the node.
+    /// The `score` of that entry: every resource's initial score for the node.
     pub score: i32,
     /// `type="ping"`: it counts for quorum, but nothing runs or is probed on it.
     pub is_quorum_only: bool,
-    /// Only the history of its deleted connection knows it.
+    /// The node is known only from the history of its deleted connection.
     pub is_removed: bool,
     /// The `ocf:pacemaker:remote` unit through which a remote or guest node is reached.
     pub connection: Option<ResourceIdx>,

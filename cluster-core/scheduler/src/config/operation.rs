@@ -6,10 +6,10 @@ use rhapsody_cib::{RuleContext, boolean, duration, nvpair, rules, time};
 use rhapsody_xml::{Document, Element};
 use smol_str::{SmolStr, ToSmolStr};
 
-/// Of an operation for which nothing says otherwise.
+/// The timeout of an operation that has none configured.
 const DEFAULT_TIMEOUT_MS: u64 = 20_000;
 
-/// What an agent is asked to do.
+/// An action of a resource agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Task {
     Start,
@@ -21,7 +21,7 @@ pub enum Task {
     MigrateFrom,
     Reload,
     Notify,
-    /// One that the scheduler gives no meaning; the element has its name.
+    /// An action without special meaning to the scheduler. Its name is in the XML element.
     Other,
 }
 
@@ -45,13 +45,13 @@ impl Task {
 /// One `<op>`.
 #[derive(Debug, Clone)]
 pub struct Operation {
-    /// `None` for one of an implicit resource.
+    /// `None` for an operation of an implicit resource.
     pub element: Option<Element>,
     pub name: SmolStr,
     pub interval_ms: u64,
     pub role: Option<Role>,
     pub enabled: bool,
-    /// Of an implicit resource only. Ask [`super::Config::operation_meta`] instead.
+    /// Set only for an implicit resource. Use [`super::Config::operation_meta`] to get the effective timeout.
     pub implicit_timeout_ms: Option<u64>,
 }
 
@@ -63,7 +63,7 @@ pub enum OnFail {
     Restart,
     /// Recover the container that the resource is in.
     RestartContainer,
-    /// Of a remote connection: fence its node if that can be done, and reconnect.
+    /// For a remote connection: fence its node if possible, and reconnect.
     Reconnect,
     /// Recover it on another node.
     Ban,
@@ -89,14 +89,14 @@ impl OnFail {
         })
     }
 
-    /// Can it be the response to a failure of this operation?
+    /// Whether this response is valid for the operation.
     fn suits(self, task: Task, interval_ms: u64, role: Option<Role>) -> bool {
         match self {
             OnFail::Demote => {
                 task == Task::Promote
                     || (task == Task::Monitor && interval_ms > 0 && role == Some(Role::Promoted))
             }
-            // Both need the very stop that has failed.
+            // Both responses need the stop that has just failed.
             OnFail::Standby | OnFail::Stop => task != Task::Stop,
             _ => true,
         }
@@ -265,7 +265,7 @@ impl Config {
         });
         let resource = &self[rsc];
         let fencing = self.settings.fencing;
-        // A connection that could not be made says nothing about the node; one that broke does.
+        // A failed attempt to connect does not implicate the node, but a connection that broke does.
         let was_connected =
             resource.connects.is_some() && task != Task::Start && (task != Task::Monitor || interval_ms > 0);
         match configured {
@@ -289,7 +289,7 @@ impl Config {
     ) -> Option<OnFail> {
         let meta = self.operation_meta(input, rsc, name, interval_ms, None);
         let role = meta.get("role").and_then(|text| Role::parse(text));
-        // A monitor that was disabled after it failed still says what its failure means.
+        // A monitor that was disabled after it failed still determines the response to that failure.
         let disabled = self[rsc]
             .operations
             .iter()

@@ -1,4 +1,4 @@
-//! Parameters and utilization. They are evaluated on demand: most plans need those of few resources.
+//! Parameters and utilization. They are evaluated on demand: most transitions need them for only a few resources.
 
 use super::{Config, NodeIdx, ResourceIdx, Values};
 use crate::Input;
@@ -21,21 +21,21 @@ impl Config {
         values
     }
 
-    /// May the parameters differ from node to node?
+    /// Whether the parameters can differ between nodes.
     pub fn parameters_vary(&self, input: &Input, rsc: ResourceIdx) -> bool {
         let doc = input.doc;
         let mut sets = self.sources(rsc).flat_map(|owner| doc.children_named(owner, "instance_attributes"));
         sets.any(|set| nvpair::have_rules(doc, &[set]))
     }
 
-    /// What a unit takes of its node. In a bundle it is the container that takes the bundle's.
+    /// The capacity that a unit uses on its node. In a bundle, the container uses that of the bundle.
     pub fn utilization(&self, input: &Input, rsc: ResourceIdx) -> Vec<(SmolStr, i64)> {
         let mut values = Values::default();
         self.inherit(input, rsc, "utilization", None, &mut values);
         amounts(values)
     }
 
-    /// What a node offers.
+    /// The configured capacity of a node.
     pub fn capacity(&self, input: &Input, node: NodeIdx, attributes: Option<&Values>) -> Vec<(SmolStr, i64)> {
         let context = RuleContext { node: attributes, ..input.rule_context() };
         let values = self[node].element.map(|e| nvpair::resolve(input.doc, e, "utilization", &context));

@@ -1,4 +1,4 @@
-//! One entry of the resource tree, and what all instances of it share.
+//! The entries of the resource tree, and the definitions that instances share.
 
 use super::{NodeIdx, Operation, ResourceIdx, Role, Values};
 use rhapsody_xml::{Document, Element};
@@ -13,8 +13,8 @@ pub struct Resource {
     pub id: SmolStr,
     pub definition: Arc<Definition>,
     pub parent: Option<ResourceIdx>,
-    /// Members of a group, instances of a clone; of a bundle the parts of each replica (address,
-    /// container, connection) and then its inner clone.
+    /// The members of a group, or the instances of a clone. For a bundle, the address, container and connection of
+    /// each replica, and then the inner clone.
     pub children: Vec<ResourceIdx>,
     /// The number of the clone instance that this is, or is a member of.
     pub instance: Option<u32>,
@@ -32,31 +32,31 @@ pub enum Origin {
     Configured,
     /// Made for a bundle or a guest node.
     Implicit,
-    /// Only the status knows it: a deleted resource, or an instance beyond `clone-max`.
+    /// It appears only in the status: a deleted resource, or an instance beyond `clone-max`.
     Removed,
 }
 
-/// What the configuration says of a resource, with templates, parents and defaults applied.
+/// The configuration of a resource, with templates, parents and defaults applied.
 #[derive(Debug, Clone)]
 pub struct Definition {
     /// The id as configured, without an instance number.
     pub name: SmolStr,
     pub kind: Kind,
-    /// `None` for what is implicit or removed.
+    /// `None` for an implicit or removed resource.
     pub element: Option<Element>,
     pub template: Option<Element>,
     /// All meta-attributes, inherited ones and defaults included.
     pub meta: Values,
-    /// Parameters of an implicit resource. Ask [`super::Config::parameters`] instead.
+    /// The parameters of an implicit resource. Use [`super::Config::parameters`] to get the effective ones.
     pub implicit_parameters: Values,
     /// Its `<op>` entries and those of its template; disabled ones too.
     pub operations: Vec<Operation>,
     pub priority: i32,
-    /// With the default of 1 for what is in a clone.
+    /// Defaults to 1 inside a clone.
     pub stickiness: i32,
     /// `None` also for `Started`, which limits nothing.
     pub target_role: Option<Role>,
-    /// As configured. [`crate::observe::ResourceState::managed`] is what counts.
+    /// The configured value. [`crate::observe::ResourceState::managed`] is the effective one.
     pub managed: bool,
     pub maintenance: bool,
     /// False in an anonymous clone.
@@ -67,11 +67,11 @@ pub struct Definition {
     pub allow_unhealthy_nodes: bool,
     pub requires: Requires,
     pub multiple_active: MultipleActive,
-    /// 0 is no threshold.
+    /// 0 disables the threshold.
     pub migration_threshold: i32,
     /// 0: failures do not expire.
     pub failure_timeout_s: i64,
-    /// Of a remote connection; 0 if it has none.
+    /// The `reconnect_interval` of a remote connection, or 0.
     pub reconnect_interval_ms: u64,
 }
 
@@ -132,7 +132,7 @@ pub struct Replica {
     pub instance: Option<ResourceIdx>,
 }
 
-/// What must hold before a resource starts; each includes those before it.
+/// The precondition for starting a resource. Each variant includes the earlier ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Requires {
     Nothing,
@@ -201,7 +201,7 @@ impl Definition {
         self.requires != Requires::Nothing
     }
 
-    /// May it start elsewhere only after a lost node that had it is fenced?
+    /// Whether a lost node that ran the resource must be fenced before it starts elsewhere.
     pub fn needs_fencing(&self) -> bool {
         matches!(self.requires, Requires::Fencing | Requires::Unfencing)
     }
@@ -218,7 +218,7 @@ impl Agent {
         Some(Agent { class: attr("class")?, provider: attr("provider"), name: attr("type")? })
     }
 
-    /// As an `rsc_expression` sees it.
+    /// The class, provider and type, for matching an `rsc_expression`.
     pub(super) fn for_rules(&self) -> (&str, &str, &str) {
         (&self.class, self.provider.as_deref().unwrap_or_default(), &self.name)
     }

@@ -46,7 +46,7 @@ pub struct Settings {
     pub no_quorum: NoQuorum,
     pub placement: PlacementStrategy,
     pub health: HealthStrategy,
-    /// What `red`, `yellow` and `green` count under the strategy.
+    /// The scores of `red`, `yellow` and `green` under the health strategy.
     pub red: i32,
     pub yellow: i32,
     pub green: i32,
@@ -60,7 +60,7 @@ pub struct Settings {
     pub have_watchdog: bool,
     pub priority_fencing_delay_ms: u64,
     pub fence_remote_without_quorum: bool,
-    /// How long a member may take to start its cluster program before it is fenced; 0 is for ever.
+    /// How long a member may take to start its cluster program before it is fenced; 0 means no limit.
     pub node_pending_timeout_s: i64,
     pub startup_probes: bool,
     pub start_failure_is_fatal: bool,
@@ -79,13 +79,13 @@ impl Settings {
         self.properties.get(name).map(|value| value.as_str())
     }
 
-    /// Is the DC a Pacemaker 1 or 2, whose defaults the history reflects?
+    /// Whether the DC runs Pacemaker 1 or 2, so that the history reflects the defaults of those versions.
     pub(crate) fn predates_pacemaker_3(&self) -> bool {
         let version = self.property("dc-version").filter(|version| !version.ends_with("-rhapsody"));
         version.is_some_and(|version| version.starts_with("1.") || version.starts_with("2."))
     }
 
-    /// A score as it may be written anywhere: a number, an infinity or a colour of node health.
+    /// Parses a score: a number, an infinity or a colour of node health.
     pub fn score(&self, text: &str) -> Option<i32> {
         let colours = [("red", self.red), ("yellow", self.yellow), ("green", self.green)];
         let colour = colours.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(text));
@@ -184,16 +184,16 @@ const NO_QUORUM_POLICIES: &[(&str, NoQuorum)] = &[
     ("suicide", NoQuorum::Fence),
 ];
 
-/// A partition fences itself only if it can, and only if it has had quorum: else no cluster would ever form.
+/// A partition fences itself only if it can, and only if it has had quorum. Otherwise no cluster would ever form.
 fn no_quorum(input: &Input, read: &mut Properties, fencing: bool) -> NoQuorum {
-    let says = |name| input.doc.attr(input.doc.root(), name).is_some_and(boolean::is_true);
+    let is_flag_set = |name| input.doc.attr(input.doc.root(), name).is_some_and(boolean::is_true);
     match read.choice("no-quorum-policy", NO_QUORUM_POLICIES) {
         NoQuorum::Fence if !fencing => {
             let text = "no-quorum-policy counts as 'stop': nodes cannot be fenced while fencing is disabled";
             read.issues.push(Issue::warning("no-quorum-policy", text.to_owned()));
             NoQuorum::Stop
         }
-        NoQuorum::Fence if !says("have-quorum") && !says("no-quorum-panic") => NoQuorum::Stop,
+        NoQuorum::Fence if !is_flag_set("have-quorum") && !is_flag_set("no-quorum-panic") => NoQuorum::Stop,
         policy => policy,
     }
 }

@@ -1,4 +1,4 @@
-//! Each test names the section of Pacemaker Explained, or the behaviour of `crm_simulate`, that it keeps.
+//! Tests of reading the configuration. Quoted titles are sections of Pacemaker Explained.
 
 use super::*;
 use crate::Input;
@@ -99,7 +99,7 @@ fn fencing_needs_a_device() {
 }
 
 #[test]
-fn what_is_wrong_is_named() {
+fn an_invalid_element_is_reported_by_id() {
     let with_meta = |text| format!("<primitive id='bad' DUMMY>{}</primitive>", meta(text));
     let cases = [
         ("<primitive id='bad' template='missing'/>".to_owned(), "", "no template 'missing'"),

@@ -1,4 +1,4 @@
-//! Which resources depend on which tickets (Pacemaker Explained, "Configuring Ticket Dependencies").
+//! Reads the `rsc_ticket` constraints (Pacemaker Explained, "Configuring Ticket Dependencies").
 
 use super::{Config, ResourceIdx, Role};
 use crate::{Input, Issue};
@@ -76,7 +76,7 @@ fn dependencies(
         for name in listed.unwrap_or(&own) {
             let resource =
                 config.resource_or_instance(name).ok_or(format!("there is no resource '{name}'"))?;
-            // What is cloned depends on the ticket with all its instances.
+            // All instances of a cloned resource depend on the ticket.
             let is_cloned = config.resource(name).is_none();
             let resource =
                 config.clone_of(resource).filter(|_| is_cloned).map_or(resource, |(clone, _)| clone);

@@ -1,11 +1,11 @@
-//! Where a score came from, as users are told.
+//! The causes of scores, as they are shown to users.
 
 use crate::config::{Config, INFINITY};
 use crate::lower::Source;
 use smol_str::{SmolStr, format_smolstr};
 use std::fmt;
 
-/// `Display` is its text where nothing more is known; [`super::Part::text`] has the details.
+/// The cause of a score. `Display` gives a generic text; [`super::Part::text`] has the details.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cause {
     /// A failed operation that trying again would not cure.
@@ -22,7 +22,7 @@ pub enum Cause {
     ExclusiveDiscovery,
     ShutdownLock,
     Ticket(SmolStr),
-    /// With what it depends on, or what depends on it.
+    /// A colocation with a primary or with a dependent.
     Colocation(SmolStr),
     Stopped,
     InstanceLimit,
@@ -68,7 +68,7 @@ impl Cause {
         }
     }
 
-    /// One word for programs.
+    /// A stable identifier for machine-readable output.
     pub fn kind(&self) -> &'static str {
         match self {
             Cause::History => "history",

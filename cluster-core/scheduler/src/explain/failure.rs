@@ -1,4 +1,4 @@
-//! The failed operations behind a ban.
+//! Finds the failed operations that caused a ban.
 
 use super::Decision;
 use crate::config::{NodeIdx, ResourceIdx, Task};
@@ -24,7 +24,7 @@ impl Decision<'_> {
     /// The failures of a unit on a node that have not expired, oldest first.
     pub(super) fn failures(&self, unit: ResourceIdx, node: NodeIdx) -> Vec<FailedOperation> {
         let config = &self.cluster.config;
-        // The history of an anonymous instance may have been credited to any other.
+        // The history of an anonymous instance may have been assigned to any other instance.
         let clone = config.clone_of(unit).filter(|_| !config[unit].unique);
         let alike = config.units_of(clone.map_or(unit, |(clone, _)| clone));
         let alike = alike.filter(|&other| config[other].name == config[unit].name);

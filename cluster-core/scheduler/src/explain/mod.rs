@@ -1,4 +1,4 @@
-//! Why a resource is where it is: the facts that made its scores, and what keeps it from running.
+//! Explains the placement of a resource: the facts behind its scores, and anything that keeps it from running.
 
 mod cause;
 mod failure;
@@ -19,7 +19,7 @@ use rhapsody_xml::Document;
 use rustc_hash::FxHashMap;
 use smol_str::SmolStr;
 
-/// One primitive, or one instance of one, of what was asked about.
+/// The explanation for one primitive or one instance of it.
 #[derive(Debug, Clone)]
 pub struct Reasons {
     pub id: SmolStr,
@@ -30,13 +30,13 @@ pub struct Reasons {
     pub next_role: Role,
     pub assigned: Option<SmolStr>,
     pub promotion_score: Option<i32>,
-    /// What speaks about the resource itself: disabled, unmanaged, failed, ...
+    /// Conditions of the resource itself, such as being disabled, unmanaged or failed.
     pub conditions: Vec<String>,
-    /// Why it shall have the next role, where something said so.
+    /// The reason for the next role, if a setting or a lack of nodes determined it.
     pub role_reason: Option<String>,
     /// Every node is banned or unavailable.
     pub lacks_node: bool,
-    /// What the transition does with it, if anything.
+    /// The change that the transition makes to it, if any.
     pub change: Option<ResourceChange>,
     pub nodes: Vec<NodeReasons>,
 }
@@ -44,18 +44,18 @@ pub struct Reasons {
 #[derive(Debug, Clone)]
 pub struct NodeReasons {
     pub node: SmolStr,
-    /// `None`: never considered there.
+    /// `None` if the node was never a candidate.
     pub score: Option<i32>,
     pub is_chosen: bool,
     /// One for each cause.
     pub parts: Vec<Part>,
-    /// Why nothing can run there at all.
+    /// The reasons why the node can run no resources at all.
     pub obstacles: Vec<&'static str>,
     /// Its own failures there, and those that the parts refer to.
     pub failures: Vec<FailedOperation>,
 }
 
-/// Something that was added to a score.
+/// One contribution to a score.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Part {
     /// Plus or minus [`INFINITY`] is "always" or "never".
@@ -64,7 +64,7 @@ pub struct Part {
     pub text: String,
     /// The resource that it follows, or that follows it.
     pub other: Option<SmolStr>,
-    /// What keeps that resource from the node.
+    /// The bans that keep that resource from the node.
     pub origins: Vec<Origin>,
     pub failure: Option<FailedOperation>,
 }
@@ -93,14 +93,14 @@ pub fn explain_units(input: &Input, cluster: &Cluster, facts: &Facts, units: &[R
     let watched = Side::Primary.reach(&cluster.config, facts, units.to_vec());
     let options = Options { now: input.now, ..Options::default() };
     let placement = place::place_watching(input, cluster, facts, &options, &watched);
-    let scene = plan::Scene::new(input, cluster, facts, &placement);
-    let changes = summary::changes(scene, &plan::plan(scene));
+    let ctx = plan::PlanContext::new(input, cluster, facts, &placement);
+    let changes = summary::changes(ctx, &plan::plan(ctx));
     let terms = terms(facts, &placement);
     let decision = Decision { doc: input.doc, cluster, facts, placement: &placement, terms };
     units.iter().map(|&unit| decision.reasons(unit, &changes)).collect()
 }
 
-/// The id of something that is cloned means all of its instances.
+/// The id of a cloned resource selects all of its instances.
 fn units_named(cluster: &Cluster, id: &str) -> Vec<ResourceIdx> {
     let config = &cluster.config;
     let named = match config.resource(id) {
@@ -115,7 +115,7 @@ fn units_named(cluster: &Cluster, id: &str) -> Vec<ResourceIdx> {
 struct Term<'a> {
     score: i32,
     source: &'a Source,
-    /// The resource that the source names. `None` for what arose during placement.
+    /// The resource that the source names. `None` for a term that was added during placement.
     stated_for: Option<ResourceIdx>,
 }
 
@@ -249,7 +249,7 @@ impl<'a> Decision<'a> {
         }
     }
 
-    /// Of two bans both are named, although one would do: who lifts one must know of the other.
+    /// Lists every ban although one suffices, because a user who lifts one needs to know about the others.
     fn parts(&self, unit: ResourceIdx, node: NodeIdx) -> Vec<Part> {
         if self.placement.score(unit, node).is_none() {
             return Vec::new();

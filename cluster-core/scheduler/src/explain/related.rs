@@ -1,4 +1,4 @@
-//! Scores that come from other resources: which resource it is, and which bans it passes on.
+//! Traces scores that come from colocated resources, and the bans that those resources pass on.
 
 use super::{Decision, Origin};
 use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx, Role};
@@ -23,7 +23,7 @@ impl Side {
         indices.iter().map(|&index| facts.affinity(index))
     }
 
-    /// The units, and all that mandatory affinities lead to on this side; the nearest first.
+    /// Returns the units and all those reachable through mandatory affinities on this side, the nearest first.
     pub fn reach(self, config: &Config, facts: &Facts, mut units: Vec<ResourceIdx>) -> Vec<ResourceIdx> {
         let mut seen: FxHashSet<ResourceIdx> = units.iter().copied().collect();
         let mut next = 0;
@@ -56,7 +56,8 @@ impl<'a> Decision<'a> {
             let affinity = side.affinities(self.facts, unit).find(|affinity| affinity.source == *source)?;
             Some(Relation { affinity, side })
         };
-        // A member in the middle of a group has both. The one before it matters where that is not placed.
+        // A member in the middle of a group has both relations. Its predecessor matters on nodes where that is not
+        // placed.
         match (find(Side::Primary), find(Side::Dependent)) {
             (Some(primary), Some(dependent)) if self.places(primary.affinity).contains(&node) => {
                 Some(dependent)
@@ -67,7 +68,7 @@ impl<'a> Decision<'a> {
 
     /// The nodes of the primary, in the role that the affinity asks for.
     fn places(&self, affinity: &Affinity) -> Vec<NodeIdx> {
-        // What must be with a group needs all of it; for anything less the first member is enough.
+        // A mandatory colocation with a group needs its last member. Any other needs only the first.
         let decisive = |rsc| {
             let mut units = self.cluster.config.units_of(rsc);
             Some(self.placement[if affinity.binds() { units.last() } else { units.next() }?])
@@ -100,24 +101,24 @@ impl<'a> Decision<'a> {
             Source::Bundle(bundle) => format!(" (bundle '{}')", self.name(*bundle)),
             _ => String::new(),
         };
-        let wish = match affinity.score {
+        let constraint_text = match affinity.score {
             INFINITY.. => "must run with",
             0.. => "prefers to run with",
             _ if affinity.is_mandatory() => "must not run with",
             _ => "prefers not to run with",
         };
         if relation.side == Side::Dependent {
-            let attitude = if (score < 0) == (affinity.score < 0) { "prefers" } else { "avoids" };
-            return format!("'{other}' {wish} it and {attitude} this node{by}");
+            let preference_text = if (score < 0) == (affinity.score < 0) { "prefers" } else { "avoids" };
+            return format!("'{other}' {constraint_text} it and {preference_text} this node{by}");
         }
         let nodes: Vec<&str> = self.places(affinity).into_iter().map(|at| config[at].name.as_str()).collect();
         let place = if nodes.is_empty() { "nowhere".to_owned() } else { format!("on {}", nodes.join(", ")) };
         let state =
             self.primary_role(affinity).map_or("placed".to_owned(), |role| role.as_str().to_lowercase());
-        format!("it {wish} '{other}', which is {state} {place}{by}")
+        format!("it {constraint_text} '{other}', which is {state} {place}{by}")
     }
 
-    /// What keeps the other resource from the node, however many resources lie between.
+    /// Finds the bans that keep the other resource from the node, through any number of colocations.
     pub(super) fn origins(&self, relation: Relation, node: NodeIdx) -> Vec<Origin> {
         let config = &self.cluster.config;
         let mut origins: Vec<Origin> = Vec::new();
@@ -129,10 +130,10 @@ impl<'a> Decision<'a> {
                 continue;
             }
             let is_excluded = self.placement.score(unit, node).is_some_and(|score| score < 0);
-            let is_homeless = is_excluded && self.placement[unit].node.is_none();
+            let is_unplaced = is_excluded && self.placement[unit].node.is_none();
             for term in self.terms(unit, node) {
-                let is_ban = term.score <= -INFINITY || (term.score < 0 && is_homeless);
-                // A dependent is placed later, so only what is stated for it has counted.
+                let is_ban = term.score <= -INFINITY || (term.score < 0 && is_unplaced);
+                // A dependent is placed later, so only its configured preferences can have counted.
                 let has_counted = relation.side == Side::Primary || term.stated_for.is_some();
                 let is_passed_on =
                     self.relation(unit, node, term.source).is_some_and(|next| next.affinity.binds());

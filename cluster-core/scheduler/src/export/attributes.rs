@@ -1,10 +1,10 @@
-//! The `attributes` of an action: the parameters of the agent, and the rest as `CRM_meta_*`.
+//! Builds the `attributes` of an action: the parameters of the agent, and the `CRM_meta_*` values.
 
 use super::{names, notify, routing};
 use crate::config::{NodeIdx, Operation, ResourceIdx, Role};
 use crate::digest;
 use crate::observe::rc;
-use crate::plan::{Plan, Scene};
+use crate::plan::{Plan, PlanContext};
 use crate::steps::{Mark, Recurring, Step, Task, Verb, When};
 use rustc_hash::FxHashMap;
 use std::collections::BTreeMap;
@@ -12,10 +12,10 @@ use std::collections::BTreeMap;
 type Params = BTreeMap<String, String>;
 
 pub(super) struct Attributes<'a> {
-    scene: Scene<'a>,
+    ctx: PlanContext<'a>,
     plan: &'a Plan,
-    /// The latest result of [`Attributes::configured`] that holds on every node. The probes of a unit follow
-    /// each other, and they are most of a large graph.
+    /// Caches the latest result of [`Attributes::configured`] that is valid on every node. The probes of a unit are
+    /// consecutive, and they make up most of a large graph.
     latest: Option<(ResourceIdx, Task, Params)>,
     environments: FxHashMap<ResourceIdx, Vec<(String, String)>>,
 }
@@ -25,8 +25,8 @@ fn set(params: &mut Params, name: &str, value: impl ToString) {
 }
 
 impl<'a> Attributes<'a> {
-    pub fn new(scene: Scene<'a>, plan: &'a Plan) -> Attributes<'a> {
-        Attributes { scene, plan, latest: None, environments: FxHashMap::default() }
+    pub fn new(ctx: PlanContext<'a>, plan: &'a Plan) -> Attributes<'a> {
+        Attributes { ctx, plan, latest: None, environments: FxHashMap::default() }
     }
 
     pub fn of(&mut self, step: &Step, is_pseudo: bool) -> Params {
@@ -35,8 +35,8 @@ impl<'a> Attributes<'a> {
             None => self.of_node(step),
         };
         if let Some(node) = step.node.filter(|_| !is_pseudo || step.task == Task::Fence) {
-            set(&mut params, "on_node", &self.scene.config[node].name);
-            set(&mut params, "on_node_uuid", &self.scene.config[node].id);
+            set(&mut params, "on_node", &self.ctx.config[node].name);
+            set(&mut params, "on_node_uuid", &self.ctx.config[node].id);
         }
         params
     }
@@ -62,13 +62,13 @@ impl<'a> Attributes<'a> {
     }
 
     fn of_resource(&mut self, step: &Step, rsc: ResourceIdx) -> Params {
-        let (scene, config) = (self.scene, self.scene.config);
+        let (ctx, config) = (self.ctx, self.ctx.config);
         let mut params = match &self.latest {
             Some((latest, task, params)) if (*latest, *task) == (rsc, step.task) => params.clone(),
             _ => {
                 let params = self.configured(step, rsc);
                 if step.task == Task::Probe
-                    && !config.parameters_vary(scene.input, rsc)
+                    && !config.parameters_vary(ctx.input, rsc)
                     && !self.operations_vary(rsc)
                 {
                     self.latest = Some((rsc, step.task, params.clone()));
@@ -82,20 +82,19 @@ impl<'a> Attributes<'a> {
         match step.task {
             Task::MigrateTo | Task::MigrateFrom => {
                 for (name, node) in
-                    [("migrate_source", scene.current(rsc)), ("migrate_target", scene.target(rsc))]
+                    [("migrate_source", ctx.current(rsc)), ("migrate_target", ctx.target(rsc))]
                 {
                     node.into_iter().for_each(|node| set(&mut params, name, &config[node].name));
                 }
-                // Should the DC go away meanwhile, the next one must know that the migration has begun.
+                // If the DC is lost meanwhile, the next one must know that the migration has begun.
                 if step.task == Task::MigrateTo && config[rsc].connects.is_none() {
                     set(&mut params, "record_pending", true);
                 }
             }
             Task::Cancel(which) => {
-                set(&mut params, "operation", names::recurring(scene, step).map_or("", |(name, _)| name));
+                set(&mut params, "operation", names::recurring(ctx, step).map_or("", |(name, _)| name));
                 if let Recurring::Recorded { entry, .. } = which {
-                    scene
-                        .input
+                    ctx.input
                         .doc
                         .attr(entry, "call-id")
                         .into_iter()
@@ -108,44 +107,43 @@ impl<'a> Attributes<'a> {
         }
         // Once its node is back, a stop is an ordinary one.
         let is_locked = |node: NodeIdx| {
-            let holds = step.task != Task::Change(Verb::Stop) || scene.observed[node].shutdown;
+            let holds = step.task != Task::Change(Verb::Stop) || ctx.observed[node].shutdown;
             step.node == Some(node) && holds && step.task != Task::ClearHistory
         };
-        if let Some(lock) = scene.observed[rsc].lock.filter(|lock| is_locked(lock.node)) {
+        if let Some(lock) = ctx.observed[rsc].lock.filter(|lock| is_locked(lock.node)) {
             set(&mut params, "shutdown_lock", lock.since);
         }
-        self.tell_of_host(step, rsc, &mut params);
-        self.tell_of_clone(step, rsc, &mut params);
+        self.add_host(step, rsc, &mut params);
+        self.add_notification(step, rsc, &mut params);
         params
     }
 
     fn operations_vary(&self, rsc: ResourceIdx) -> bool {
-        let doc = self.scene.input.doc;
-        let operations = self.scene.config[rsc].operations.iter().filter_map(|operation| operation.element);
-        let mut all = operations.chain(self.scene.input.section("op_defaults"));
+        let doc = self.ctx.input.doc;
+        let operations = self.ctx.config[rsc].operations.iter().filter_map(|operation| operation.element);
+        let mut all = operations.chain(self.ctx.input.section("op_defaults"));
         all.any(|owner| doc.descendants(owner).any(|e| doc.name(e) == "rule" || doc.has_attr(e, "id-ref")))
     }
 
-    /// What the configuration says of the resource and the operation.
+    /// The parameters and meta-attributes that come from the configuration of the resource and the operation.
     fn configured(&self, step: &Step, rsc: ResourceIdx) -> Params {
-        let (scene, config) = (self.scene, self.scene.config);
+        let (ctx, config) = (self.ctx, self.ctx.config);
         let resource = &config[rsc];
-        let task = names::task_name(scene, &self.plan.steps, step);
-        let (name, interval_ms) = names::recurring(scene, step).unwrap_or_else(|| match step.task {
+        let task = names::task_name(ctx, &self.plan.steps, step);
+        let (name, interval_ms) = names::recurring(ctx, step).unwrap_or_else(|| match step.task {
             Task::FencingNotice(_) => ("notify", 0),
             _ => (&task, 0),
         });
         let parameters =
-            resource.is_unit().then(|| digest::parameters(scene, rsc, step.node, name, interval_ms));
+            resource.is_unit().then(|| digest::parameters(ctx, rsc, step.node, name, interval_ms));
         let mut params: Params =
             parameters.into_iter().flatten().map(|(name, value)| (name.into(), value.into())).collect();
-        let mut meta =
-            config.operation_meta(scene.input, rsc, name, interval_ms, scene.attributes(step.node));
+        let mut meta = config.operation_meta(ctx.input, rsc, name, interval_ms, ctx.attributes(step.node));
         let is_disabled = |op: &&Operation| !op.enabled && op.name == name && op.interval_ms == interval_ms;
         let cancelled =
             resource.operations.iter().find(is_disabled).filter(|_| matches!(step.task, Task::Cancel(_)));
         for (key, value) in
-            cancelled.and_then(|op| op.element).into_iter().flat_map(|op| scene.input.doc.attrs(op))
+            cancelled.and_then(|op| op.element).into_iter().flat_map(|op| ctx.input.doc.attrs(op))
         {
             if key != "id" {
                 meta.entry(key.into()).or_insert_with(|| value.into());
@@ -153,7 +151,7 @@ impl<'a> Attributes<'a> {
         }
         let role = meta.get("role").and_then(|role| Role::parse(role));
         for (key, value) in
-            meta.iter().filter(|(key, value)| *key != "on-fail" || can_respond(name, role, value))
+            meta.iter().filter(|(key, value)| *key != "on-fail" || is_valid_on_fail(name, role, value))
         {
             set(&mut params, &key.replace('-', "_"), value);
         }
@@ -176,16 +174,16 @@ impl<'a> Attributes<'a> {
         params
     }
 
-    /// Where success is not 0.
+    /// The expected exit code, if it is not 0.
     fn expected_rc(&self, step: &Step, unit: ResourceIdx) -> Option<i32> {
-        let (state, placed) = (&self.scene.observed[unit], &self.scene.placement[unit]);
+        let (state, placed) = (&self.ctx.observed[unit], &self.ctx.placement[unit]);
         match step.task {
             Task::Probe if !step.node.is_some_and(|node| state.active.contains(&node)) => {
                 Some(rc::NOT_RUNNING)
             }
             Task::Probe if state.role == Role::Promoted => Some(rc::PROMOTED),
             Task::Monitor(at)
-                if self.scene.config[unit].operations[at as usize].role == Some(Role::Stopped) =>
+                if self.ctx.config[unit].operations[at as usize].role == Some(Role::Stopped) =>
             {
                 Some(rc::NOT_RUNNING)
             }
@@ -194,19 +192,19 @@ impl<'a> Attributes<'a> {
         }
     }
 
-    /// An agent in a guest learns where the guest runs (Pacemaker Explained, "Bundle Node Attributes").
-    fn tell_of_host(&self, step: &Step, unit: ResourceIdx, params: &mut Params) {
+    /// Passes the guest's host to an agent that runs in the guest (Pacemaker Explained, "Bundle Node Attributes").
+    fn add_host(&self, step: &Step, unit: ResourceIdx, params: &mut Params) {
         let calls_agent =
             matches!(step.task, Task::Change(_) | Task::Probe | Task::Monitor(_) | Task::Notify(..));
-        if let Some(host) = routing::host(self.scene, step).filter(|_| calls_agent) {
-            set(params, "physical_host", &self.scene.config[host].name);
-            if let Some(target) = self.scene.config[unit].meta("container-attribute-target") {
+        if let Some(host) = routing::host(self.ctx, step).filter(|_| calls_agent) {
+            set(params, "physical_host", &self.ctx.config[host].name);
+            if let Some(target) = self.ctx.config[unit].meta("container-attribute-target") {
                 set(params, "container_attribute_target", target);
             }
         }
     }
 
-    fn tell_of_clone(&mut self, step: &Step, rsc: ResourceIdx, params: &mut Params) {
+    fn add_notification(&mut self, step: &Step, rsc: ResourceIdx, params: &mut Params) {
         if let Some(notice) = names::notification(step.task) {
             set(params, "notify_type", notice.when);
             set(params, "notify_operation", notice.verb.name());
@@ -214,8 +212,8 @@ impl<'a> Attributes<'a> {
             set(params, "notify_key_operation", notice.key_operation);
         }
         let (Task::Change(verb) | Task::Notify(verb, _)) = step.task else { return };
-        let Some((clone, _)) = self.scene.config.clone_of(rsc) else { return };
-        let mut stops = self.scene.config.units_of(clone).flat_map(|unit| self.plan.steps.stops(unit));
+        let Some((clone, _)) = self.ctx.config.clone_of(rsc) else { return };
+        let mut stops = self.ctx.config.units_of(clone).flat_map(|unit| self.plan.steps.stops(unit));
         if step.task == Task::Notify(Verb::Stop, When::Post)
             && stops.any(|stop| self.plan.steps[stop].implied && self.plan.graph.runs(stop))
         {
@@ -230,14 +228,14 @@ impl<'a> Attributes<'a> {
             let environment = self
                 .environments
                 .entry(clone)
-                .or_insert_with(|| notify::environment(self.scene, self.plan, clone));
+                .or_insert_with(|| notify::environment(self.ctx, self.plan, clone));
             params.extend(environment.iter().cloned());
         }
     }
 }
 
-/// Is this `on-fail` one that the operation can have?
-fn can_respond(operation: &str, role: Option<Role>, response: &str) -> bool {
+/// Whether this value of `on-fail` is valid for the operation.
+fn is_valid_on_fail(operation: &str, role: Option<Role>, response: &str) -> bool {
     match operation {
         "stop" => {
             ["ignore", "block", "fence", "restart"].iter().any(|valid| valid.eq_ignore_ascii_case(response))

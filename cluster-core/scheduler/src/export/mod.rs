@@ -1,4 +1,4 @@
-//! The plan as a [`Transition`]: the one place that knows the names, keys and pseudo-actions of
+//! Converts the graph of steps into a [`Transition`]. Only this module knows the names, keys and pseudo-actions of
 //! Pacemaker's graph format.
 
 mod attributes;
@@ -11,15 +11,15 @@ pub use names::{key, task_name};
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
 use crate::lower::Affinity;
 use crate::observe::Verdict;
-use crate::plan::{Plan, Scene};
+use crate::plan::{Plan, PlanContext};
 use crate::steps::{Mark, Step, StepIdx, Task, Verb, When, guests_on};
 use attributes::Attributes;
 use rhapsody_transition::{Action, ActionId, ActionKind, ActionResource, Transition};
 use std::collections::BTreeMap;
 
-pub fn transition(scene: Scene, plan: &Plan) -> Transition {
-    let settings = &scene.config.settings;
-    let mut exporter = Exporter::new(scene, plan);
+pub fn transition(ctx: PlanContext, plan: &Plan) -> Transition {
+    let settings = &ctx.config.settings;
+    let mut exporter = Exporter::new(ctx, plan);
     let mut actions = Vec::with_capacity(plan.graph.actions().count());
     actions.extend(plan.graph.actions().map(|at| exporter.action(at)));
     Transition {
@@ -29,21 +29,18 @@ pub fn transition(scene: Scene, plan: &Plan) -> Transition {
         batch_limit: settings.batch_limit,
         migration_limit: settings.migration_limit,
         start_failure_is_fatal: settings.start_failure_is_fatal,
-        // Last, since the parameters of actions may have rules too.
-        recheck_at: [
-            scene.observed.recheck_at,
-            uncounted_failure_expires(scene),
-            scene.input.next_rule_change(),
-        ]
-        .into_iter()
-        .flatten()
-        .min(),
+        // Computed last, because the parameters of actions may have rules too.
+        recheck_at: [ctx.observed.recheck_at, uncounted_failure_expires(ctx), ctx.input.next_rule_change()]
+            .into_iter()
+            .flatten()
+            .min(),
     }
 }
 
-/// A failed probe has no fail count that could expire. Our own cluster plans again when the failure itself does.
-fn uncounted_failure_expires(scene: Scene) -> Option<i64> {
-    let Scene { input, config, observed, .. } = scene;
+/// A failed probe has no fail count that could expire, so a live cluster schedules again when the failure itself
+/// expires.
+fn uncounted_failure_expires(ctx: PlanContext) -> Option<i64> {
+    let PlanContext { input, config, observed, .. } = ctx;
     let expiring = config.units().filter(|&unit| input.live && config[unit].failure_timeout_s > 0);
     let times = expiring.flat_map(|unit| {
         let uncounted = observed[unit]
@@ -58,20 +55,20 @@ fn uncounted_failure_expires(scene: Scene) -> Option<i64> {
     times.filter(|&time| time > input.now).min()
 }
 
-/// Writes out one action at a time: with their parameters, all of them take much memory.
+/// Builds one action at a time, because all actions with their parameters need much memory.
 pub struct Exporter<'a> {
-    scene: Scene<'a>,
+    ctx: PlanContext<'a>,
     plan: &'a Plan,
-    /// By step; 0 for one that is not in the graph.
+    /// The action id of each step, or 0 if it is not in the graph.
     ids: Vec<u32>,
     attributes: Attributes<'a>,
 }
 
 impl<'a> Exporter<'a> {
-    pub fn new(scene: Scene<'a>, plan: &'a Plan) -> Exporter<'a> {
+    pub fn new(ctx: PlanContext<'a>, plan: &'a Plan) -> Exporter<'a> {
         let mut ids = vec![0; plan.graph.capacity()];
         plan.graph.actions().zip(1..).for_each(|(at, id)| ids[at.index()] = id);
-        Exporter { scene, plan, ids, attributes: Attributes::new(scene, plan) }
+        Exporter { ctx, plan, ids, attributes: Attributes::new(ctx, plan) }
     }
 
     pub fn action(&mut self, at: StepIdx) -> Action {
@@ -81,7 +78,7 @@ impl<'a> Exporter<'a> {
         action.resource = step.resource.filter(|_| !is_pseudo).and_then(|unit| self.resource(unit));
         action.params = self.attributes.of(step, is_pseudo);
         action.downed =
-            self.downed(step).into_iter().map(|node| self.scene.config[node].id.to_string()).collect();
+            self.downed(step).into_iter().map(|node| self.ctx.config[node].id.to_string()).collect();
         action.priority = self.priority(step);
         action.inputs =
             self.plan.graph.inputs(at).iter().map(|input| ActionId(self.ids[input.index()])).collect();
@@ -93,22 +90,22 @@ impl<'a> Exporter<'a> {
         action
     }
 
-    /// What names an action: no resource, parameters or inputs.
+    /// Builds only the identifying fields of an action, without its resource, parameters or inputs.
     pub fn heading(&self, at: StepIdx) -> Action {
-        let (config, steps) = (self.scene.config, &self.plan.steps);
+        let (config, steps) = (self.ctx.config, &self.plan.steps);
         let step = self.plan.graph.step(steps, at);
         let kind = self.kind(step);
         let node = step.node.filter(|_| kind != ActionKind::Pseudo || step.task == Task::Fence);
-        let own_key = key(self.scene, steps, step);
-        let (key, internal_key) = match names::history_key(self.scene, steps, step) {
+        let own_key = key(self.ctx, steps, step);
+        let (key, internal_key) = match names::history_key(self.ctx, steps, step) {
             Some(key) if key != own_key => (key, Some(own_key)),
             _ => (own_key, None),
         };
-        let router = node.filter(|_| step.resource.is_some()).and_then(|_| routing::router(self.scene, step));
+        let router = node.filter(|_| step.resource.is_some()).and_then(|_| routing::router(self.ctx, step));
         Action {
             id: ActionId(self.ids[at.index()]),
             kind,
-            task: task_name(self.scene, steps, step).into_owned(),
+            task: task_name(self.ctx, steps, step).into_owned(),
             key,
             internal_key,
             node: node.map(|node| config[node].name.to_string()),
@@ -145,9 +142,9 @@ impl<'a> Exporter<'a> {
 
     /// An anonymous instance is known to its node without a number.
     fn resource(&self, unit: ResourceIdx) -> Option<ActionResource> {
-        let resource = &self.scene.config[unit];
+        let resource = &self.ctx.config[unit];
         let agent = resource.agent()?;
-        let recorded = self.scene.observed[unit].history_id.as_ref();
+        let recorded = self.ctx.observed[unit].history_id.as_ref();
         let (id, long_id) = match recorded {
             _ if resource.unique || resource.instance.is_none() => (&resource.id, None),
             Some(recorded) if *recorded != resource.name && resource.is_removed() => {
@@ -168,17 +165,17 @@ impl<'a> Exporter<'a> {
     fn downed(&self, step: &Step) -> Vec<NodeIdx> {
         match (step.task, step.resource, step.node) {
             (Task::Shutdown, _, Some(node)) => vec![node],
-            (Task::Fence, _, Some(node)) => [node].into_iter().chain(guests_on(self.scene, node)).collect(),
+            (Task::Fence, _, Some(node)) => [node].into_iter().chain(guests_on(self.ctx, node)).collect(),
             (Task::Change(Verb::Stop), Some(unit), _) if !step.implied && !self.migrates(unit) => {
-                self.scene.config[unit].connects.into_iter().collect()
+                self.ctx.config[unit].connects.into_iter().collect()
             }
             _ => Vec::new(),
         }
     }
 
-    /// Whatever reports that a clone has changed goes first, so that others need not wait.
+    /// Actions that complete a change of a clone get the highest priority, so that their dependents need not wait.
     fn priority(&self, step: &Step) -> i32 {
-        let Some(resource) = step.resource.map(|rsc| &self.scene.config[rsc]) else { return 0 };
+        let Some(resource) = step.resource.map(|rsc| &self.ctx.config[rsc]) else { return 0 };
         match step.task {
             Task::Milestone(_, Mark::End) if resource.as_group().is_none() => INFINITY,
             Task::Milestone(_, Mark::Notify(When::Post) | Mark::Notified(When::Post))
@@ -186,15 +183,15 @@ impl<'a> Exporter<'a> {
             | Task::FencingNotice(_) => INFINITY,
             _ => step
                 .resource
-                .map_or(0, |rsc| resource.priority.saturating_add(self.urge(rsc)))
+                .map_or(0, |rsc| resource.priority.saturating_add(self.promotion_colocation_score(rsc)))
                 .clamp(0, INFINITY),
         }
     }
 
     /// The first member of a promotable group also has the scores of the colocations that draw its
     /// promotion to its node (promotion/cloned-group-with-primitive).
-    fn urge(&self, unit: ResourceIdx) -> i32 {
-        let Scene { config, facts, placement, .. } = self.scene;
+    fn promotion_colocation_score(&self, unit: ResourceIdx) -> i32 {
+        let PlanContext { config, facts, placement, .. } = self.ctx;
         let leads =
             |group: ResourceIdx| config[group].as_group().is_some() && config[group].children[0] == unit;
         if !config[unit].parent.is_some_and(leads) || !config.is_promotable(unit) {

@@ -1,19 +1,19 @@
-//! What the graph calls each step.
+//! The operation names and keys of steps in the transition graph.
 
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{Mark, Recurring, Step, Steps, Task, Verb, When};
 use std::borrow::Cow;
 
 /// The `operation` of an action.
-pub fn task_name<'a>(scene: Scene<'a>, steps: &Steps, step: &Step) -> Cow<'a, str> {
-    let node = || step.node.map_or("", |node| &scene.config[node].name);
+pub fn task_name<'a>(ctx: PlanContext<'a>, steps: &Steps, step: &Step) -> Cow<'a, str> {
+    let node = || step.node.map_or("", |node| &ctx.config[node].name);
     Cow::Borrowed(match step.task {
         Task::Change(verb) | Task::Milestone(verb, Mark::Begin) => verb.name(),
         Task::Milestone(verb, Mark::End) => completed(verb),
         Task::Milestone(_, Mark::Notified(_)) | Task::FencingNotice(Mark::Notified(_)) => "notified",
         Task::Milestone(_, Mark::Notify(_)) | Task::FencingNotice(_) | Task::Notify(..) => "notify",
         Task::Probe => "monitor",
-        Task::Monitor(_) => recurring(scene, step).map_or("", |(name, _)| name),
+        Task::Monitor(_) => recurring(ctx, step).map_or("", |(name, _)| name),
         Task::Cancel(_) => "cancel",
         Task::MigrateTo => "migrate_to",
         Task::MigrateFrom => "migrate_from",
@@ -41,14 +41,14 @@ pub(super) fn completed(verb: Verb) -> &'static str {
 }
 
 /// The name and interval of the operation that a step begins or cancels.
-pub(super) fn recurring<'a>(scene: Scene<'a>, step: &Step) -> Option<(&'a str, u64)> {
+pub(super) fn recurring<'a>(ctx: PlanContext<'a>, step: &Step) -> Option<(&'a str, u64)> {
     match step.task {
         Task::Monitor(at) | Task::Cancel(Recurring::Configured(at)) => {
-            let operation = &scene.config[step.resource?].operations[at as usize];
+            let operation = &ctx.config[step.resource?].operations[at as usize];
             Some((&operation.name, operation.interval_ms))
         }
         Task::Cancel(Recurring::Recorded { entry, interval_ms }) => {
-            Some((scene.input.doc.attr(entry, "operation")?, interval_ms.into()))
+            Some((ctx.input.doc.attr(entry, "operation")?, interval_ms.into()))
         }
         _ => None,
     }
@@ -84,38 +84,38 @@ pub(super) fn notification(task: Task) -> Option<Notification> {
     Some(Notification { when, verb, key_type, key_operation })
 }
 
-/// The key of a step, with the instance number that it has in this plan.
-pub fn key(scene: Scene, steps: &Steps, step: &Step) -> String {
-    let Some(rsc) = step.resource else { return key_of_node(scene, steps, step) };
-    let id = &scene.config[rsc].id;
+/// The key of a step, with the instance number that it has in this transition.
+pub fn key(ctx: PlanContext, steps: &Steps, step: &Step) -> String {
+    let Some(rsc) = step.resource else { return key_of_node(ctx, steps, step) };
+    let id = &ctx.config[rsc].id;
     match notification(step.task) {
         Some(notice) if !matches!(step.task, Task::Notify(..)) => {
             format!("{id}_{}_notify_{}_0", notice.key_type, notice.key_operation)
         }
-        _ => key_under(id, scene, steps, step),
+        _ => key_under(id, ctx, steps, step),
     }
 }
 
-/// The key under the name that the history has for an instance, where that is another.
-pub(super) fn history_key(scene: Scene, steps: &Steps, step: &Step) -> Option<String> {
-    let id = scene.observed[step.resource?].history_id.as_ref()?;
-    Some(key_under(id, scene, steps, step))
+/// The key with the id under which the history records an instance, if that differs from its own.
+pub(super) fn history_key(ctx: PlanContext, steps: &Steps, step: &Step) -> Option<String> {
+    let id = ctx.observed[step.resource?].history_id.as_ref()?;
+    Some(key_under(id, ctx, steps, step))
 }
 
-fn key_under(id: &str, scene: Scene, steps: &Steps, step: &Step) -> String {
-    if let Some((name, interval_ms)) = recurring(scene, step) {
+fn key_under(id: &str, ctx: PlanContext, steps: &Steps, step: &Step) -> String {
+    if let Some((name, interval_ms)) = recurring(ctx, step) {
         return format!("{id}_{name}_{interval_ms}");
     }
-    let task = task_name(scene, steps, step);
+    let task = task_name(ctx, steps, step);
     match notification(step.task).filter(|_| task == "notify") {
         Some(notice) => format!("{id}_{}_notify_{}_0", notice.when, notice.verb.name()),
         None => [id, "_", &task, "_0"].concat(),
     }
 }
 
-fn key_of_node(scene: Scene, steps: &Steps, step: &Step) -> String {
-    let task = task_name(scene, steps, step);
-    let name = step.node.map_or("", |node| &scene.config[node].name);
+fn key_of_node(ctx: PlanContext, steps: &Steps, step: &Step) -> String {
+    let task = task_name(ctx, steps, step);
+    let name = step.node.map_or("", |node| &ctx.config[node].name);
     match step.task {
         Task::Fence | Task::Unfence => format!("{task}-{name}-{}", fence_action(steps, step)),
         Task::Shutdown => format!("{task}-{name}"),

@@ -1,14 +1,14 @@
-//! What instances are told about their clone (Pacemaker Explained, "Clone Notifications" and
-//! "Promotable Clone Notifications").
+//! The variables that describe a clone to its instances (Pacemaker Explained, "Clone Notifications" and "Promotable
+//! Clone Notifications").
 
 use crate::config::{NodeIdx, ResourceIdx, Role};
 use crate::graph::changing;
-use crate::plan::{Plan, Scene};
+use crate::plan::{Plan, PlanContext};
 use crate::steps::Verb;
 
 /// The `CRM_meta_notify_*` variables of a clone.
-pub(super) fn environment(scene: Scene, plan: &Plan, clone: ResourceIdx) -> Vec<(String, String)> {
-    let config = scene.config;
+pub(super) fn environment(ctx: PlanContext, plan: &Plan, clone: ResourceIdx) -> Vec<(String, String)> {
+    let config = ctx.config;
     let mut variables = Vec::new();
     let mut set = |name: &str, words: Vec<&str>| {
         let value = if words.is_empty() { " ".to_owned() } else { words.join(" ") };
@@ -24,8 +24,8 @@ pub(super) fn environment(scene: Scene, plan: &Plan, clone: ResourceIdx) -> Vec<
         }
     };
     let in_role = |has: fn(Role) -> bool| {
-        let units = config.units_of(clone).filter(|&unit| has(scene.observed[unit].role));
-        units.map(|unit| (unit, scene.current(unit))).collect::<Vec<_>>()
+        let units = config.units_of(clone).filter(|&unit| has(ctx.observed[unit].role));
+        units.map(|unit| (unit, ctx.current(unit))).collect::<Vec<_>>()
     };
     list("active", in_role(|role| role > Role::Stopped));
     list("inactive", in_role(|role| role <= Role::Stopped));
@@ -36,26 +36,26 @@ pub(super) fn environment(scene: Scene, plan: &Plan, clone: ResourceIdx) -> Vec<
         list(kind, in_role(|role| role == Role::Unpromoted));
     }
     for verb in Verb::ALL {
-        let steps = changing(scene, &plan.steps, &plan.resolution, clone, verb).map(|at| &plan.steps[at]);
+        let steps = changing(ctx, &plan.steps, &plan.resolution, clone, verb).map(|at| &plan.steps[at]);
         list(verb.name(), steps.filter_map(|step| Some((step.resource?, step.node))).collect());
     }
 
     let nodes = || config.node_indices();
     let top = config.outermost(clone);
     let is_available = |&node: &NodeIdx| {
-        let is_host = scene.is_candidate(top, node);
-        let is_named = !scene.facts.has_exclusive_discovery(top) || scene.facts.may_probe(top, node);
+        let is_host = ctx.is_candidate(top, node);
+        let is_named = !ctx.facts.has_exclusive_discovery(top) || ctx.facts.may_probe(top, node);
         if top == clone {
             is_host && is_named
         } else {
-            config[node].reserved_for.is_none() || scene.is_candidate(clone, node)
+            config[node].reserved_for.is_none() || ctx.is_candidate(clone, node)
         }
     };
     set("available_uname", nodes().filter(is_available).map(name).collect());
     set("all_uname", nodes().map(name).collect());
     if config[clone].meta("container-attribute-target") == Some("host") {
         let host = |node: NodeIdx| {
-            config[node].container.and_then(|container| scene.current(container)).unwrap_or(node)
+            config[node].container.and_then(|container| ctx.current(container)).unwrap_or(node)
         };
         set("all_hosts", nodes().map(host).map(name).collect());
     }

@@ -1,14 +1,14 @@
-//! Steps that wait for each other.
+//! Detects cycles among the waits of steps.
 
 use super::Graph;
 use crate::Issue;
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::precedence::{Precedence, Precedences};
 use crate::resolve::Adjacency;
 use crate::steps::{StepIdx, Steps};
 use rustc_hash::FxHashSet;
 
-/// The candidates without those, taken in order, that are part of a cycle.
+/// Goes through the candidate waits in order, and drops each that is part of a cycle.
 pub(super) fn without_cycles(
     size: usize,
     waits: &[Precedence],
@@ -38,8 +38,8 @@ pub(super) fn without_cycles(
 }
 
 /// Names each constraint that is part of a cycle, or else the resources in it.
-pub fn cycles(scene: Scene, steps: &Steps, precedences: &Precedences, graph: &Graph) -> Vec<Issue> {
-    let doc = scene.input.doc;
+pub fn cycles(ctx: PlanContext, steps: &Steps, precedences: &Precedences, graph: &Graph) -> Vec<Issue> {
+    let doc = ctx.input.doc;
     let describe = |cycle: Vec<StepIdx>| {
         let edges: FxHashSet<(StepIdx, StepIdx)> =
             cycle.iter().copied().cycle().skip(1).zip(cycle.iter().copied()).collect();
@@ -52,7 +52,7 @@ pub fn cycles(scene: Scene, steps: &Steps, precedences: &Precedences, graph: &Gr
         let what = if ids.is_empty() { "resources" } else { "order constraints" };
         if ids.is_empty() {
             let resources = cycle.iter().filter_map(|&at| graph.step(steps, at).resource);
-            ids.extend(resources.map(|rsc| scene.config[rsc].id.as_str()));
+            ids.extend(resources.map(|rsc| ctx.config[rsc].id.as_str()));
         }
         ids.sort_unstable();
         ids.dedup();
@@ -65,8 +65,8 @@ pub fn cycles(scene: Scene, steps: &Steps, precedences: &Precedences, graph: &Gr
     issues
 }
 
-/// More would not help anybody to find the mistake.
-const CYCLES_TOLD: usize = 8;
+/// The limit of reported cycles. More would not help to find the mistake.
+const MAX_REPORTED_CYCLES: usize = 8;
 
 /// Cycles, each as a list of steps of which every one waits for the next.
 fn find(graph: &Graph) -> Vec<Vec<StepIdx>> {
@@ -92,7 +92,7 @@ fn find(graph: &Graph) -> Vec<Vec<StepIdx>> {
             *next += 1;
             match visits[input.index()] {
                 Visit::Never => path.push((input, 0)),
-                Visit::OnPath if found.len() < CYCLES_TOLD => {
+                Visit::OnPath if found.len() < MAX_REPORTED_CYCLES => {
                     found
                         .push(path.iter().map(|&(step, _)| step).skip_while(|&step| step != input).collect());
                 }

@@ -1,7 +1,6 @@
 //! The steps that are carried out, each with those that it waits for.
 //!
-//! Some steps and waits can be told only once it is known what else is done: notifications, and the
-//! waits for probes. They are added here.
+//! Notifications and the waits for probes depend on which other steps run, so they are added here.
 
 mod cycles;
 mod notices;
@@ -10,31 +9,31 @@ mod probes;
 pub use cycles::cycles;
 pub use notices::changing;
 
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::precedence::{Precedence, Precedences};
 use crate::resolve::{Adjacency, Resolution};
 use crate::steps::{Step, StepIdx, Steps, Task};
 
 pub struct Graph {
-    /// Notifications. Their indices go on where those of [`Steps`] end.
+    /// The notification steps. Their indices continue after those of [`Steps`].
     notices: Vec<Step>,
     /// For each step and notification, whether it is carried out.
     runs: Vec<bool>,
     inputs: Adjacency<StepIdx>,
 }
 
-pub fn select(scene: Scene, steps: &Steps, precedences: &Precedences, resolution: &Resolution) -> Graph {
+pub fn select(ctx: PlanContext, steps: &Steps, precedences: &Precedences, resolution: &Resolution) -> Graph {
     let mut runs: Vec<bool> = steps.iter().map(|(at, _)| resolution.runs(steps, at)).collect();
-    let (notices, mut waits) = notices::derive(scene, steps, resolution);
+    let (notices, mut waits) = notices::derive(ctx, steps, resolution);
     runs.resize(steps.count() + notices.len(), true);
     waits.extend(&precedences.waits);
     let bypasses = precedences.bypasses.iter().filter(|(milestone, _)| !runs[milestone.index()]);
     waits.extend(bypasses.map(|&(_, wait)| wait));
-    waits.extend(probes::waits(scene, steps, precedences, &runs));
+    waits.extend(probes::waits(ctx, steps, precedences, &runs));
     let is_relevant = |wait: &Precedence| runs[wait.before.index()] && runs[wait.after.index()];
     waits.retain(|wait| is_relevant(wait) && wait.before != wait.after);
 
-    // A start that only ends a migration is not what the next migration has to wait for.
+    // A migration does not wait for a start that only completes another migration.
     let ends_migration = |step: &Step| {
         let arrival = step.resource.and_then(|unit| steps.find(unit, Task::MigrateFrom));
         arrival.is_some_and(|arrival| runs[arrival.index()])

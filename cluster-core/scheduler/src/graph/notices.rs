@@ -1,7 +1,7 @@
 //! The `notify` calls of instances (Pacemaker Explained, "Clone Notifications").
 
 use crate::config::{NodeIdx, ResourceIdx};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::precedence::Precedence;
 use crate::resolve::Resolution;
 use crate::steps::{Mark, Need, Step, StepIdx, Steps, Task, Verb, When};
@@ -23,49 +23,52 @@ impl Notices {
     }
 }
 
-pub(super) fn derive(scene: Scene, steps: &Steps, resolution: &Resolution) -> (Vec<Step>, Vec<Precedence>) {
+pub(super) fn derive(
+    ctx: PlanContext,
+    steps: &Steps,
+    resolution: &Resolution,
+) -> (Vec<Step>, Vec<Precedence>) {
     let mut notices = Notices { first: steps.count(), steps: Vec::new(), waits: Vec::new() };
-    for rsc in scene.config.resource_indices().filter(|&rsc| scene.config[rsc].notify) {
-        if scene.config[rsc].as_clone().is_some() {
-            Verb::ALL
-                .into_iter()
-                .for_each(|verb| of_change(scene, steps, resolution, rsc, verb, &mut notices));
-        } else if scene.config[rsc].is_unit() && scene.config.clone_of(rsc).is_none() {
+    for rsc in ctx.config.resource_indices().filter(|&rsc| ctx.config[rsc].notify) {
+        if ctx.config[rsc].as_clone().is_some() {
+            Verb::ALL.into_iter().for_each(|verb| of_change(ctx, steps, resolution, rsc, verb, &mut notices));
+        } else if ctx.config[rsc].is_unit() && ctx.config.clone_of(rsc).is_none() {
             after_fencing(steps, resolution, rsc, &mut notices);
         }
     }
     (notices.steps, notices.waits)
 }
 
-/// The steps in a clone that the instances are told of. A stop on a lost node counts even while that cannot be fenced.
+/// The steps in a clone about which its instances are notified. A stop on a lost node counts even while that cannot
+/// be fenced.
 pub fn changing(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     resolution: &Resolution,
     clone: ResourceIdx,
     verb: Verb,
 ) -> impl Iterator<Item = StepIdx> {
-    let all = scene.config.units_of(clone).flat_map(move |unit| steps.doing(unit, Task::Change(verb)));
+    let all = ctx.config.units_of(clone).flat_map(move |unit| steps.doing(unit, Task::Change(verb)));
     all.filter(move |&at| {
         resolution.is_required(at)
             && steps[at].need != Need::Never
             && (!resolution.is_blocked(at)
-                || (verb == Verb::Stop && steps[at].node.is_some_and(|node| scene.is_unclean(node))))
+                || (verb == Verb::Stop && steps[at].node.is_some_and(|node| ctx.is_unclean(node))))
     })
 }
 
 fn of_change(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     resolution: &Resolution,
     clone: ResourceIdx,
     verb: Verb,
     out: &mut Notices,
 ) {
-    if changing(scene, steps, resolution, clone, verb).next().is_none() {
+    if changing(ctx, steps, resolution, clone, verb).next().is_none() {
         return;
     }
-    let units = || scene.config.units_of(clone);
+    let units = || ctx.config.units_of(clone);
     let fenced: Vec<(StepIdx, StepIdx)> = match verb {
         Verb::Stop => units().flat_map(|unit| after_fencing(steps, resolution, unit, out)).collect(),
         _ => Vec::new(),
@@ -78,7 +81,7 @@ fn of_change(
         }
         let also = if when == When::Post { &fenced[..] } else { &[] };
         for unit in units() {
-            for node in listeners(scene, steps, resolution, unit, verb, when) {
+            for node in listeners(ctx, steps, resolution, unit, verb, when) {
                 let notice = out.add(Step::of(unit, Task::Notify(verb, when), Some(node), Need::Required));
                 for &(begin, done) in [(begin, done)].iter().chain(also) {
                     out.wait(begin, notice);
@@ -94,7 +97,7 @@ fn of_change(
 
 /// The nodes on which a unit is active at the time of a notification.
 fn listeners(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     resolution: &Resolution,
     unit: ResourceIdx,
@@ -102,7 +105,7 @@ fn listeners(
     when: When,
 ) -> Vec<NodeIdx> {
     let is_fenced = |node: NodeIdx| steps.fencings[node.index()].is_some();
-    if !scene.observed[unit].managed {
+    if !ctx.observed[unit].managed {
         return Vec::new();
     }
     if verb.raises() {
@@ -123,7 +126,7 @@ fn listeners(
         .collect()
 }
 
-/// The milestones around telling the others that fencing has stopped a unit.
+/// Adds the milestones around the notification that fencing has stopped a unit.
 fn after_fencing(
     steps: &Steps,
     resolution: &Resolution,

@@ -1,13 +1,13 @@
-//! A probe may show that the plan is wrong, so stops that depend on its result wait for it.
+//! Orders stops after the probes whose results could make them unnecessary.
 
 use crate::config::ResourceIdx;
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::precedence::{Precedence, Precedences};
 use crate::resolve::Adjacency;
 use crate::steps::{StepIdx, Steps, Task, Verb};
 
 pub(super) fn waits(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     precedences: &Precedences,
     runs: &[bool],
@@ -18,28 +18,30 @@ pub(super) fn waits(
         let relevant = probes.filter(|&probe| wait.node.is_none() || steps[probe].node == wait.node);
         waits.extend(relevant.map(|before| Precedence { before, after: wait.after }));
     }
-    before_restarts(scene, steps, precedences, runs, &mut waits);
+    before_restarts(ctx, steps, precedences, runs, &mut waits);
     waits
 }
 
-/// What would be restarted for the start of a unit is not stopped before that unit is probed: it may
-/// turn out to be running (graph/probes-before-stops).
+/// A resource that would restart because a unit starts is not stopped before that unit is probed, since the unit may
+/// already be running (case `graph/probes-before-stops`).
 fn before_restarts(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     precedences: &Precedences,
     runs: &[bool],
     waits: &mut Vec<Precedence>,
 ) {
-    let config = scene.config;
+    let config = ctx.config;
     let is_real = |at: StepIdx| runs[at.index()] && !steps[at].implied;
     if !steps.iter().any(|(at, step)| step.task == Task::Change(Verb::Stop) && is_real(at)) {
         return;
     }
     let count = config.resources.len();
-    let ripples =
-        Adjacency::new(count, precedences.ripples.iter().map(|ripple| (ripple.cause.index(), *ripple)));
-    // By resource: the unit for which it was last passed, and last reached with its members.
+    let restart_dependencies = Adjacency::new(
+        count,
+        precedences.restart_dependencies.iter().map(|dependency| (dependency.cause.index(), *dependency)),
+    );
+    // For each resource, the last unit whose search passed through it, and the last whose search restarts it.
     let (mut passed, mut reached) = (vec![None; count], vec![None; count]);
     for unit in config.units().filter(|&unit| steps.find(unit, Task::Probe).is_some()) {
         let clone = config.clone_of(unit).map(|(clone, _)| clone);
@@ -49,17 +51,22 @@ fn before_restarts(
         let mut open: Vec<ResourceIdx> =
             config.lineage(unit).filter(|&rsc| rsc == unit || clone.is_some()).collect();
         while let Some(cause) = open.pop() {
-            for ripple in ripples.of(cause.index()) {
-                let members =
-                    config.subtree(ripple.effect).take(if ripple.reaches_members { usize::MAX } else { 1 });
-                if reached[ripple.effect.index()] == Some(unit) {
+            for dependency in restart_dependencies.of(cause.index()) {
+                let members = config.subtree(dependency.effect).take(if dependency.reaches_members {
+                    usize::MAX
+                } else {
+                    1
+                });
+                if reached[dependency.effect.index()] == Some(unit) {
                     continue;
                 }
                 for rsc in members {
                     if passed[rsc.index()].replace(unit) != Some(unit) {
                         open.push(rsc);
                     }
-                    if ripple.reaches_members && reached[rsc.index()].replace(unit) != Some(unit) && !own(rsc)
+                    if dependency.reaches_members
+                        && reached[rsc.index()].replace(unit) != Some(unit)
+                        && !own(rsc)
                     {
                         for after in steps.stops(rsc).filter(|&stop| is_real(stop)) {
                             waits.extend(

@@ -28,10 +28,10 @@ pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Af
             issues.push(ignored(id, &reason));
             Vec::new()
         });
-        // To be with one member of a tag is a usual way to keep the whole tag together.
-        let is_slip =
+        // Colocating a tag with one of its own members is a common way to keep the tag together, and is no mistake.
+        let is_self_reference =
             |pair: &&Pair| pair.dependent.0 == pair.primary.0 && (pair.score < 0 || pairs.len() == 1);
-        if let Some(pair) = pairs.iter().find(is_slip) {
+        if let Some(pair) = pairs.iter().find(is_self_reference) {
             let name = &config[pair.primary.0].id;
             let text = format!("Colocation '{id}' places '{name}' relative to itself, which has no effect");
             issues.push(Issue::warning(id, text));
@@ -84,7 +84,7 @@ fn pairs(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Pair>
         pairs.extend(within(input, set, score_of(set.element)?.unwrap_or(score)));
     }
     for adjacent in sets.windows(2) {
-        // One member stands for a sequential set: the others are with it already.
+        // One member represents a sequential set, because the others are already colocated with it.
         let (mut dependents, mut primaries) = (parties(input, &adjacent[0]), parties(input, &adjacent[1]));
         if is_sequential(input, &adjacent[0]) {
             dependents.truncate(1);

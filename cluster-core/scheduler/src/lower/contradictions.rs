@@ -1,4 +1,4 @@
-//! Mandatory colocations that cannot all hold.
+//! Reports mandatory colocations that contradict each other.
 
 use super::{Affinity, Source};
 use crate::Issue;
@@ -6,7 +6,7 @@ use crate::config::{Config, INFINITY, ResourceIdx};
 use rustc_hash::FxHashMap;
 use std::collections::VecDeque;
 
-/// More would not help anybody to find the mistake.
+/// The limit of reported contradictions. More would not help to find the mistake.
 const REPORTED: usize = 8;
 
 /// For each resource, those that have to be on its node, and the constraint that says so.
@@ -14,7 +14,7 @@ type Ties<'a> = FxHashMap<ResourceIdx, Vec<(ResourceIdx, &'a str)>>;
 
 /// Names each constraint that separates two resources which others keep together, and those others.
 pub fn find(config: &Config, affinities: &[Affinity]) -> Vec<Issue> {
-    // What has instances is on several nodes, so two resources can be with it and still apart.
+    // A clone or bundle runs on several nodes, so two resources can both be with it and still be apart.
     let is_single = |rsc| {
         let top = &config[config.outermost(rsc)];
         top.as_clone().is_none() && top.as_bundle().is_none()
@@ -48,7 +48,7 @@ pub fn find(config: &Config, affinities: &[Affinity]) -> Vec<Issue> {
     separations.into_iter().filter_map(describe).take(REPORTED).collect()
 }
 
-/// The constraints on a shortest way from one resource to the other.
+/// The constraints on a shortest path from one resource to the other.
 fn chain<'a>(ties: &Ties<'a>, from: ResourceIdx, to: ResourceIdx) -> Option<Vec<&'a str>> {
     let mut reached_by = FxHashMap::default();
     let mut open = VecDeque::from([from]);

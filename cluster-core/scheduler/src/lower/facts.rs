@@ -1,4 +1,4 @@
-//! What placement is decided from. Groups, clones, bundles, sets, tags and tickets are gone here.
+//! The facts from which placement is decided. They replace groups, clones, bundles, sets, tags and tickets.
 
 use crate::Issue;
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
@@ -21,7 +21,7 @@ pub struct Facts {
 /// A score for each of some nodes. Resources with the same preference share it.
 pub type NodeScores = Arc<[(NodeIdx, i32)]>;
 
-/// How much a unit, or a collection as a whole, wants to be on some nodes.
+/// The scores of a unit, or of a collection as a whole, for some nodes.
 #[derive(Debug, Clone)]
 pub struct Preference {
     pub resource: ResourceIdx,
@@ -92,7 +92,7 @@ pub enum Source {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct AffinityIdx(pub u32);
 
-/// How much one resource wants to be with another.
+/// A colocation between two resources, configured or implied.
 #[derive(Debug, Clone)]
 pub struct Affinity {
     pub dependent: ResourceIdx,
@@ -116,15 +116,15 @@ pub struct Sites {
     pub of_node: Vec<NodeIdx>,
 }
 
-/// What placement has to know of one resource.
+/// The facts about one resource that placement needs.
 #[derive(Debug, Clone, Default)]
 pub struct Item {
     pub shape: Shape,
-    /// The affinities by which it is placed: its own and those of its collections, strongest claim first.
+    /// The affinities by which it is placed: its own and those of its collections, in the order in which they apply.
     pub primaries: Vec<AffinityIdx>,
-    /// The affinities whose dependents have a say in where it is placed.
+    /// The affinities whose dependents influence its placement.
     pub dependents: Vec<AffinityIdx>,
-    /// Of two instances the one with the higher priority chooses first.
+    /// The instance with the higher priority is placed first.
     pub priority: i32,
     /// The highest role that it may have, and why.
     pub ceiling: Option<(Role, Source)>,
@@ -135,7 +135,7 @@ pub struct Item {
 pub enum Shape {
     #[default]
     Unit,
-    /// One after the other.
+    /// The members are placed in order.
     Members(Box<Members>),
     /// Copies with a limit for each node.
     Copies(Box<Copies>),
@@ -155,7 +155,7 @@ pub struct Copies {
     pub node_max: u32,
     /// As a dependent, each instance follows one instance of the primary.
     pub interleave: bool,
-    /// As a primary, it is followed in that way whatever the dependent says.
+    /// As a primary, it is followed in that way regardless of the dependent's `interleave`.
     pub always_paired: bool,
     /// Placed after the instances: the other parts of a bundle's replicas.
     pub attendants: Vec<ResourceIdx>,
@@ -164,9 +164,9 @@ pub struct Copies {
 
 #[derive(Debug, Clone, Copy)]
 pub struct Instance {
-    /// What counts against the limits. Others are with the instance if they are on its node.
+    /// The resource that occupies a slot. Its node is the instance's location for colocations.
     pub seat: ResourceIdx,
-    /// What has the role: the same, or the primitive inside a bundle's container.
+    /// The resource that has the role: the same as `seat`, or the primitive inside a bundle's container.
     pub actor: ResourceIdx,
 }
 
@@ -186,13 +186,13 @@ pub struct Promotion {
 #[derive(Debug, Clone)]
 pub struct ScoreAttribute {
     pub unit: ResourceIdx,
-    /// The first of these that the node has.
+    /// The attribute names. The first one that the node has is used.
     pub names: Vec<SmolStr>,
     /// The attribute is one of the container's host (`container-attribute-target=host`).
     pub on_host: bool,
 }
 
-/// What `resource-discovery` says, for each resource at or below one that a constraint names.
+/// The `resource-discovery` modes of each resource that a constraint names, and of its descendants.
 #[derive(Debug, Clone, Default)]
 pub struct Discovery {
     pub(super) never: FxHashSet<(ResourceIdx, NodeIdx)>,
@@ -200,7 +200,7 @@ pub struct Discovery {
 }
 
 impl Facts {
-    /// Do the location constraints let the unit be probed on the node?
+    /// Whether the location constraints allow probing the unit on the node.
     pub fn may_probe(&self, unit: ResourceIdx, node: NodeIdx) -> bool {
         match self.discovery.exclusive.get(&unit) {
             Some(nodes) => nodes.contains(&node),
@@ -208,7 +208,7 @@ impl Facts {
         }
     }
 
-    /// Is the unit probed only on nodes that are named for it?
+    /// Whether the unit is probed only on the nodes that are named for it.
     pub fn has_exclusive_discovery(&self, unit: ResourceIdx) -> bool {
         self.discovery.exclusive.contains_key(&unit)
     }
@@ -240,7 +240,7 @@ impl Affinity {
         self.score >= INFINITY
     }
 
-    /// The same for all nodes that count as one place.
+    /// Returns the same node for all nodes that count as one place.
     pub fn site(&self, node: NodeIdx) -> NodeIdx {
         self.sites.as_ref().map_or(node, |sites| sites.of_node[node.index()])
     }

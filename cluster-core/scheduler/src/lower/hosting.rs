@@ -1,11 +1,11 @@
-//! Which kinds of nodes can host which resources: remote nodes, guests and the nodes of bundles.
+//! Restricts the resources that remote nodes, guests and the nodes of bundles can run.
 
 use super::shapes::implied;
 use super::{Affinity, Effect, NodeScores, Preference, Source, banned};
 use crate::Cluster;
 use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx};
 
-/// How much the connection to a replica prefers the host of its container. It works from any cluster node.
+/// The score that draws a replica's connection to the host of its container. It works from any cluster node.
 const CONNECTION_AT_CONTAINER: i32 = 10_000;
 
 /// The nodes that resources may use without any constraint.
@@ -29,14 +29,15 @@ pub fn candidates(config: &Config) -> Vec<Preference> {
         let there = |rsc, score| Preference::new(rsc, [(node, score)].into(), Effect::Admit, source.clone());
         all.push(there(instance, INFINITY));
         all.extend(config[instance].parent.map(|clone| there(clone, 0)));
-        // Where connections alone are admitted everywhere, they list the nodes of the replicas so far.
+        // In an asymmetric cluster, each connection gets a ban for the node of its own replica and of each earlier
+        // one.
         let connections = config.bundle_of(instance).into_iter().flat_map(|(_, bundle)| &bundle.replicas);
         let later = connections
             .skip_while(|replica| replica.node != Some(node))
             .filter_map(|replica| replica.connection);
         let later = later.filter(|_| !config.settings.symmetric);
         all.extend(later.map(|rsc| Preference::new(rsc, banned([node]), Effect::Admit, Source::RemoteNode)));
-        // A node that is listed in the configuration shows in the scores of what is defined before it.
+        // A node that is listed in the configuration shows in the scores of the resources defined before it.
         if let Some(container) =
             config[node].container.filter(|_| config.settings.symmetric && config[node].element.is_some())
         {
@@ -50,7 +51,7 @@ pub fn candidates(config: &Config) -> Vec<Preference> {
     all
 }
 
-/// Like all that follows from hosting, they hold only for what the cluster manages.
+/// Bans resources from the kinds of nodes that cannot run them. Unmanaged resources are exempt.
 pub fn bans(cluster: &Cluster) -> Vec<Preference> {
     let config = &cluster.config;
     let remote = banned(config.node_indices().filter(|&node| config[node].is_remote()));
@@ -81,7 +82,7 @@ pub fn bans(cluster: &Cluster) -> Vec<Preference> {
     all
 }
 
-/// What runs inside a container is where that is, unless the container is a node itself.
+/// Colocates each resource with its container, unless the container is a guest node.
 pub fn affinities(cluster: &Cluster) -> impl Iterator<Item = Affinity> {
     let config = &cluster.config;
     let managed = config.units().filter(|&unit| cluster.observed[unit].managed);

@@ -1,4 +1,4 @@
-//! Which units an affinity counts for when it names a collection, or a member of one.
+//! Passes affinities that name a collection, or a member of one, on to the units that they affect.
 
 use super::{Affinity, AffinityIdx, Item, Shape, Source};
 use crate::Cluster;
@@ -14,8 +14,8 @@ pub fn link(cluster: &Cluster, affinities: &[Affinity], items: &mut [Item]) {
         items[stated.primary.index()].dependents.push(index);
     }
     for item in items.iter_mut() {
-        item.primaries.sort_by_key(|&index| (claim(config, affinity(index).primary), Reverse(index.0)));
-        item.dependents.sort_by_key(|&index| (claim(config, affinity(index).dependent), Reverse(index.0)));
+        item.primaries.sort_by_key(|&index| (sort_key(config, affinity(index).primary), Reverse(index.0)));
+        item.dependents.sort_by_key(|&index| (sort_key(config, affinity(index).dependent), Reverse(index.0)));
     }
 
     // Parents come first, so that a cloned group has its clone's affinities before it hands them on.
@@ -38,9 +38,10 @@ pub fn link(cluster: &Cluster, affinities: &[Affinity], items: &mut [Item]) {
                 // An unmanaged member does not follow the one before it, so those after it cannot rely on it.
                 let binding: Vec<AffinityIdx> =
                     primaries.iter().copied().filter(|&index| affinity(index).binds()).collect();
-                let adrift = members.iter().skip_while(|&&member| cluster.observed[member].managed).skip(1);
-                let adrift: Vec<ResourceIdx> = adrift.copied().collect();
-                // Members are together, so what ties one of them to another resource ties them all.
+                let after_unmanaged =
+                    members.iter().skip_while(|&&member| cluster.observed[member].managed).skip(1);
+                let after_unmanaged: Vec<ResourceIdx> = after_unmanaged.copied().collect();
+                // Members are together, so a colocation of one member applies to all.
                 let stated = |&&index: &&AffinityIdx| matches!(affinity(index).source, Source::Colocation(_));
                 for &member in members.iter().filter(|_| group.chained) {
                     let item = &items[member.index()];
@@ -53,7 +54,7 @@ pub fn link(cluster: &Cluster, affinities: &[Affinity], items: &mut [Item]) {
                 }
                 items[first.index()].primaries.extend(primaries);
                 items[last.index()].dependents.extend(dependents);
-                for member in adrift {
+                for member in after_unmanaged {
                     items[member.index()].primaries.extend(&binding);
                 }
             }
@@ -61,8 +62,8 @@ pub fn link(cluster: &Cluster, affinities: &[Affinity], items: &mut [Item]) {
     }
 }
 
-/// Who is considered first: the higher priority, then what is harder to move, then the lower id.
-fn claim(config: &Config, rsc: ResourceIdx) -> (Reverse<i32>, Reverse<u8>, &str) {
+/// The sort key of related resources: the higher priority, then the kind that is harder to move, then the lower id.
+fn sort_key(config: &Config, rsc: ResourceIdx) -> (Reverse<i32>, Reverse<u8>, &str) {
     let weight = match &config[rsc].kind {
         Kind::Primitive(_) => 0,
         Kind::Group(_) => 1,

@@ -10,7 +10,7 @@ use rhapsody_cib::{RuleContext, rules};
 use rhapsody_xml::Element;
 use smol_str::SmolStr;
 
-/// What one constraint, or one rule of it, says of one resource.
+/// The scores that one constraint, or one of its rules, gives to one resource.
 pub struct Location {
     pub resource: ResourceIdx,
     pub scores: NodeScores,
@@ -29,9 +29,9 @@ pub enum DiscoveryMode {
 /// A resource that a constraint is about.
 struct Subject<'a> {
     resource: ResourceIdx,
-    /// Of its set.
+    /// The role of the resource's set.
     role: Option<&'a str>,
-    /// What the pattern matched.
+    /// The capture groups of `rsc-pattern`.
     captures: Vec<String>,
 }
 
@@ -110,7 +110,7 @@ fn subjects<'a>(input: &Input<'a>, cluster: &Cluster, element: Element) -> Resul
     Ok(subjects)
 }
 
-/// A pattern looks at the top level only.
+/// A pattern matches top-level resources only.
 fn matching(config: &Config, pattern: &str) -> Result<Vec<Subject<'static>>, String> {
     let (inverted, expression) = pattern.strip_prefix('!').map_or((false, pattern), |rest| (true, rest));
     let regex = Regex::new(expression).map_err(|_| format!("invalid pattern '{pattern}'"))?;
@@ -176,7 +176,7 @@ pub fn lower(config: &Config, location: &Location) -> Vec<Preference> {
     vec![Preference { resource: promoted, ..preference }]
 }
 
-/// Hands the preference of a collection down to what is in it.
+/// Passes the preference of a collection on to its descendants.
 pub fn distribute(config: &Config, preference: Preference) -> Vec<Preference> {
     let mut pending = vec![preference];
     let mut all = Vec::new();

@@ -1,4 +1,4 @@
-//! From the notations of the configuration to the [`Facts`] that placement works with.
+//! Translates the notations of the configuration into the [`Facts`] that placement works with.
 //!
 //! Each file lowers one notation. Nothing here chooses a node.
 
@@ -53,7 +53,7 @@ impl Preference {
         Preference { resource, stated_for: resource, scores, effect, source }
     }
 
-    /// The same for the resource and everything below it.
+    /// Copies the preference to the resource and all its descendants.
     fn throughout(self, config: &Config) -> impl Iterator<Item = Preference> {
         config.subtree(self.resource).map(move |resource| Preference { resource, ..self.clone() })
     }

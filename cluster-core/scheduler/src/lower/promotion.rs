@@ -32,13 +32,13 @@ pub fn of(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
 }
 
 impl ScoreAttribute {
-    /// The score that the node with these attributes has for the unit.
+    /// Reads the unit's promotion score from the attributes of the node.
     pub fn read(&self, cluster: &Cluster, node: NodeIdx) -> Option<i32> {
         let text = self.names.iter().find_map(|name| cluster.observed[node].attr(name))?;
         Some(cluster.config.settings.score(text).unwrap_or(0))
     }
 
-    /// An instance with a history is not drawn to a node by the score that another instance has earned there.
+    /// An instance with a history is not drawn to a node by the score that another instance has set there.
     pub fn applies(&self, cluster: &Cluster, node: NodeIdx) -> bool {
         let Cluster { config, observed, .. } = cluster;
         let state = &observed[self.unit];

@@ -1,12 +1,12 @@
-//! What an id in a constraint stands for (Pacemaker Explained, "Using Templates in Constraints", "Using
-//! Tags in Constraints and Resource Sets").
+//! Resolves the ids in constraints (Pacemaker Explained, "Using Templates in Constraints", "Using Tags in Constraints
+//! and Resource Sets").
 
 use crate::config::{ResourceIdx, Role};
 use crate::{Cluster, Input, Issue};
 use rhapsody_cib::rules;
 use rhapsody_xml::Element;
 
-/// A resource by its id. The id of what a clone runs means the clone, once a history knows that id.
+/// Finds a resource by id. The id of a clone's primitive selects the clone, if a history is recorded under that id.
 pub fn resource(cluster: &Cluster, id: &str) -> Option<ResourceIdx> {
     let config = &cluster.config;
     config.resource(id).or_else(|| {
@@ -16,7 +16,7 @@ pub fn resource(cluster: &Cluster, id: &str) -> Option<ResourceIdx> {
     })
 }
 
-/// One resource, or all of a tag or template. The error is the id that means nothing.
+/// Resolves the id of a resource, tag or template. The error is the unknown id.
 pub fn resources<'a>(cluster: &'a Cluster, id: &'a str) -> Result<Vec<ResourceIdx>, &'a str> {
     if let Some(found) = resource(cluster, id) {
         return Ok(vec![found]);

@@ -1,4 +1,4 @@
-//! What follows from the state of the cluster: health, stickiness, failures, locks, and limits of the role.
+//! Derives facts from the state of the cluster: health, stickiness, failures, locks, and limits of the role.
 
 use super::{Effect, NodeScores, Preference, Source, banned, location};
 use crate::config::{INFINITY, MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
@@ -20,7 +20,7 @@ pub fn health(cluster: &Cluster) -> Vec<Preference> {
     config.top.iter().flat_map(of).collect()
 }
 
-/// A managed unit sticks to its node only if it has exactly one. An unmanaged one holds on to all that it has.
+/// A managed unit sticks to its node only if it has exactly one. An unmanaged one is pinned to all its nodes.
 pub fn stickiness(cluster: &Cluster) -> impl Iterator<Item = Preference> {
     cluster.config.units().filter_map(|unit| {
         let (resource, state) = (&cluster.config[unit], &cluster.observed[unit]);
@@ -59,7 +59,7 @@ pub fn failures(input: &Input, cluster: &Cluster) -> Vec<Preference> {
             state.fail_counts.iter().filter(|_| threshold > 0 && resource.managed && !state.failure_ignored)
         {
             if count.effective >= threshold
-                && !is_forgiven(input, cluster, unit, count.node)
+                && !failure_will_be_cleared(input, cluster, unit, count.node)
                 && reached.insert((whole, count.node))
             {
                 ban(whole, banned([count.node]), Source::Threshold { count: count.effective, threshold });
@@ -76,7 +76,7 @@ pub fn failures(input: &Input, cluster: &Cluster) -> Vec<Preference> {
 }
 
 /// The fail count is about to be cleared, because the parameters have changed since the failure.
-fn is_forgiven(input: &Input, cluster: &Cluster, unit: ResourceIdx, node: NodeIdx) -> bool {
+fn failure_will_be_cleared(input: &Input, cluster: &Cluster, unit: ResourceIdx, node: NodeIdx) -> bool {
     let context = digest::Context::before_placement(input, cluster);
     let mut records =
         cluster.observed[unit].history(node).into_iter().flat_map(|h| cluster.observed.records(h));

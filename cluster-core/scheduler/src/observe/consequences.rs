@@ -1,5 +1,5 @@
-//! What follows from the state before anything is placed, but is no part of the status: lost tickets,
-//! new shutdown locks, and fencing that is required but impossible.
+//! Applies the consequences that affect scheduling but are not shown in the status: lost tickets, new shutdown locks,
+//! and fencing that is required but impossible.
 
 use super::{Chore, ChoreKind, Lock, Observed};
 use crate::config::{Config, LossPolicy, Role};
@@ -35,7 +35,7 @@ fn lose_tickets(config: &Config, observed: &mut Observed) {
             match dependency.loss_policy {
                 LossPolicy::Fence if is_concerned => {
                     for node in &state.active {
-                        observed.nodes[node.index()].condemn("deadman ticket was lost");
+                        observed.nodes[node.index()].mark_unclean("deadman ticket was lost");
                     }
                 }
                 LossPolicy::Freeze if is_concerned && !state.blocked => {
@@ -57,7 +57,7 @@ fn lock_to_leaving_nodes(config: &Config, observed: &mut Observed, now: i64) {
         let lock = match (state.lock, state.active.as_slice()) {
             _ if !can_be_locked(&unit) => None,
             (Some(lock), []) => Some(lock),
-            // It was started since, so the lock is spent.
+            // The unit has been started since, so the lock is obsolete.
             (Some(lock), _) => {
                 observed.chores.push(Chore { unit, node: lock.node, kind: ChoreKind::ClearHistory });
                 None

@@ -10,9 +10,9 @@ use smol_str::SmolStr;
 /// The `fail-count-*` and `last-failure-*` attributes of one node, summed up over operations.
 #[derive(Default)]
 pub(super) struct Counts {
-    /// By the id in the attribute's name.
+    /// Keyed by the resource id in the attribute's name.
     by_id: FxHashMap<SmolStr, Count>,
-    /// By that id without an instance number.
+    /// Keyed by that id without its instance number.
     by_name: FxHashMap<SmolStr, Count>,
 }
 
@@ -46,7 +46,7 @@ impl Counts {
         counts
     }
 
-    /// Of one unit. `timeout_s` is 0 where failures do not expire.
+    /// Returns the fail count of one unit. `timeout_s` is 0 if failures do not expire.
     pub fn of(
         &self,
         config: &Config,
@@ -64,8 +64,9 @@ impl Counts {
     }
 }
 
-/// Gives each unit its fail counts. `counts` is by node; `unexpiring` is where `failure-timeout` does not apply.
-pub(super) fn credit(
+/// Gives each unit its fail counts. `counts` is indexed by node; `unexpiring` lists where `failure-timeout` does not
+/// apply.
+pub(super) fn assign_counts(
     config: &Config,
     observed: &mut Observed,
     counts: &[Counts],
@@ -90,7 +91,7 @@ pub(super) fn credit(
             {
                 observed.recheck_not_after(Some(last.saturating_add(seconds).max(now + 1)));
             }
-            // What fails inside a container is a failure of the container, except in a bundle.
+            // A failure inside a container counts as one of the container, except in a bundle.
             let contents = config[unit].contents.iter().filter(|_| config.bundle_of(unit).is_none());
             for inner in contents.filter_map(|&inner| count_of(inner)) {
                 let sum =
@@ -102,7 +103,7 @@ pub(super) fn credit(
     }
 }
 
-/// `db` of `db:1`.
+/// Strips the instance number: `db:1` becomes `db`.
 pub fn without_instance(id: &str) -> &str {
     match id.rsplit_once(':') {
         Some((name, number)) if !number.is_empty() && number.bytes().all(|c| c.is_ascii_digit()) => name,
@@ -110,7 +111,7 @@ pub fn without_instance(id: &str) -> &str {
     }
 }
 
-/// The `failure-timeout` that holds for a history. A failure that blocks the resource waits for a person.
+/// The `failure-timeout` that holds for a history. A failure that blocks the resource must be cleared manually.
 pub(super) fn timeout_s(input: &Input, config: &Config, unit: ResourceIdx, records: &[Record]) -> i64 {
     let resource = &config[unit];
     let blocks = |record: &Record| {

@@ -1,5 +1,5 @@
-//! Which unit a history belongs to. Instances of an anonymous clone are recorded without a number, so
-//! they are numbered here in the order in which they are found active.
+//! Matches each history with a unit. Instances of an anonymous clone are recorded without a number, so they are
+//! numbered here in the order in which they are found active.
 
 use super::failures::without_instance;
 use super::tally::Tally;
@@ -17,7 +17,7 @@ pub(super) enum Owner {
 }
 
 impl Owner {
-    /// A unit that is configured as the one meant.
+    /// A unit with the same configuration as the owner.
     pub fn representative(self) -> ResourceIdx {
         match self {
             Owner::Unit(unit) | Owner::Anonymous { first: unit, .. } => unit,
@@ -40,7 +40,7 @@ impl Tally<'_> {
         let exact = if name == id { first.filter(|&rsc| config[rsc].id == id) } else { config.resource(id) };
         match exact.or_else(|| config.resource(id)) {
             Some(rsc) if config[rsc].is_unit() => Some(Owner::Unit(rsc)),
-            // The id now names a group or a clone.
+            // The history is of a primitive, but its id belongs to a group or a clone.
             Some(_) => {
                 let known = config.top.iter().rev().take_while(|&&rsc| config[rsc].is_removed());
                 let known = known.copied().find(|&rsc| config[rsc].id == id);
@@ -52,7 +52,7 @@ impl Tally<'_> {
 
     fn add_removed(&mut self, history: Element) -> Option<ResourceIdx> {
         let unit = self.config.add_removed(self.input, history);
-        self.cover_new_resources();
+        self.add_missing_states();
         unit
     }
 
@@ -73,19 +73,22 @@ impl Tally<'_> {
             // An old history may have the same primitive active twice on a node, under different numbers.
             here.find(|&instance| observed[unit_in(instance)].active.is_empty())
         } else {
-            // What needs no fencing starts elsewhere at once, if there is room, and its number must be free for that.
+            // An instance that needs no fencing starts elsewhere at once, if there is room, and its number must be
+            // free for that.
             let is_lost =
                 (!observed[node].online || observed[node].is_unclean()) && config[node].container.is_none();
             let is_everywhere =
                 config[clone].as_clone().is_some_and(|clone| clone.max as usize == config.nodes.len());
-            let is_written_off = is_lost && !config[first].needs_fencing() && !is_everywhere;
+            let needs_surplus_instance = is_lost && !config[first].needs_fencing() && !is_everywhere;
             let is_idle = |&instance: &ResourceIdx| {
                 location(instance).is_none() && !observed[unit_in(instance)].blocked
             };
-            instances().filter(is_idle).find(|&instance| !is_written_off || config[instance].is_removed())
+            instances()
+                .filter(is_idle)
+                .find(|&instance| !needs_surplus_instance || config[instance].is_removed())
         };
         let chosen = chosen.or_else(|| self.config.add_surplus_instance(clone)).unwrap_or(first_instance);
-        self.cover_new_resources();
+        self.add_missing_states();
         unit_in(chosen)
     }
 }

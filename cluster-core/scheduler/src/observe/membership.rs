@@ -1,5 +1,5 @@
-//! The state of nodes as `<node_state>` and their attributes give it (Pacemaker Explained, "Node State",
-//! "Special node attributes" and "Tracking Node Health").
+//! Reads the state of nodes from `<node_state>` and their attributes (Pacemaker Explained, "Node State", "Special
+//! node attributes" and "Tracking Node Health").
 
 use super::{NodeState, Observed};
 use crate::Input;
@@ -7,7 +7,7 @@ use crate::config::{Config, HealthStrategy, INFINITY, NoQuorum, Node, NodeIdx, N
 use rhapsody_cib::{RuleContext, Score, boolean, number, nvpair};
 use rhapsody_xml::Element;
 
-/// Fills in `nodes` and `dc`. Returns the nodes that have a `<node_state>`, in the order of those.
+/// Fills in `nodes` and `dc`. Returns the nodes that have a `<node_state>`, in document order.
 pub(super) fn read(input: &Input, config: &Config, observed: &mut Observed) -> Vec<NodeIdx> {
     let (doc, settings) = (input.doc, &config.settings);
     let by_id = |id: &str| config.node_indices().find(|&node| config[node].id == id);
@@ -29,9 +29,9 @@ pub(super) fn read(input: &Input, config: &Config, observed: &mut Observed) -> V
         state.element = element;
         match element {
             Some(element) if node.is_remote() => {
-                let says = |name| doc.attr(element, name).is_some_and(is_set);
-                state.was_fenced = says("node_fenced");
-                state.told_maintenance = says("node_in_maintenance");
+                let is_flag_set = |name| doc.attr(element, name).is_some_and(is_set);
+                state.was_fenced = is_flag_set("node_fenced");
+                state.told_maintenance = is_flag_set("node_in_maintenance");
             }
             Some(element) => {
                 let report = Report::read(input, element, &state);
@@ -45,7 +45,7 @@ pub(super) fn read(input: &Input, config: &Config, observed: &mut Observed) -> V
                 };
                 membership.apply(&mut state);
                 if state.online && !observed.quorate && settings.no_quorum == NoQuorum::Fence {
-                    state.condemn("cluster does not have quorum");
+                    state.mark_unclean("cluster does not have quorum");
                 }
             }
             None => {
@@ -53,7 +53,7 @@ pub(super) fn read(input: &Input, config: &Config, observed: &mut Observed) -> V
                 let may_run_resources = node.kind == NodeKind::Member
                     || (node.kind == NodeKind::Remote && node.connection.is_some());
                 if may_run_resources && settings.fencing && settings.startup_fencing {
-                    state.condemn("node is unclean");
+                    state.mark_unclean("node is unclean");
                 }
             }
         }
@@ -113,7 +113,7 @@ fn from_attributes(settings: &Settings, node: &Node, attributes: Values) -> Node
         let scores = health().map(|value| Score(settings.score(value).unwrap_or(0)));
         scores.fold(Score(settings.health_base), |sum, score| sum + score).0
     };
-    // Only fencing can make up for what goes unnoticed on a remote node.
+    // Probes may be skipped on a remote node only if fencing can stop resources that would go unnoticed.
     let may_skip_probes = node.kind == NodeKind::Guest || (node.is_remote() && settings.fencing);
     NodeState {
         standby: get("standby").is_some_and(boolean::is_true),
@@ -140,9 +140,9 @@ fn colour(settings: &Settings, value: &str) -> i32 {
     }
 }
 
-/// What a `<node_state>` says of a member.
+/// The membership fields of a member's `<node_state>`.
 struct Report<'a> {
-    /// In the membership layer; `None` if it never was reported there.
+    /// Whether the node is in the membership; `None` if that was never reported.
     member: Option<bool>,
     member_since: Option<i64>,
     /// Its cluster program runs.
@@ -177,7 +177,7 @@ impl<'a> Report<'a> {
         }
     }
 
-    /// When a member whose cluster program has not started yet runs out of time.
+    /// The deadline for a member whose cluster program has not started yet.
     fn joining_deadline(&self, settings: &Settings) -> Option<i64> {
         let since = self.member_since.filter(|_| !self.running && !self.expected)?;
         (settings.node_pending_timeout_s > 0).then(|| since.saturating_add(settings.node_pending_timeout_s))
@@ -233,7 +233,7 @@ impl Membership {
             Membership::Unclean { why, online } => {
                 state.online = online;
                 state.is_lost = why == LOST;
-                state.condemn(why);
+                state.mark_unclean(why);
             }
         }
     }
@@ -241,7 +241,7 @@ impl Membership {
 
 impl NodeState {
     /// Marks the node unclean. The first reason stays.
-    pub(super) fn condemn(&mut self, why: &str) {
+    pub(super) fn mark_unclean(&mut self, why: &str) {
         self.unclean.get_or_insert_with(|| why.to_owned());
     }
 }

@@ -5,12 +5,12 @@ use super::replay::Subject;
 use super::{Migration, Record, Verdict, rc, records_of};
 use crate::config::{NodeIdx, Role, Task};
 
-/// What a migration in a history says beyond the role on its own node.
+/// The effects of a recorded migration, apart from the role on the history's own node.
 #[derive(Debug, Default)]
-pub(super) struct Elsewhere {
+pub(super) struct MigrationEffects {
     /// The other node, if the unit may be active there although that node's history does not say so.
     pub active_on: Option<NodeIdx>,
-    /// It got there, if at all, by a migration that failed.
+    /// A failed migration may have left the unit partly on that node.
     pub is_suspect: bool,
     pub half_done: Option<Migration>,
     /// A node where the unit is not known to be active, but where the migration may have left something.
@@ -48,18 +48,18 @@ impl Peer {
         self.records.iter().rev().find(|record| record.task == task && names_us(record))
     }
 
-    /// Has the peer found out the unit's state since the migration? Then its own history tells it.
-    fn has_moved_on(&self, own_half: Option<&Record>, other_half: &Record) -> bool {
-        self.records.iter().filter(|record| tells_state(record)).any(|record| match own_half {
+    /// Whether the peer has recorded the unit's state since the migration. Its own history then decides.
+    fn has_newer_state(&self, own_half: Option<&Record>, other_half: &Record) -> bool {
+        self.records.iter().filter(|record| determines_state(record)).any(|record| match own_half {
             Some(half) => is_later(record, half),
-            // Call ids of two nodes are a poor guide, but the only one.
+            // Call ids of different nodes are hardly comparable, but there are no times to compare.
             None if record.time == 0 || other_half.time == 0 => is_later(record, other_half),
             None => record.time > other_half.time,
         })
     }
 
     fn has_started(&self) -> bool {
-        let last = self.records.iter().rfind(|record| tells_state(record));
+        let last = self.records.iter().rfind(|record| determines_state(record));
         last.is_some_and(|record| record.task == Task::Start)
     }
 
@@ -69,14 +69,14 @@ impl Peer {
     }
 }
 
-fn tells_state(record: &Record) -> bool {
+fn determines_state(record: &Record) -> bool {
     match record.task {
         Task::Start | Task::Stop | Task::MigrateTo | Task::MigrateFrom => true,
         _ => record.is_probe() && record.rc == rc::NOT_RUNNING,
     }
 }
 
-/// Of two entries of one node.
+/// Compares two entries of the same node.
 fn is_later(record: &Record, than: &Record) -> bool {
     match (record.result, than.result) {
         (_, Verdict::Pending) => false,
@@ -86,51 +86,56 @@ fn is_later(record: &Record, than: &Record) -> bool {
 }
 
 fn is_superseded(record: &Record, records: &[Record]) -> bool {
-    records.iter().any(|other| tells_state(other) && is_later(other, record))
+    records.iter().any(|other| determines_state(other) && is_later(other, record))
 }
 
-/// A `migrate_to` is in flight. If its node is lost, nobody knows whether the unit has arrived.
-pub(super) fn sending(subject: Subject, record: &Record, elsewhere: &mut Elsewhere) {
+/// Handles a pending `migrate_to`. If its node is lost, it is unknown whether the unit has arrived.
+pub(super) fn handle_pending(subject: Subject, record: &Record, migration_effects: &mut MigrationEffects) {
     if subject.nodes[subject.node.index()].is_unclean() {
-        elsewhere.to_stop_on =
+        migration_effects.to_stop_on =
             Peer::of(subject, record).filter(|target| target.is_online).map(|target| target.node);
     }
 }
 
-/// A `migrate_to` has succeeded. Returns the role on the source.
-pub(super) fn sent(subject: Subject, record: &Record, records: &[Record], elsewhere: &mut Elsewhere) -> Role {
+/// Handles a successful `migrate_to`. Returns the role on the source.
+pub(super) fn handle_success(
+    subject: Subject,
+    record: &Record,
+    records: &[Record],
+    migration_effects: &mut MigrationEffects,
+) -> Role {
     let Some(target) = Peer::of(subject, record) else { return Role::Started };
     let superseded = is_superseded(record, records);
     let arrival = target.half(subject, Task::MigrateFrom);
-    let target_moved_on = target.has_moved_on(arrival, record);
-    if superseded && (arrival.is_some() || target_moved_on) {
+    let target_has_newer_state = target.has_newer_state(arrival, record);
+    if superseded && (arrival.is_some() || target_has_newer_state) {
         return Role::Started;
     }
-    let may_be_there = target.is_online && !target_moved_on;
+    let may_be_there = target.is_online && !target_has_newer_state;
     match arrival.map(|arrival| arrival.result) {
         Some(Verdict::Done) => {
-            elsewhere.to_stop_on = Some(subject.node);
+            migration_effects.to_stop_on = Some(subject.node);
             return Role::Stopped;
         }
         Some(Verdict::Pending) | None if target.is_online && !target.is_known() => {}
         Some(Verdict::Pending) | None if may_be_there => {
-            elsewhere.active_on = Some(target.node);
+            migration_effects.active_on = Some(target.node);
             if subject.nodes[subject.node.index()].online {
-                elsewhere.half_done = Some(Migration { source: subject.node, target: target.node });
+                migration_effects.half_done = Some(Migration { source: subject.node, target: target.node });
             }
         }
-        _ if may_be_there => elsewhere.active_on = Some(target.node),
-        _ => elsewhere.failed |= !superseded,
+        _ if may_be_there => migration_effects.active_on = Some(target.node),
+        _ => migration_effects.failed |= !superseded,
     }
     Role::Started
 }
 
-/// One half has failed, so the unit may be on both nodes.
-pub(super) fn failed(subject: Subject, record: &Record, elsewhere: &mut Elsewhere) {
+/// Handles a failure of either half, after which the unit may be active on both nodes.
+pub(super) fn handle_failure(subject: Subject, record: &Record, migration_effects: &mut MigrationEffects) {
     let Some(peer) = Peer::of(subject, record) else { return };
     let other = if record.task == Task::MigrateTo { Task::MigrateFrom } else { Task::MigrateTo };
-    if peer.is_known() && !peer.has_moved_on(peer.half(subject, other), record) {
-        elsewhere.active_on = peer.is_online.then_some(peer.node);
-        elsewhere.is_suspect = peer.is_online && !peer.has_started();
+    if peer.is_known() && !peer.has_newer_state(peer.half(subject, other), record) {
+        migration_effects.active_on = peer.is_online.then_some(peer.node);
+        migration_effects.is_suspect = peer.is_online && !peer.has_started();
     }
 }

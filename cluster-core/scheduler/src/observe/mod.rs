@@ -1,7 +1,7 @@
-//! From the status section to the state of each node, and of each unit on each node.
+//! Reads the status section into the state of each node, and of each unit on each node.
 //!
-//! Each history is folded on its own into a [`replay::Course`]. The courses are then credited to units and
-//! summed up. Members come first, because their histories tell which remote nodes are connected.
+//! Each history is folded separately into a [`replay::HistoryState`]. These are then assigned to units and summed up.
+//! Members are read first, because their histories show which remote nodes are connected.
 
 mod consequences;
 mod failures;
@@ -26,7 +26,7 @@ use crate::config::{Config, NodeIdx, Role};
 use rhapsody_cib::{boolean, number};
 use tally::Tally;
 
-/// The configuration comes back with the resources that only the status knows.
+/// Also returns the configuration, extended by the resources that appear only in the status.
 pub(crate) fn observe(input: &Input, config: Config) -> (Config, Observed) {
     let doc = input.doc;
     let mut observed = Observed {
@@ -38,10 +38,10 @@ pub(crate) fn observe(input: &Input, config: Config) -> (Config, Observed) {
         .status("tickets")
         .flat_map(|tickets| doc.children_named(tickets, "ticket_state"))
         .filter_map(|state| {
-            let says = |name| doc.attr(state, name).is_some_and(boolean::is_true);
+            let is_flag_set = |name| doc.attr(state, name).is_some_and(boolean::is_true);
             let ticket = Ticket {
-                granted: says("granted"),
-                standby: says("standby"),
+                granted: is_flag_set("granted"),
+                standby: is_flag_set("standby"),
                 last_granted: doc.attr(state, "last-granted").and_then(number::integer),
                 attributes: doc.attrs(state).map(|(name, value)| (name.into(), value.into())).collect(),
             };
@@ -59,7 +59,7 @@ pub(crate) fn observe(input: &Input, config: Config) -> (Config, Observed) {
             break;
         }
     }
-    // The same holds for remote nodes that cannot be reached.
+    // With fencing, the histories of unreachable remote nodes count too: their resources may still be active.
     if tally.config.settings.fencing {
         waiting.into_iter().for_each(|node| tally.read_node(node));
     }
@@ -76,7 +76,7 @@ fn read_if_reachable(tally: &mut Tally, node: NodeIdx) -> bool {
     let is_reachable = match entry.container {
         Some(_) => is_started(entry.connection) && is_started(entry.container),
         None if entry.is_remote() => is_started(entry.connection) || (locks && entry.connection.is_some()),
-        // What a lost member has recorded may still be active until it is fenced.
+        // The resources of a lost member may still be active until it is fenced.
         None => tally.observed[node].online || locks || tally.config.settings.fencing,
     };
     if is_reachable {

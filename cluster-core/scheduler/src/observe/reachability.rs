@@ -1,12 +1,13 @@
-//! What the state of resources says about nodes: which remote nodes are connected, and which nodes have to
-//! be fenced (Pacemaker Remote, "Configuration Explained").
+//! Derives the state of nodes from that of resources: which remote nodes are connected, and which nodes have to be
+//! fenced (Pacemaker Remote, "Configuration Explained").
 
 use super::tally::Tally;
 use super::{ChoreKind, History, Observed};
 use crate::config::{NoQuorum, NodeIdx, NodeKind, ResourceIdx, Role};
 
 impl Tally<'_> {
-    /// A node that is gone while something is active on it has not left cleanly, whatever else it says.
+    /// A node that is offline while a resource is active on it has not left cleanly, regardless of its reported
+    /// state.
     pub fn suspect_node(&mut self, unit: ResourceIdx, node: NodeIdx) {
         let (entry, state) = (&self.config[node], &self.observed[node]);
         if state.online || state.maintenance || !self.observed[unit].managed {
@@ -50,9 +51,9 @@ impl Tally<'_> {
                 let needs_reconnect = is_managed(connection);
                 let state = &mut self.observed.nodes[node.index()];
                 state.needs_reconnect |= needs_reconnect;
-                state.condemn(why);
+                state.mark_unclean(why);
             }
-            (None, None) => self.observed.nodes[node.index()].condemn(why),
+            (None, None) => self.observed.nodes[node.index()].mark_unclean(why),
         }
     }
 
@@ -73,7 +74,7 @@ impl Tally<'_> {
         }
     }
 
-    /// A remote node is online as long as its connection, and its container if it has one, are sound.
+    /// A remote node is online as long as its connection, and its container if it has one, are healthy.
     pub fn follow_connection(&mut self, node: NodeIdx) {
         let entry = &self.config[node];
         let Some(connection) = entry.connection.map(|unit| &self.observed[unit]) else { return };

@@ -1,5 +1,5 @@
-//! Reading the entries of a history: what each means, and their order (Pacemaker Explained,
-//! "Operation History"; Pacemaker Administration, "OCF Return Codes").
+//! Reads, classifies and sorts the entries of a history (Pacemaker Explained, "Operation History"; Pacemaker
+//! Administration, "OCF Return Codes").
 
 use super::{Record, Verdict};
 use crate::config::Task;
@@ -20,7 +20,7 @@ pub mod rc {
     pub const DEGRADED_PROMOTED: i32 = 191;
 }
 
-/// Values of `op-status`: how far the execution came.
+/// Values of `op-status`: the status of the execution.
 pub(super) mod execution {
     pub const PENDING: i32 = -1;
     pub const DONE: i32 = 0;
@@ -98,7 +98,7 @@ fn verdict(is_probe: bool, status: i32, rc: i32, expected: Option<i32>) -> Verdi
     }
 }
 
-/// Is it from a later transition of the same DC, or the result of the very action that is pending?
+/// Whether the record is from a later transition of the same DC, or is the result of the pending action itself.
 fn is_planned_after(doc: &Document, record: &Record, pending: &Record) -> bool {
     let key = |record: &Record| doc.attr(record.element, "transition-key");
     match (transition(doc, record), transition(doc, pending)) {
@@ -129,12 +129,12 @@ impl Record {
         doc.attr(self.element, "op-status").and_then(|text| text.parse().ok()).unwrap_or(execution::DONE)
     }
 
-    /// Is it a probe that says that the resource cannot run on the node?
+    /// Whether this is a probe which shows that the resource cannot run on the node.
     pub fn finds_agent_unusable(&self, doc: &Document) -> bool {
         verdict(self.is_probe(), self.execution(doc), self.rc, None) == Verdict::Unavailable
     }
 
-    /// Did the agent run to its end, so that the exit code is its own?
+    /// Whether the agent ran to completion, so that the exit code is its own.
     pub(super) fn has_exited(&self, doc: &Document) -> bool {
         matches!(self.execution(doc), execution::DONE | execution::ERROR)
     }

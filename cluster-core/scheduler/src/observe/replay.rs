@@ -1,12 +1,12 @@
-//! One history folded into what it says of its unit on its node.
+//! Folds one history into the state of its unit on its node.
 
-use super::migration::{self, Elsewhere};
+use super::migration::{self, MigrationEffects};
 use super::record::execution;
 use super::{BanCause, ChoreKind, FailCount, NodeState, Pending, Record, Verdict, rc};
 use crate::Input;
 use crate::config::{Config, NodeIdx, OnFail, ResourceIdx, Role, Task};
 
-/// Whose history it is. For an anonymous clone `unit` is any instance: they are configured alike.
+/// The unit and node of a history. For an anonymous clone, `unit` is any instance, as all are configured alike.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
     pub input: &'a Input<'a>,
@@ -18,21 +18,22 @@ pub(super) struct Subject<'a> {
     pub id: &'a str,
 }
 
+/// The state of a unit on one node, according to one history.
 #[derive(Debug, Default)]
-pub(super) struct Course {
+pub(super) struct HistoryState {
     pub role: Role,
-    /// The most severe response asked for by a failure that is not over, and that failure.
+    /// The most severe response that an unresolved failure requires, and the latest such failure.
     pub failure: Option<(OnFail, Record)>,
     pub failure_ignored: bool,
     pub role_limit: Option<Role>,
     pub pending: Option<Pending>,
     /// A stop has failed in a way that trying again would not cure.
-    pub stop_is_hopeless: bool,
+    pub stop_failed_hard: bool,
     /// A failure shows that the connection to the node is gone.
     pub disconnected: bool,
-    /// With `None` for all nodes.
+    /// A node of `None` stands for all nodes.
     pub bans: Vec<(Option<NodeIdx>, BanCause)>,
-    pub elsewhere: Elsewhere,
+    pub migration_effects: MigrationEffects,
 }
 
 /// Corrects the verdicts that depend on the unit and not only on the entry.
@@ -40,7 +41,7 @@ pub(super) fn review(subject: Subject, records: &mut [Record]) {
     let Subject { input, config, unit, .. } = subject;
     for record in records {
         record.result = match record.result {
-            // Someone else may stop what the cluster does not manage.
+            // An administrator may stop a resource that the cluster does not manage.
             Verdict::Failed
                 if !config[unit].managed && record.rc == rc::NOT_RUNNING && record.has_exited(input.doc) =>
             {
@@ -55,7 +56,7 @@ pub(super) fn review(subject: Subject, records: &mut [Record]) {
     }
 }
 
-/// Marks the failures that have expired, and returns what has to be done about them.
+/// Marks the failures that have expired, and returns the cleanups that they need.
 pub(super) fn expire(
     subject: Subject,
     records: &mut [Record],
@@ -87,7 +88,7 @@ pub(super) fn expire(
         {
             chores.push(ChoreKind::ClearFailures);
         }
-        // An agent that is missing does not come back by itself; only a probe can find out.
+        // A missing agent does not reappear over time, so this failure does not expire.
         let is_lasting =
             record.result == Verdict::Failed && record.execution(input.doc) == execution::NOT_INSTALLED;
         if matches!(record.result, Verdict::Failed | Verdict::Unavailable) && !is_lasting {
@@ -101,28 +102,28 @@ pub(super) fn expire(
     chores
 }
 
-pub(super) fn replay(subject: Subject, records: &[Record]) -> Course {
-    let mut course = Course::default();
+pub(super) fn replay(subject: Subject, records: &[Record]) -> HistoryState {
+    let mut replayed = HistoryState::default();
     for record in records.iter().filter(|record| record.task != Task::Notify) {
         match record.result {
             Verdict::Cancelled | Verdict::Expired => {}
-            Verdict::Pending => course.begin(subject, record),
-            Verdict::Done => course.succeed(subject, record, records),
-            Verdict::Failed => course.fail(subject, record, records),
+            Verdict::Pending => replayed.begin(subject, record),
+            Verdict::Done => replayed.succeed(subject, record, records),
+            Verdict::Failed => replayed.fail(subject, record, records),
             Verdict::Unavailable => {
-                course.role = Role::Stopped;
-                course.failure = None;
-                course.bans.push((Some(subject.node), BanCause::HardError));
+                replayed.role = Role::Stopped;
+                replayed.failure = None;
+                replayed.bans.push((Some(subject.node), BanCause::HardError));
             }
         }
     }
-    if course.role == Role::Started && subject.config.is_promotable(subject.unit) {
-        course.role = Role::Unpromoted;
+    if replayed.role == Role::Started && subject.config.is_promotable(subject.unit) {
+        replayed.role = Role::Unpromoted;
     }
-    course
+    replayed
 }
 
-impl Course {
+impl HistoryState {
     pub fn is_active(&self) -> bool {
         self.role > Role::Stopped
     }
@@ -131,12 +132,12 @@ impl Course {
         self.failure.map(|(on_fail, _)| on_fail)
     }
 
-    /// What is in flight may take effect at any moment, so it counts as having done so.
+    /// A pending operation may take effect at any moment, so it counts as done.
     fn begin(&mut self, subject: Subject, record: &Record) {
         match record.task {
             Task::Start => self.role = Role::Started,
             Task::Promote => self.role = Role::Promoted,
-            Task::MigrateTo => migration::sending(subject, record, &mut self.elsewhere),
+            Task::MigrateTo => migration::handle_pending(subject, record, &mut self.migration_effects),
             _ => {}
         }
         if !record.is_probe() {
@@ -162,7 +163,9 @@ impl Course {
             (Task::Start | Task::MigrateFrom, _) => (Role::Started, true),
             (Task::Promote, _) => (Role::Promoted, true),
             (Task::Demote, _) => (Role::Unpromoted, self.on_fail() == Some(OnFail::Demote)),
-            (Task::MigrateTo, _) => (migration::sent(subject, record, records, &mut self.elsewhere), false),
+            (Task::MigrateTo, _) => {
+                (migration::handle_success(subject, record, records, &mut self.migration_effects), false)
+            }
             (Task::Reload | Task::Notify | Task::Other, _) => (self.role.max(Role::Started), false),
         };
         self.role = role;
@@ -191,13 +194,13 @@ impl Course {
         let status = record.execution(input.doc);
         self.disconnected |= status == execution::NOT_CONNECTED;
         let ban = severity(record, status);
-        self.stop_is_hopeless |= ban.is_some() && record.task == Task::Stop && exit.is_some();
+        self.stop_failed_hard |= ban.is_some() && record.task == Task::Stop && exit.is_some();
         let on_fail = match config.on_fail(input, unit, record.name(input.doc), record.interval_ms.into()) {
-            // There is no agent that could go on.
+            // Without an agent, the failure cannot be ignored.
             on_fail if status == execution::NOT_INSTALLED => on_fail.max(OnFail::Restart),
             on_fail => on_fail,
         };
-        // Stopping the container stops what is in it.
+        // Stopping the container stops its contents.
         if on_fail == OnFail::Ignore || (on_fail == OnFail::RestartContainer && record.task == Task::Stop) {
             self.succeed(subject, &Record { rc: expected_rc(input, record), ..*record }, records);
             self.failure_ignored = true;
@@ -214,7 +217,7 @@ impl Course {
             // It is stopped next; to demote it again would fail again.
             Task::Demote => Role::Unpromoted,
             Task::MigrateTo | Task::MigrateFrom => {
-                migration::failed(subject, record, &mut self.elsewhere);
+                migration::handle_failure(subject, record, &mut self.migration_effects);
                 Role::Started
             }
             _ => self.role.max(Role::Started),
@@ -238,7 +241,7 @@ impl Course {
     }
 }
 
-/// Is it a failure that trying again would not cure?
+/// Returns the kind of ban for a failure that a retry would not cure.
 fn severity(record: &Record, status: i32) -> Option<BanCause> {
     match (status, record.rc) {
         (execution::DONE | execution::ERROR, rc::NOT_CONFIGURED) | (execution::FATAL_ERROR, _) => {

@@ -1,4 +1,4 @@
-//! What the status says, as the later stages read it.
+//! The observed state of nodes and resources, which the later stages read.
 
 use crate::Issue;
 use crate::config::{NodeIdx, OnFail, ResourceIdx, Role, Task, Values};
@@ -15,13 +15,13 @@ pub struct Observed {
     /// One for each resource. That of a collection sums up its units.
     pub resources: Vec<ResourceState>,
     pub tickets: IndexMap<SmolStr, Ticket>,
-    /// Where failures keep resources from running, the migration threshold aside.
+    /// The bans that result from failures, except those of the migration threshold.
     pub bans: Vec<Ban>,
-    /// What the history asks for, wherever resources are placed.
+    /// The cleanups that the history requires, regardless of placement.
     pub chores: Vec<Chore>,
-    /// When a failure, a lock or the patience with a joining node expires.
+    /// The earliest time at which a failure, a lock or the timeout of a joining node expires.
     pub recheck_at: Option<i64>,
-    /// Of all histories; see [`Observed::records`].
+    /// The entries of all histories; see [`Observed::records`].
     pub(super) records: Vec<Record>,
     pub issues: Vec<Issue>,
 }
@@ -46,15 +46,15 @@ pub struct NodeState {
     /// Nothing is known of it yet. A remote node that is also unclean need not be fenced if its connection
     /// can be recovered.
     pub unseen: bool,
-    /// Of a remote or guest node: its connection is to be stopped and started (a guest's container too).
+    /// For a remote or guest node: its connection is to be stopped and started (a guest's container too).
     pub needs_reconnect: bool,
-    /// Of a remote node: it was fenced and has not been connected since.
+    /// For a remote node: it was fenced and has not been connected since.
     pub was_fenced: bool,
-    /// Of a remote node: the maintenance state that its connection was last told.
+    /// For a remote node: the maintenance state that was last sent to its connection.
     pub told_maintenance: bool,
     /// Resources may be probed here (`resource-discovery-enabled`).
     pub discovery: bool,
-    /// Permanent, transient and built-in (`#uname`) ones.
+    /// The permanent, transient and built-in (`#uname`) node attributes.
     pub attributes: Values,
     /// The sum of its health attributes and the base; `None` without a health strategy.
     pub health: Option<i32>,
@@ -70,7 +70,7 @@ pub struct ResourceState {
     pub role: Role,
     /// Where it is, or may be, active. That includes unclean nodes.
     pub active: Vec<NodeIdx>,
-    /// The cluster may act on it. Not so if it is blocked or in maintenance, or on a node that is.
+    /// The cluster may act on it. False if it is blocked, in maintenance, or on a node in maintenance.
     pub managed: bool,
     pub maintenance: bool,
     /// Left as it is because of `on-fail=block`, `multiple-active=block` or a frozen ticket.
@@ -106,7 +106,7 @@ pub struct ResourceState {
     pub fail_counts: Vec<FailCount>,
 }
 
-/// What one node has recorded of one unit.
+/// The operation history of one unit on one node.
 #[derive(Debug, Clone)]
 pub struct History {
     pub node: NodeIdx,
@@ -138,7 +138,7 @@ pub struct Record {
 pub enum Verdict {
     Pending,
     Cancelled,
-    /// As expected, or a probe that found out what it was asked to.
+    /// The result was the expected one, or a probe determined the state.
     Done,
     Failed,
     /// A probe that shows that the resource cannot run on the node, and so does not.
@@ -170,9 +170,9 @@ pub struct Lock {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FailCount {
     pub node: NodeIdx,
-    /// What counts against the migration threshold: 0 once the failures have expired.
+    /// The count that is compared with the migration threshold. It is 0 once the failures have expired.
     pub effective: i32,
-    /// As the attributes have it.
+    /// The count in the node attributes.
     pub recorded: i32,
     pub last_failure: Option<i64>,
 }
@@ -197,6 +197,7 @@ pub enum BanCause {
     OnFail(OnFail),
 }
 
+/// A cleanup that the history of a unit on a node requires.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chore {
     pub unit: ResourceIdx,
@@ -247,7 +248,7 @@ impl ResourceState {
         Some(&self.histories[at])
     }
 
-    /// Is it known whether this very unit is active on the node? For an anonymous clone ask all instances.
+    /// Whether this unit's own state on the node is known. For an anonymous clone, check all instances.
     pub fn is_known_on(&self, node: NodeIdx) -> bool {
         self.history(node).is_some_and(|history| history.role != Role::Unknown)
     }

@@ -3,18 +3,19 @@
 
 use super::failures::{self, Counts, without_instance};
 use super::matching::Owner;
-use super::replay::{self, Course, Subject};
+use super::replay::{self, HistoryState, Subject};
 use super::{Ban, BanCause, Chore, ChoreKind, History, Lock, Observed, ResourceState, record};
 use crate::Input;
 use crate::config::{Config, MultipleActive, NodeIdx, OnFail, ResourceIdx, Role};
 use rhapsody_cib::number;
 use rhapsody_xml::Element;
 
+/// Accumulates the observed state while the histories are read.
 pub(super) struct Tally<'a> {
     pub input: &'a Input<'a>,
     pub config: Config,
     pub observed: Observed,
-    /// By node.
+    /// Indexed by node.
     counts: Vec<Counts>,
     is_read: Vec<bool>,
     /// Where `failure-timeout` does not apply, by the first instance of the unit.
@@ -26,12 +27,12 @@ impl<'a> Tally<'a> {
         let counts = observed.nodes.iter().map(|node| Counts::read(&node.attributes)).collect();
         let is_read = vec![false; config.nodes.len()];
         let mut tally = Tally { input, config, observed, counts, is_read, unexpiring: Vec::new() };
-        tally.cover_new_resources();
+        tally.add_missing_states();
         tally
     }
 
-    /// Gives each resource that has none yet the state of one without a history.
-    pub fn cover_new_resources(&mut self) {
+    /// Adds an initial state for each resource that has none yet.
+    pub fn add_missing_states(&mut self) {
         let new = &self.config.resources[self.observed.resources.len()..];
         self.observed.resources.extend(new.iter().map(|resource| ResourceState {
             role: Role::Stopped,
@@ -85,7 +86,7 @@ impl<'a> Tally<'a> {
         let count =
             (timeout_s > 0).then(|| self.counts[node.index()].of(config, unit, node, timeout_s, input.now));
         let chores = replay::expire(subject, records, timeout_s, count.flatten());
-        let course = replay::replay(subject, records);
+        let replayed = replay::replay(subject, records);
 
         let unit = match owner {
             Owner::Unit(unit) => unit,
@@ -93,15 +94,15 @@ impl<'a> Tally<'a> {
         };
         let records = first as u32..self.observed.records.len() as u32;
         // A number in the name is kept only as long as the node has something active under it.
-        if (course.is_active() || without_instance(id) == id) && self.config[unit].id != id {
+        if (replayed.is_active() || without_instance(id) == id) && self.config[unit].id != id {
             self.state(unit).history_id = Some(id.into());
         }
-        self.state(unit).histories.push(History { node, element, role: course.role, records });
+        self.state(unit).histories.push(History { node, element, role: replayed.role, records });
         self.observed.chores.extend(chores.into_iter().map(|kind| Chore { unit, node, kind }));
         if let Some(since) = locked_since {
             self.lock(unit, Lock { node, since });
         }
-        self.credit(unit, node, course);
+        self.apply_history(unit, node, replayed);
     }
 
     fn lock(&mut self, unit: ResourceIdx, lock: Lock) {
@@ -113,46 +114,46 @@ impl<'a> Tally<'a> {
         }
     }
 
-    fn credit(&mut self, unit: ResourceIdx, node: NodeIdx, course: Course) {
-        for &(node, cause) in &course.bans {
+    fn apply_history(&mut self, unit: ResourceIdx, node: NodeIdx, replayed: HistoryState) {
+        for &(node, cause) in &replayed.bans {
             self.ban(unit, node, cause);
         }
         let state = self.state(unit);
-        state.failure_ignored |= course.failure_ignored;
-        state.role_limit = state.role_limit.into_iter().chain(course.role_limit).min();
-        state.pending = state.pending.or(course.pending);
-        state.migration = course.elsewhere.half_done.or(state.migration);
-        state.dangling.extend(course.elsewhere.to_stop_on);
-        // Nobody knows how much of it has arrived, also if the source has been stopped since.
-        state.must_stop |= course.elsewhere.is_suspect;
-        if course.elsewhere.failed {
+        state.failure_ignored |= replayed.failure_ignored;
+        state.role_limit = state.role_limit.into_iter().chain(replayed.role_limit).min();
+        state.pending = state.pending.or(replayed.pending);
+        state.migration = replayed.migration_effects.half_done.or(state.migration);
+        state.dangling.extend(replayed.migration_effects.to_stop_on);
+        // It is unknown how much of the unit has arrived, even if the source has been stopped since.
+        state.must_stop |= replayed.migration_effects.is_suspect;
+        if replayed.migration_effects.failed {
             (state.failed, state.must_stop, state.migration_failed) = (true, true, true);
         }
-        if course.stop_is_hopeless && !self.can_be_fenced(node) {
+        if replayed.stop_failed_hard && !self.can_be_fenced(node) {
             self.block(unit);
-            self.state(unit).failed |= course.is_active();
+            self.state(unit).failed |= replayed.is_active();
         }
-        if course.disconnected
+        if replayed.disconnected
             && let Some(connection) = self.config[node].connection.filter(|&rsc| self.config[rsc].managed)
         {
             self.recover(connection);
         }
-        if let Some(other) = course.elsewhere.active_on {
+        if let Some(other) = replayed.migration_effects.active_on {
             self.activate(unit, other, Role::Started);
         }
-        if course.is_active() {
+        if replayed.is_active() {
             self.suspect_node(unit, node);
         }
-        // Fencing the node settles whatever has failed on it.
-        if let Some(on_fail) = course.on_fail().filter(|_| !self.observed[node].is_unclean()) {
-            self.respond(unit, node, on_fail, course.is_active());
+        // Fencing the node resolves all failures on it.
+        if let Some(on_fail) = replayed.on_fail().filter(|_| !self.observed[node].is_unclean()) {
+            self.respond(unit, node, on_fail, replayed.is_active());
         }
-        if course.is_active() {
-            self.activate(unit, node, course.role);
+        if replayed.is_active() {
+            self.activate(unit, node, replayed.role);
         }
     }
 
-    /// A failure of one anonymous instance would be that of any other.
+    /// A failure of the agent bans the whole anonymous clone, because any other instance would fail too.
     fn ban(&mut self, unit: ResourceIdx, node: Option<NodeIdx>, cause: BanCause) {
         let is_about_agent = !matches!(cause, BanCause::FailedStop | BanCause::OnFail(OnFail::Ban));
         let clone = self.config.clone_of(unit).map(|(clone, _)| clone);
@@ -240,7 +241,13 @@ impl<'a> Tally<'a> {
             state.histories.sort_by_key(|history| history.node);
             state.histories.shrink_to_fit();
         }
-        failures::credit(&self.config, &mut self.observed, &self.counts, &self.unexpiring, self.input.now);
+        failures::assign_counts(
+            &self.config,
+            &mut self.observed,
+            &self.counts,
+            &self.unexpiring,
+            self.input.now,
+        );
         self.delay_clearing_until_fenced();
         self.sum_up_collections();
         (self.config, self.observed)

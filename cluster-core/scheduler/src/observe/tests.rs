@@ -97,7 +97,7 @@ fn anonymous_instances_are_numbered_as_they_are_found_active() {
 }
 
 #[test]
-fn what_only_the_status_knows_is_removed() {
+fn a_resource_found_only_in_the_status_counts_as_removed() {
     let one = format!(
         "<clone id='c'><meta_attributes><nvpair name='clone-max' value='1'/></meta_attributes>{PRIMITIVE}</clone>"
     );

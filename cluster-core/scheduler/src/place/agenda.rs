@@ -1,5 +1,5 @@
-//! The order of the work: a resource is placed after its primaries (Pacemaker Explained, "Placing Resources
-//! Relative to other Resources"). In a cycle, the resource that is reached last does without its primary.
+//! Orders the tasks of placement: a resource is placed after its primaries (Pacemaker Explained, "Placing Resources
+//! Relative to other Resources"). In a cycle, the resource that is reached last ignores its primary.
 
 use crate::config::{Config, ResourceIdx};
 use crate::lower::{AffinityIdx, Facts, Shape};
@@ -15,7 +15,7 @@ pub enum Task {
     Promote(ResourceIdx),
 }
 
-/// What a unit adds to its scores.
+/// A contribution to a unit's scores.
 #[derive(Debug, Clone, Copy)]
 pub enum Term {
     Primary(AffinityIdx),
@@ -28,11 +28,11 @@ enum Entry {
     Need(ResourceIdx),
 }
 
-/// All tasks, for resources that want to choose in the order of `queue`.
+/// Lists all tasks. Resources are placed in the order of `queue`, as far as their primaries allow.
 pub fn of_cluster(config: &Config, facts: &Facts, queue: &[ResourceIdx]) -> Vec<Task> {
     let mut tasks = Vec::new();
     let mut begun = vec![false; config.resources.len()];
-    // An explicit stack: chains of colocations are as long as the configuration likes.
+    // The stack is explicit, because chains of colocations can be arbitrarily long.
     let mut stack: Vec<Entry> = queue.iter().rev().map(|&rsc| Entry::Need(rsc)).collect();
     while let Some(entry) = stack.pop() {
         match entry {
@@ -64,7 +64,7 @@ fn entries(config: &Config, facts: &Facts, rsc: ResourceIdx) -> Vec<Entry> {
     let item = facts.item(rsc);
     let mut entries = Vec::new();
     match &item.shape {
-        // What is mandatory comes first, so that mere wishes cannot rule it out.
+        // Mandatory colocations come first, so that optional ones cannot make them unsatisfiable.
         Shape::Unit => {
             for mandatory in [true, false] {
                 for &index in

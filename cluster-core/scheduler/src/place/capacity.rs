@@ -1,6 +1,7 @@
-//! What nodes offer and units need (Pacemaker Explained, "Utilization and Placement Strategy").
+//! Tracks the capacity of nodes and the utilization of units (Pacemaker Explained, "Utilization and Placement
+//! Strategy").
 
-use super::{Amounts, Board};
+use super::{Amounts, Placer};
 use crate::config::{NodeIdx, PlacementStrategy, ResourceIdx};
 use crate::lower::Source;
 use crate::{Cluster, Input, Options};
@@ -9,14 +10,14 @@ use rustc_hash::FxHashSet;
 use smol_str::SmolStr;
 use std::cmp::Ordering;
 
-/// Amounts by the position of their name.
+/// Pairs of an index into `Capacities::names` and an amount.
 type Quantities = Vec<(usize, i64)>;
 
 /// Empty unless the strategy or the report needs it.
 #[derive(Default)]
 pub struct Capacities {
     names: IndexSet<SmolStr>,
-    /// For each node, what is left of each thing that it names.
+    /// For each node, the remaining amount of each of its utilization attributes.
     free: Vec<Quantities>,
     needs: Vec<Quantities>,
 }
@@ -37,7 +38,7 @@ impl Capacities {
             if config[rsc].is_unit() { config.utilization(input, rsc) } else { Vec::new() }
         };
         let mut needs: Vec<Quantities> = config.resource_indices().map(needed).map(&mut numbered).collect();
-        // What the primitive of a bundle needs is taken from the host of its container.
+        // The utilization of a bundle's primitive is taken from the host of its container.
         for replica in
             config.resources.iter().filter_map(|rsc| rsc.as_bundle()).flat_map(|bundle| &bundle.replicas)
         {
@@ -58,7 +59,7 @@ impl Capacities {
         }
     }
 
-    /// The node that has more of more things is greater.
+    /// The greater node is the one that has more free capacity in more attributes.
     pub fn compare(&self, a: NodeIdx, b: NodeIdx) -> Ordering {
         let (a, b) = (&self.free[a.index()], &self.free[b.index()]);
         let lead: i32 = (0..self.names.len()).map(|name| amount(a, name).cmp(&amount(b, name)) as i32).sum();
@@ -105,19 +106,19 @@ pub struct Shortlist {
     roomiest: Option<NodeIdx>,
 }
 
-impl Board<'_> {
+impl Placer<'_> {
     /// Bans the nodes that are too small, and returns the node to prefer.
     pub(super) fn keep_to_capacity(
         &mut self,
         unit: ResourceIdx,
-        favourite: Option<NodeIdx>,
+        preferred: Option<NodeIdx>,
     ) -> Option<NodeIdx> {
         if self.config.settings.placement == PlacementStrategy::Default {
-            return favourite;
+            return preferred;
         }
         let Shortlist { too_small, roomiest, .. } = self.shortlist(unit, &self.rows[unit]);
         self.ban_where(unit, &Source::Utilization, |node| too_small.binary_search(&node).is_ok());
-        favourite.or(roomiest)
+        preferred.or(roomiest)
     }
 
     /// If some node has room for all that must run together with the unit, only such nodes remain.
@@ -128,9 +129,9 @@ impl Board<'_> {
         if self.config.settings.placement == PlacementStrategy::Default {
             return Shortlist { nodes: candidates, too_small: Vec::new(), roomiest: None };
         }
-        // With one node left, the company cannot change the outcome.
-        let company = if candidates.len() > 1 { self.company(unit) } else { vec![unit] };
-        let mut needs = self.capacities.total(&company);
+        // With one node left, the colocated units cannot change the outcome.
+        let colocated_units = if candidates.len() > 1 { self.colocated_units(unit) } else { vec![unit] };
+        let mut needs = self.capacities.total(&colocated_units);
         let mut roomiest = None;
         if !candidates.iter().any(|&node| self.capacities.fits(&needs, node)) {
             needs = self.capacities.total(&[unit]);
@@ -140,11 +141,11 @@ impl Board<'_> {
         Shortlist { nodes, too_small, roomiest }
     }
 
-    /// The undecided units that mandatory colocations tie to this one, itself included. Of a clone one
-    /// instance counts, and what else is with that clone may be with another instance. Roles are not
-    /// decided yet, so colocations with one do not count.
-    fn company(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
-        let mut company = Vec::new();
+    /// The unplaced units that mandatory colocations tie to this one, including itself. Only one instance of a clone
+    /// counts, and the search ends there, because the clone's other dependents may use another instance. Colocations
+    /// with a role are ignored, because roles are not decided yet.
+    fn colocated_units(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
+        let mut colocated_units = Vec::new();
         let mut seen = FxHashSet::from_iter([unit]);
         let mut pending = vec![unit];
         let top = self.config.outermost(unit);
@@ -152,7 +153,7 @@ impl Board<'_> {
             if self.placed[at.index()].is_some() {
                 continue;
             }
-            company.push(at);
+            colocated_units.push(at);
             let item = self.facts.item(at);
             let binding = |&index| {
                 Some(self.facts.affinity(index))
@@ -171,9 +172,9 @@ impl Board<'_> {
                 };
                 let seat = copies.instances.first().filter(|_| other != top).map(|instance| instance.seat);
                 let units = seat.into_iter().flat_map(|seat| self.config.units_of(seat));
-                company.extend(units.filter(|part| self.placed[part.index()].is_none()));
+                colocated_units.extend(units.filter(|part| self.placed[part.index()].is_none()));
             }
         }
-        company
+        colocated_units
     }
 }

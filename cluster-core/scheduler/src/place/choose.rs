@@ -3,7 +3,7 @@
 //! `docs/internals/scheduler.md` states the rules, under "Choosing a node".
 
 use super::rows::ABSENT;
-use super::{Board, Placed};
+use super::{Placed, Placer};
 use crate::config::{INFINITY, NodeIdx, PlacementStrategy, ResourceIdx, Role};
 use crate::lower::Source;
 use smol_str::SmolStr;
@@ -57,7 +57,7 @@ struct Bias {
     current: Option<NodeIdx>,
 }
 
-impl Board<'_> {
+impl Placer<'_> {
     /// Places the unit. `preferred` wins against other nodes with the same score.
     pub(super) fn choose(&mut self, unit: ResourceIdx, preferred: Option<NodeIdx>) {
         let state = &self.cluster.observed[unit];
@@ -97,7 +97,7 @@ impl Board<'_> {
 
     fn best_candidate(&self, unit: ResourceIdx, preferred: Option<NodeIdx>) -> Option<NodeIdx> {
         let (row, current) = (&self.rows[unit], self.current_node(unit));
-        // The instances of a unique clone are spread at any score (case `rebalance-unique-clones`).
+        // The instances of a unique clone are spread at any score (conformance case `rebalance-unique-clones`).
         let is_unique_instance = self.config[unit].instance.is_some() && self.config[unit].unique;
         let sticky = current.filter(|node| row[node.index()] > 0 && !is_unique_instance);
         let is_candidate = |node: NodeIdx| self.usable[node.index()] && row[node.index()] >= 0;

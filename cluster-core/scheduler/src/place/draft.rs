@@ -1,14 +1,14 @@
-//! The scores of one unit while they are worked out. Nothing else sees them until they are committed.
+//! A working copy of one unit's scores. Other units see the changes only after a commit.
 
 use super::rows::{ABSENT, ban};
-use super::{Adjustment, Board};
+use super::{Adjustment, Placer};
 use crate::config::{INFINITY, NodeIdx, ResourceIdx};
 use crate::lower::Source;
 
 pub struct Draft {
     pub unit: ResourceIdx,
     row: Vec<i32>,
-    /// Only of a watched unit.
+    /// Recorded only for a watched unit.
     adjustments: Option<Vec<Adjustment>>,
 }
 
@@ -43,7 +43,7 @@ impl Draft {
     }
 }
 
-impl Board<'_> {
+impl Placer<'_> {
     pub(super) fn draft(&self, unit: ResourceIdx) -> Draft {
         Draft { unit, row: self.rows[unit].to_vec(), adjustments: self.report.watches(unit).then(Vec::new) }
     }

@@ -1,28 +1,28 @@
-//! What the place of a primary means for its dependent (Pacemaker Explained, "Mandatory Placement",
+//! Applies the location of a primary to the scores of its dependent (Pacemaker Explained, "Mandatory Placement",
 //! "Advisory Placement", "Clone Constraints", "Promotable Clone Constraints").
 
-use super::Board;
+use super::Placer;
 use super::draft::Draft;
 use super::rows::{ABSENT, add, ban};
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
 use crate::lower::{Affinity, Copies, Instance, Shape};
 
-/// One place of a primary.
+/// One location of a primary.
 #[derive(Clone, Copy)]
-pub struct Anchor {
+pub struct PrimaryLocation {
     /// `None`: that part of the primary runs nowhere.
     pub node: Option<NodeIdx>,
-    /// How much it likes the node. An unmanaged primary stays despite a ban, which it does not pass on.
+    /// The primary's score for the node. An unmanaged primary stays despite a ban, which it does not pass on.
     score: i32,
 }
 
-impl Board<'_> {
+impl Placer<'_> {
     pub(super) fn follow(&self, draft: &mut Draft, affinity: &Affinity) {
         let unit = draft.unit;
         let copies = self.facts.copies(affinity.primary);
         let primary_role = self.primary_role(affinity);
-        let anchors = match copies {
-            // To keep away from one instance would not be enough where that is mandatory.
+        let primary_locations = match copies {
+            // A mandatory anti-colocation must avoid all instances, not only the partner.
             Some(copies)
                 if affinity.primary_role.is_none()
                     && self.is_interleaved(affinity)
@@ -30,17 +30,17 @@ impl Board<'_> {
             {
                 self.partner(draft, affinity, copies)
             }
-            _ => self.anchors(affinity),
+            _ => self.primary_locations(affinity),
         };
-        let Some(anchors) = anchors else { return };
+        let Some(primary_locations) = primary_locations else { return };
         // No instance of a plain clone has the role, so there is no partner for an interleaved one to follow.
         if primary_role != affinity.primary_role
             && self.is_interleaved(affinity)
-            && anchors.iter().any(|anchor| anchor.node.is_some())
+            && primary_locations.iter().any(|location| location.node.is_some())
         {
             return;
         }
-        if anchors.is_empty()
+        if primary_locations.is_empty()
             && affinity.binds()
             && affinity.dependent_role.is_none()
             && self.is_interleaved(affinity)
@@ -50,20 +50,21 @@ impl Board<'_> {
         }
 
         if affinity.dependent_role.is_some() {
-            // The affinity decides on promotion. An instance only leans to where that will be possible.
+            // The affinity applies to promotion. For placement, an instance only prefers nodes where promotion is
+            // possible.
             let leans = match (copies, primary_role) {
                 (None, _) => false,
                 (Some(_), Some(_)) => !affinity.binds(),
                 (Some(_), None) => affinity.binds() && !self.is_interleaved(affinity),
             };
             if leans && self.config.is_promotable(unit) {
-                self.apply(draft, affinity, &anchors, false);
+                self.apply(draft, affinity, &primary_locations, false);
             }
             if self.config.is_promotable(unit) || copies.is_none() || self.is_promoted_inside(affinity) {
                 return;
             }
         }
-        self.apply(draft, affinity, &anchors, affinity.is_mandatory());
+        self.apply(draft, affinity, &primary_locations, affinity.is_mandatory());
     }
 
     fn is_promoted_inside(&self, affinity: &Affinity) -> bool {
@@ -71,17 +72,24 @@ impl Board<'_> {
     }
 
     /// Unless `enforced`, a change that would leave the unit no node is not made.
-    fn apply(&self, draft: &mut Draft, affinity: &Affinity, anchors: &[Anchor], enforced: bool) {
-        let is_at =
-            |anchor: &Anchor, node| anchor.node.map(|at| affinity.site(at)) == Some(affinity.site(node));
+    fn apply(
+        &self,
+        draft: &mut Draft,
+        affinity: &Affinity,
+        primary_locations: &[PrimaryLocation],
+        enforced: bool,
+    ) {
+        let is_at = |location: &PrimaryLocation, node| {
+            location.node.map(|at| affinity.site(at)) == Some(affinity.site(node))
+        };
         let mut row = draft.row().to_vec();
         if affinity.binds() {
             // Among instances in a role, the dependent takes the one that is best placed.
             let inherits =
                 self.primary_role(affinity).is_some() && self.config[affinity.primary].as_clone().is_some();
             for (node, cell) in self.config.node_indices().zip(&mut row) {
-                *cell = match anchors.iter().find(|anchor| is_at(anchor, node)) {
-                    Some(anchor) if inherits && anchor.node == Some(node) => add(*cell, anchor.score),
+                *cell = match primary_locations.iter().find(|location| is_at(location, node)) {
+                    Some(location) if inherits && location.node == Some(node) => add(*cell, location.score),
                     Some(_) => *cell,
                     None => ban(*cell),
                 };
@@ -91,12 +99,12 @@ impl Board<'_> {
             }
             return;
         }
-        for anchor in anchors {
+        for location in primary_locations {
             for (node, (cell, &old)) in self.config.node_indices().zip(row.iter_mut().zip(draft.row())) {
-                *cell = match anchor.node {
-                    // The wish to be with something that does not run is unmet everywhere.
+                *cell = match location.node {
+                    // A positive colocation with a stopped primary lowers the score of every node.
                     None if affinity.score > 0 => add(old, -affinity.score),
-                    _ if is_at(anchor, node) => add(old, affinity.score),
+                    _ if is_at(location, node) => add(old, affinity.score),
                     _ => old,
                 };
             }
@@ -120,13 +128,13 @@ impl Board<'_> {
         self.facts.copies(affinity.dependent).is_some_and(|copies| copies.interleave || always)
     }
 
-    /// Where the primary is. `None` if that is not decided, or the affinity cannot apply.
-    pub(super) fn anchors(&self, affinity: &Affinity) -> Option<Vec<Anchor>> {
+    /// Returns the locations of the primary, or `None` if it is not placed yet or the affinity cannot apply.
+    pub(super) fn primary_locations(&self, affinity: &Affinity) -> Option<Vec<PrimaryLocation>> {
         let role = self.primary_role(affinity);
         if self.facts.copies(affinity.primary).is_none() {
-            return if role.is_some() { None } else { self.anchors_of(affinity.primary, affinity) };
+            return if role.is_some() { None } else { self.locations_of(affinity.primary, affinity) };
         }
-        let mut anchors = Vec::new();
+        let mut primary_locations = Vec::new();
         for instance in self.rankings.get(&affinity.primary)? {
             let placed = self.placed[self.head(instance.actor).index()];
             if role.is_some() && Some(placed?.role) != role {
@@ -138,13 +146,13 @@ impl Board<'_> {
             if affinity.binds() && self.is_blocked(instance) {
                 continue;
             }
-            anchors.extend(self.anchors_of(self.head(instance.seat), affinity)?);
+            primary_locations.extend(self.locations_of(self.head(instance.seat), affinity)?);
         }
-        Some(anchors)
+        Some(primary_locations)
     }
 
-    /// What must be with a group needs all of it; for anything less the first member is enough.
-    fn anchors_of(&self, rsc: ResourceIdx, affinity: &Affinity) -> Option<Vec<Anchor>> {
+    /// A mandatory colocation with a group needs its last member. Any other needs only the first.
+    fn locations_of(&self, rsc: ResourceIdx, affinity: &Affinity) -> Option<Vec<PrimaryLocation>> {
         let units = match &self.facts.item(rsc).shape {
             Shape::Members(group) if !group.chained && affinity.binds() => return None,
             Shape::Members(group) if !group.chained => &group.members[..],
@@ -152,12 +160,12 @@ impl Board<'_> {
             Shape::Members(group) => group.members.get(..1)?,
             Shape::Unit | Shape::Copies(_) => std::slice::from_ref(&rsc),
         };
-        let anchor = |&unit: &ResourceIdx| {
+        let location = |&unit: &ResourceIdx| {
             let node = self.placed[unit.index()]?.node;
             let score = node.and_then(|node| self.rows.get(self.head(rsc), node));
-            Some(Anchor { node, score: score.unwrap_or(0).max(0) })
+            Some(PrimaryLocation { node, score: score.unwrap_or(0).max(0) })
         };
-        units.iter().map(anchor).collect()
+        units.iter().map(location).collect()
     }
 
     fn is_blocked(&self, instance: &Instance) -> bool {
@@ -166,7 +174,7 @@ impl Board<'_> {
 
     /// The one instance of the primary that an interleaved instance follows: that on its current node,
     /// else that on the best node for it.
-    fn partner(&self, draft: &Draft, affinity: &Affinity, copies: &Copies) -> Option<Vec<Anchor>> {
+    fn partner(&self, draft: &Draft, affinity: &Affinity, copies: &Copies) -> Option<Vec<PrimaryLocation>> {
         let row = draft.row();
         let mut on_node = vec![None; row.len()];
         for instance in copies.instances.iter().rev() {
@@ -180,7 +188,7 @@ impl Board<'_> {
             _ => self.best_node(row, |node| on_node[node.index()].is_some() && row[node.index()] != ABSENT),
         };
         match partner.and_then(|node| on_node[node.index()]) {
-            Some(seat) => self.anchors_of(seat, affinity),
+            Some(seat) => self.locations_of(seat, affinity),
             None => Some(Vec::new()),
         }
     }

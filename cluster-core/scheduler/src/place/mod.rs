@@ -1,8 +1,8 @@
 //! Placement: from facts and the observed state to the node and role of each unit.
 //!
-//! [`agenda`] puts the work into an order in which primaries come before their dependents. Each unit then
-//! follows its primaries ([`follow`]), weighs what its dependents want ([`influence`]) and takes the best
-//! node that is left ([`choose`]). A decision is final.
+//! [`agenda`] puts the work into an order in which primaries come before their dependents. Each unit then follows its
+//! primaries ([`follow`]), adds the preferences of its dependents ([`influence`]) and takes the best node that is
+//! left ([`choose`]). A decision is final.
 
 mod agenda;
 mod capacity;
@@ -35,7 +35,7 @@ pub fn place(input: &Input, cluster: &Cluster, facts: &Facts, options: &Options)
     place_watching(input, cluster, facts, options, &[])
 }
 
-/// The same, with [`Placement::adjustments`] for some units.
+/// Like [`place`], but records [`Placement::adjustments`] for the watched units.
 pub fn place_watching(
     input: &Input,
     cluster: &Cluster,
@@ -44,7 +44,7 @@ pub fn place_watching(
     watched: &[ResourceIdx],
 ) -> Placement {
     let config = &cluster.config;
-    let mut board = Board {
+    let mut placer = Placer {
         cluster,
         config,
         facts,
@@ -57,23 +57,23 @@ pub fn place_watching(
         capacities: Capacities::read(input, cluster, options),
         report: Report::new(options, watched),
     };
-    board.report_capacities("Original");
-    for task in agenda::of_cluster(config, facts, &board.queue()) {
-        board.perform(task, None);
+    placer.report_capacities("Original");
+    for task in agenda::of_cluster(config, facts, &placer.queue()) {
+        placer.perform(task, None);
     }
-    board.report_capacities("Remaining");
+    placer.report_capacities("Remaining");
     Placement {
-        placed: board.placed.into_iter().map(|placed| placed.unwrap_or(Placed::NOWHERE)).collect(),
-        rows: board.rows,
-        usable: board.usable,
-        order: board.order,
-        scores: board.report.lines,
-        adjustments: board.report.adjustments,
+        placed: placer.placed.into_iter().map(|placed| placed.unwrap_or(Placed::NOWHERE)).collect(),
+        rows: placer.rows,
+        usable: placer.usable,
+        order: placer.order,
+        scores: placer.report.lines,
+        adjustments: placer.report.adjustments,
     }
 }
 
-/// The decisions so far. It does not leave this stage.
-struct Board<'a> {
+/// The mutable state of this stage: the scores and the decisions so far.
+struct Placer<'a> {
     cluster: &'a Cluster,
     config: &'a Config,
     facts: &'a Facts,
@@ -83,21 +83,21 @@ struct Board<'a> {
     order: Vec<ResourceIdx>,
     /// The instances of each clone or bundle that is placed, the best first.
     rankings: FxHashMap<ResourceIdx, Vec<Instance>>,
-    /// For each node: can it take resources?
+    /// For each node, whether it can run resources.
     usable: Vec<bool>,
-    /// For each node: how many units it has got.
+    /// For each node, the number of units placed on it.
     load: Vec<u32>,
     capacities: Capacities,
     report: Report<'a>,
 }
 
-impl Board<'_> {
-    /// `favourite` wins against nodes with the same score.
-    fn perform(&mut self, task: Task, favourite: Option<NodeIdx>) {
+impl Placer<'_> {
+    /// `preferred` wins against nodes with the same score.
+    fn perform(&mut self, task: Task, preferred: Option<NodeIdx>) {
         match task {
             Task::Show(collection) => self.report_collection(collection),
-            Task::Score(unit, term) => self.revise(unit, |board, draft| board.score(draft, term)),
-            Task::Choose(unit) => self.choose(unit, favourite),
+            Task::Score(unit, term) => self.revise(unit, |placer, draft| placer.score(draft, term)),
+            Task::Choose(unit) => self.choose(unit, preferred),
             Task::Spread(owner) => self.spread(owner),
             Task::Promote(owner) => self.promote(owner),
         }
@@ -114,7 +114,7 @@ impl Board<'_> {
         self.placed[unit.index()]?.node
     }
 
-    /// Of a group, the node of the first member that has one.
+    /// For a group, the node of the first member that has one.
     fn node_of_any(&self, rsc: ResourceIdx) -> Option<NodeIdx> {
         self.config.units_of(rsc).find_map(|unit| self.node_of(unit))
     }
@@ -134,7 +134,7 @@ impl Board<'_> {
 }
 
 impl Cluster {
-    /// Can the node take resources as it is now?
+    /// Whether the node can run resources in its present state.
     pub fn can_host(&self, node: NodeIdx) -> bool {
         self.observed[node].online && self.can_host_once_online(node)
     }

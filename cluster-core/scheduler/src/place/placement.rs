@@ -17,13 +17,13 @@ pub struct Placement {
     pub order: Vec<ResourceIdx>,
     /// Empty unless the options ask for them.
     pub scores: Vec<ScoreLine>,
-    /// What placing others added to the scores of the watched units, beyond their preferences.
+    /// The changes that placement made to the scores of the watched units, beyond their preferences.
     pub adjustments: Vec<Adjustment>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placed {
-    /// `None`: it shall not run. A unit that is left alone has the node where it is active.
+    /// `None` if the unit is to be stopped. An unmanaged unit has the node on which it is active.
     pub node: Option<NodeIdx>,
     /// `Stopped` exactly when there is no node. `Unpromoted` and `Promoted` only in a promotable clone.
     pub role: Role,
@@ -49,7 +49,7 @@ impl Placement {
         self.rows.get(resource, node)
     }
 
-    /// Can the node run resources after the transition? A remote node can if its connection is placed.
+    /// Whether the node can run resources after the transition. A remote node can if its connection is placed.
     pub fn is_usable(&self, node: NodeIdx) -> bool {
         self.usable[node.index()]
     }

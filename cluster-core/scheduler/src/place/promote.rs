@@ -1,8 +1,8 @@
-//! Which instances are promoted (Pacemaker Explained, "Determining Which Instance is Promoted", "Promotable
-//! Clone Constraints").
+//! Chooses the instances to promote (Pacemaker Explained, "Determining Which Instance is Promoted", "Promotable Clone
+//! Constraints").
 
-use super::Board;
-use super::influence::Count;
+use super::Placer;
+use super::influence::VoteMode;
 use super::relatives::{Relatives, Side};
 use super::rows::{ABSENT, add};
 use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
@@ -20,7 +20,7 @@ struct Candidate {
     score: i32,
 }
 
-impl Board<'_> {
+impl Placer<'_> {
     pub(super) fn promote(&mut self, owner: ResourceIdx) {
         let Some(copies) = self.facts.copies(owner) else { return };
         let Some(promotion) = &copies.promotion else { return };
@@ -30,7 +30,7 @@ impl Board<'_> {
         let mut candidates: Vec<Candidate> =
             ranking.iter().map(|&instance| self.candidate(owner, promotion, &locations, instance)).collect();
 
-        // What speaks for a node speaks for each instance on it that may be promoted at all.
+        // The score of a node counts for each instance on it that is eligible for promotion.
         let mut row = self.rows[promotion.clone].to_vec();
         for candidate in candidates.iter().filter(|candidate| candidate.score >= 0) {
             if let Some(node) = candidate.node {
@@ -122,7 +122,7 @@ impl Board<'_> {
         Candidate { instance, node, host, score }
     }
 
-    /// The sum of what the agents of the instance have set for the node.
+    /// The sum of the promotion scores that the instance's agents have set for the node.
     fn promotion_score(&self, promotion: &Promotion, instance: Instance, node: NodeIdx) -> Option<i32> {
         let scores = promotion.attributes.get(&instance.actor)?.iter().filter_map(|attribute| {
             let counts = self.usable[node.index()]
@@ -137,13 +137,14 @@ impl Board<'_> {
         scores.reduce(add)
     }
 
-    /// What an affinity of the promoted or the unpromoted role adds for an instance on this host.
+    /// The score that an affinity of the promoted or unpromoted role adds for an instance on this host.
     fn role_affinity(&self, affinity: &Affinity, host: Option<NodeIdx>) -> Option<i32> {
         let role = affinity.dependent_role?;
         let site = affinity.site(host?);
-        let anchors = self.anchors(affinity)?;
-        let together =
-            anchors.iter().any(|anchor| anchor.node.is_some_and(|node| affinity.site(node) == site));
+        let primary_locations = self.primary_locations(affinity)?;
+        let together = primary_locations
+            .iter()
+            .any(|location| location.node.is_some_and(|node| affinity.site(node) == site));
         // Being with any instance of a clone is a condition, and no reason to prefer one node.
         let with_any = self.facts.copies(affinity.primary).is_some()
             && self.primary_role(affinity).is_none()
@@ -157,7 +158,7 @@ impl Board<'_> {
         }
     }
 
-    /// Adds the wishes of what is colocated with the promoted role. They are about hosts.
+    /// Adds the votes of resources that are colocated with the promoted role. In a bundle, they vote for the hosts.
     fn weigh_for_promotion(&self, owner: ResourceIdx, candidates: &[Candidate], row: &mut [i32]) {
         let places = || candidates.iter().filter_map(|c| Some((c.node?.index(), c.host?.index())));
         let in_containers = places().any(|(node, host)| node != host);
@@ -167,7 +168,7 @@ impl Board<'_> {
 
         let mut dependents = Relatives::all(self, Side::Dependents);
         for link in dependents.links(owner).filter(|link| link.primary_role == Some(Role::Promoted)) {
-            dependents.poll(link, Count::Rank, &mut by_host);
+            dependents.poll(link, VoteMode::Rank, &mut by_host);
         }
         if !in_containers {
             row.copy_from_slice(&by_host);

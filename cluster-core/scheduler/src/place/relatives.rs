@@ -1,6 +1,6 @@
 //! The resources that a colocation leads to, directly or by way of others, each with its weight.
 
-use super::Board;
+use super::Placer;
 use crate::config::{INFINITY, ResourceIdx};
 use crate::lower::Affinity;
 use rustc_hash::FxHashSet;
@@ -20,7 +20,7 @@ pub enum Side {
 
 #[derive(Clone, Copy)]
 pub struct Relative<'a> {
-    /// Of a group, its first member.
+    /// For a group, its first member.
     pub resource: ResourceIdx,
     /// The last link of the path.
     pub affinity: &'a Affinity,
@@ -31,27 +31,27 @@ pub struct Relative<'a> {
 
 /// A depth-first search whose limits hold for all of its walks together.
 pub struct Relatives<'a> {
-    pub board: &'a Board<'a>,
+    pub placer: &'a Placer<'a>,
     side: Side,
     steps: u32,
     detours: u32,
 }
 
 impl<'a> Relatives<'a> {
-    pub fn all(board: &'a Board<'a>, side: Side) -> Self {
-        Relatives { board, side, steps: u32::MAX, detours: DETOURS_MAX }
+    pub fn all(placer: &'a Placer<'a>, side: Side) -> Self {
+        Relatives { placer, side, steps: u32::MAX, detours: DETOURS_MAX }
     }
 
-    pub fn near(board: &'a Board<'a>, side: Side) -> Self {
-        Relatives { steps: NEAR_STEPS_MAX, ..Relatives::all(board, side) }
+    pub fn near(placer: &'a Placer<'a>, side: Side) -> Self {
+        Relatives { steps: NEAR_STEPS_MAX, ..Relatives::all(placer, side) }
     }
 
     /// The colocations of a resource that carry influence.
     pub fn links(&self, rsc: ResourceIdx) -> impl DoubleEndedIterator<Item = &'a Affinity> + use<'a> {
-        let (board, side, item) = (self.board, self.side, self.board.facts.item(rsc));
+        let (placer, side, item) = (self.placer, self.side, self.placer.facts.item(rsc));
         let links = if side == Side::Dependents { &item.dependents } else { &item.primaries };
-        let links = links.iter().map(|&index| board.facts.affinity(index));
-        links.filter(move |link| side == Side::Primaries || board.has_influence(link))
+        let links = links.iter().map(|&index| placer.facts.affinity(index));
+        links.filter(move |link| side == Side::Primaries || placer.has_influence(link))
     }
 
     /// Visits the far end of the link, and goes on beyond each relative for which `visit` returns true.
@@ -77,7 +77,7 @@ impl<'a> Relatives<'a> {
     fn across(&self, affinity: &'a Affinity, weight: f32, depth: usize) -> Relative<'a> {
         let end = if self.side == Side::Dependents { affinity.dependent } else { affinity.primary };
         let weight = weight * (affinity.score as f32 / INFINITY as f32);
-        Relative { resource: self.board.head(end), affinity, weight, depth }
+        Relative { resource: self.placer.head(end), affinity, weight, depth }
     }
 
     fn spend(&mut self, is_detour: bool) -> bool {

@@ -1,8 +1,8 @@
-//! What placement tells on request: the lines of `simulate --show-scores` and `--show-utilization`, and the
-//! changes to the scores of watched units.
+//! The optional output of placement: the lines of `simulate --show-scores` and `--show-utilization`, and the changes
+//! to the scores of watched units.
 
 use super::rows::ABSENT;
-use super::{Adjustment, Board};
+use super::{Adjustment, Placer};
 use crate::Options;
 use crate::config::{Kind, NodeIdx, ResourceIdx};
 use smol_str::SmolStr;
@@ -48,7 +48,7 @@ impl<'a> Report<'a> {
     }
 }
 
-impl Board<'_> {
+impl Placer<'_> {
     pub(super) fn report_unit(&mut self, unit: ResourceIdx) {
         if self.report.show_scores {
             self.report_row(unit, label(&self.config[unit].kind));

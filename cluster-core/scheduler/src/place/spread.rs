@@ -5,10 +5,10 @@
 
 use super::agenda::{self, Task};
 use super::draft::Draft;
-use super::influence::Count;
+use super::influence::VoteMode;
 use super::relatives::{Relatives, Side};
 use super::rows::ban;
-use super::{Board, Placed};
+use super::{Placed, Placer};
 use crate::config::{NodeIdx, ResourceIdx};
 use crate::lower::{Copies, Instance, Source};
 use std::cmp::Reverse;
@@ -69,11 +69,11 @@ struct Proposal {
     kept_node: Option<NodeIdx>,
 }
 
-impl Board<'_> {
+impl Placer<'_> {
     pub(super) fn spread(&mut self, owner: ResourceIdx) {
         let Some(copies) = self.facts.copies(owner) else { return };
         let mut row = self.rows[owner].to_vec();
-        Relatives::all(self, Side::Dependents).poll_all(owner, Count::Rank, &mut row);
+        Relatives::all(self, Side::Dependents).poll_all(owner, VoteMode::Rank, &mut row);
         self.rows[owner].copy_from_slice(&row);
         self.report_collection(owner);
 
@@ -106,7 +106,7 @@ impl Board<'_> {
     fn rank_instances(&self, owner: ResourceIdx, copies: &Copies) -> Vec<Instance> {
         let mut votes = vec![0; self.config.nodes.len()];
         for side in [Side::Primaries, Side::Dependents] {
-            Relatives::all(self, side).poll_all(owner, Count::PerNode, &mut votes);
+            Relatives::all(self, side).poll_all(owner, VoteMode::PerNode, &mut votes);
         }
         let mut instances = copies.instances.clone();
         instances.sort_by_cached_key(|instance| self.instance_key(instance.seat, &votes));

@@ -4,10 +4,16 @@ use super::Fact::{Blocked, Required};
 use super::collection::{bounds, in_phases};
 use super::{Kind, Precedences};
 use crate::config::{Bundle, Replica, ResourceIdx};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{Obstacle, StepIdx, Steps, Task, Verb};
 
-pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bundle, out: &mut Precedences) {
+pub(super) fn lower(
+    ctx: PlanContext,
+    steps: &Steps,
+    rsc: ResourceIdx,
+    bundle: &Bundle,
+    out: &mut Precedences,
+) {
     if bounds(steps, rsc, Verb::Promote).is_some() {
         in_phases(steps, rsc, out);
     }
@@ -20,11 +26,11 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
         let is_wanted = |&step: &StepIdx| steps[step].obstacle != Some(Obstacle::Unwanted);
         out.link_all([begin], Kind::Sequence, begins());
         out.link_all(ends(), Kind::Sequence, [end]);
-        // What follows inside from a change of a container does not begin anything again.
+        // A change of an instance that only follows from its container's does not begin the bundle's change again.
         let is_given_up = |replica: &&Replica| {
             verb == Verb::Start
-                && scene.target(replica.container).is_none()
-                && replica.instance.is_some_and(|instance| scene.is_active(instance))
+                && ctx.target(replica.container).is_none()
+                && replica.instance.is_some_and(|instance| ctx.is_active(instance))
         };
         let instances = bundle
             .replicas
@@ -62,7 +68,7 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, bundle: &Bund
             out.link_all(steps.stops(replica.container), Kind::Demands, steps.stops(ip));
         }
         if let Some(connection) = replica.connection {
-            let kind = if scene.is_active(replica.container) { Kind::Sequence } else { Kind::Enables };
+            let kind = if ctx.is_active(replica.container) { Kind::Sequence } else { Kind::Enables };
             out.link_all(start, kind, steps.doing(connection, Task::Probe));
         }
         let probes = steps.doing(replica.container, Task::Probe);

@@ -5,12 +5,12 @@ use super::Fact::{Blocked, Required};
 use super::constraint::{Change, Strength};
 use super::{Cause, Kind, Precedence, Precedences, limits, order};
 use crate::config::{CloneSet, Group, ResourceIdx};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{Mark, Need, Obstacle, StepIdx, Steps, Task, Verb, When};
 
 /// The changes of the members lie between the milestones, which are passed if any member changes.
 fn enclose(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     collection: ResourceIdx,
     members: &[ResourceIdx],
@@ -25,11 +25,11 @@ fn enclose(
                 out.after_probes_of(member, [end]);
             }
         }
-        // A group that is down and kept down from the outset does not even begin.
+        // A collection that is inactive and cannot start does not pass its first milestone either.
         let is_wanted = |&step: &StepIdx| match steps[step].obstacle {
             Some(Obstacle::Unwanted) => false,
             _ if steps[step].need == Need::Never => false,
-            Some(_) if verb.raises() => scene.is_active(collection),
+            Some(_) if verb.raises() => ctx.is_active(collection),
             _ => true,
         };
         let migrations = members.iter().filter(|_| matches!(verb, Verb::Start | Verb::Stop));
@@ -61,14 +61,14 @@ pub(super) fn in_phases(steps: &Steps, collection: ResourceIdx, out: &mut Preced
 }
 
 pub(super) fn lower_group(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     rsc: ResourceIdx,
     group: &Group,
     out: &mut Precedences,
 ) {
-    let members = &scene.config[rsc].children[..];
-    enclose(scene, steps, rsc, members, out);
+    let members = &ctx.config[rsc].children[..];
+    enclose(ctx, steps, rsc, members, out);
     let (Some((stop, stopped)), Some((start, running))) =
         (bounds(steps, rsc, Verb::Stop), bounds(steps, rsc, Verb::Start))
     else {
@@ -78,94 +78,88 @@ pub(super) fn lower_group(
     out.link(start, Kind::Enables, running);
     out.link(stopped, Kind::Sequence, start);
     let all = |verb| members.iter().flat_map(move |&member| steps.end(member, verb));
-    // A group that only sheds later members passes its start (group11), unless an order decides on that.
+    // A group that only stops later members passes its start milestone (conformance case `group11`), unless an order
+    // decides that.
     let stays_up =
-        members.first().is_some_and(|&first| scene.observed[first].managed && scene.target(first).is_some());
-    let shed = members.iter().filter(|&&member| scene.is_active(member) && scene.target(member).is_none());
-    let shed: Vec<StepIdx> = shed.filter_map(|&member| steps.start(member)).collect();
+        members.first().is_some_and(|&first| ctx.observed[first].managed && ctx.target(first).is_some());
+    let dropped = members.iter().filter(|&&member| ctx.is_active(member) && ctx.target(member).is_none());
+    let dropped: Vec<StepIdx> = dropped.filter_map(|&member| steps.start(member)).collect();
     if stays_up
-        && !shed.is_empty()
-        && scene.config[rsc].parent.is_none()
-        && out.ripples.iter().all(|ripple| ripple.effect != rsc)
+        && !dropped.is_empty()
+        && ctx.config[rsc].parent.is_none()
+        && out.restart_dependencies.iter().all(|dependency| dependency.effect != rsc)
     {
-        out.imply_any(shed.into_iter().map(Required), Required(start));
+        out.imply_any(dropped.into_iter().map(Required), Required(start));
     }
     out.imply_any(all(Verb::Start).map(Blocked), Blocked(running));
     out.imply_any(all(Verb::Stop).map(Blocked), Blocked(stopped));
     if let Some((promote, promoted)) = bounds(steps, rsc, Verb::Promote) {
         out.link_all(steps.begin(rsc, Verb::Demote), Kind::Sequence, [promote]);
         // It begins whenever its clone does, also if it is not the instance that is promoted.
-        let units = scene.config.units_of(scene.config.outermost(rsc));
+        let units = ctx.config.units_of(ctx.config.outermost(rsc));
         out.imply(units.flat_map(|unit| steps.end(unit, Verb::Promote)).map(Blocked), Blocked(promote));
         out.imply_any(all(Verb::Promote).map(Blocked), Blocked(promoted));
     }
     if group.ordered {
-        in_sequence(scene, steps, members, out);
+        in_sequence(ctx, steps, members, out);
     }
 }
 
-fn in_sequence(scene: Scene, steps: &Steps, members: &[ResourceIdx], out: &mut Precedences) {
+fn in_sequence(ctx: PlanContext, steps: &Steps, members: &[ResourceIdx], out: &mut Precedences) {
     let change = |resource, verb| Change { resource, verb };
     let mut last_active = None;
     for (&earlier, &later) in members.iter().zip(members.iter().skip(1)) {
         order::pair(
-            scene,
+            ctx,
             steps,
             change(earlier, Verb::Start),
             Strength::Mandatory,
             change(later, Verb::Start),
             out,
         );
-        order::restart_passes_on(steps, earlier, out);
+        order::propagate_final_stop(steps, earlier, out);
         out.link_all(steps.end(earlier, Verb::Promote), Kind::Mandatory, steps.begin(later, Verb::Promote));
         out.link_all(steps.end(later, Verb::Demote), Kind::Enables, steps.begin(earlier, Verb::Demote));
-        if scene.is_active(earlier) {
+        if ctx.is_active(earlier) {
             last_active = Some(earlier);
         } else {
-            // It must not be running while what it builds on starts.
+            // A member must not be running while its predecessor starts.
             out.link_all(steps.stops(later), Kind::Sequence, steps.start(earlier));
             for (stop, start) in steps.stops(later).zip(steps.start(earlier)) {
-                out.because(Cause::Step(stop), [Required(stop), Blocked(stop)], Blocked(start));
+                out.imply_with_cause(Cause::Step(stop), [Required(stop), Blocked(stop)], Blocked(start));
             }
             if let Some((arrival, start)) = steps.find(later, Task::MigrateFrom).zip(steps.start(earlier)) {
-                out.because(Cause::Step(start), [Required(start)], Blocked(arrival));
+                out.imply_with_cause(Cause::Step(start), [Required(start)], Blocked(arrival));
             }
-            if scene.is_active(later) {
+            if ctx.is_active(later) {
                 out.after_probes_of(later, steps.start(earlier));
             }
         }
         for own in steps.stops(later).filter(|&own| steps[own].need == Need::Never) {
             out.imply([Required(own)], Blocked(own));
         }
-        let Some(below) = last_active.filter(|&below| below == earlier || scene.is_active(later)) else {
+        let Some(below) = last_active.filter(|&below| below == earlier || ctx.is_active(later)) else {
             continue;
         };
-        order::pair(
-            scene,
-            steps,
-            change(later, Verb::Stop),
-            Strength::Inverse,
-            change(below, Verb::Stop),
-            out,
-        );
+        order::pair(ctx, steps, change(later, Verb::Stop), Strength::Inverse, change(below, Verb::Stop), out);
         for (own, next) in steps.stops(later).flat_map(|own| steps.stops(below).map(move |next| (own, next)))
         {
-            out.couple(own, Kind::Enables, next);
+            out.imply_by_kind(own, Kind::Enables, next);
         }
     }
 }
 
 pub(super) fn lower_clone(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     rsc: ResourceIdx,
     clone: &CloneSet,
     out: &mut Precedences,
 ) {
-    let instances = &scene.config[rsc].children[..];
-    enclose(scene, steps, rsc, instances, out);
+    let instances = &ctx.config[rsc].children[..];
+    enclose(ctx, steps, rsc, instances, out);
     in_phases(steps, rsc, out);
-    limits::lower(scene, steps, rsc, clone, out);
+    limits::lower(ctx, steps, rsc, clone, out);
     for verb in Verb::ALL {
         let Some((begin, end)) = bounds(steps, rsc, verb) else { continue };
         if verb != Verb::Promote {
@@ -180,7 +174,7 @@ pub(super) fn lower_clone(
         // A group that comes up only in part does not pass its own end.
         for &instance in instances.iter().filter(|_| verb.raises()) {
             let Some(own) = steps.milestone(instance, verb, Mark::End) else { continue };
-            let members = scene.config.units_of(instance).flat_map(|unit| steps.end(unit, verb));
+            let members = ctx.config.units_of(instance).flat_map(|unit| steps.end(unit, verb));
             out.bypasses.extend(members.map(|before| (own, Precedence { before, after: end })));
         }
         notifications(steps, rsc, verb, (begin, end), out);

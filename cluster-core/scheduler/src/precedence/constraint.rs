@@ -94,7 +94,7 @@ pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
 
 const KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
 
-/// A set may overrule what its constraint says.
+/// A set may override the options of its constraint.
 fn terms(doc: &Document, config: &Config, constraint: Element, set: Option<Element>) -> Terms {
     let elements = || set.into_iter().chain([constraint]);
     let kind = elements().find_map(|e| {

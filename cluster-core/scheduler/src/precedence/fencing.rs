@@ -4,7 +4,7 @@
 
 use super::{Kind, Precedences};
 use crate::config::{NodeIdx, ResourceIdx};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{StepIdx, Steps, Task, Verb};
 
 /// If the condition holds for a managed unit and a fenced node, the selected steps depend on the fencing.
@@ -49,7 +49,7 @@ enum Dependency {
 
 /// A managed unit and a node that is fenced.
 struct Subject<'a> {
-    scene: Scene<'a>,
+    ctx: PlanContext<'a>,
     unit: ResourceIdx,
     node: NodeIdx,
     /// See Pacemaker Explained, "Resource Meta-Attributes": `requires`.
@@ -58,16 +58,16 @@ struct Subject<'a> {
     is_stopped_by_fencing: bool,
 }
 
-pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
-    for node in scene.config.node_indices() {
+pub(super) fn lower(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
+    for node in ctx.config.node_indices() {
         let Some(fence) = steps.of_node(node, Task::Fence) else { continue };
-        for unit in scene.config.units().filter(|&unit| scene.observed[unit].managed) {
-            let subject = Subject::new(scene, unit, node);
+        for unit in ctx.config.units().filter(|&unit| ctx.observed[unit].managed) {
+            let subject = Subject::new(ctx, unit, node);
             for &(applies, selection, dependency) in &AFTER_FENCING {
                 if applies(&subject) {
                     subject.select(steps, selection, |step| match dependency {
                         Dependency::Waits(kind) => out.link(fence, kind, step),
-                        Dependency::Blocks => out.couple(fence, Kind::Enables, step),
+                        Dependency::Blocks => out.imply_by_kind(fence, Kind::Enables, step),
                     });
                 }
             }
@@ -76,35 +76,35 @@ pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
 }
 
 impl<'a> Subject<'a> {
-    fn new(scene: Scene<'a>, unit: ResourceIdx, node: NodeIdx) -> Subject<'a> {
-        let state = &scene.observed[unit];
-        let needs_fencing = scene.config[unit].needs_fencing();
+    fn new(ctx: PlanContext<'a>, unit: ResourceIdx, node: NodeIdx) -> Subject<'a> {
+        let state = &ctx.observed[unit];
+        let needs_fencing = ctx.config[unit].needs_fencing();
         let needs_stop = state.active.contains(&node) || state.dangling.contains(&node);
-        let is_stopped_by_fencing = needs_stop && (needs_fencing || scene.config[node].container.is_some());
-        Subject { scene, unit, node, needs_fencing, is_stopped_by_fencing }
+        let is_stopped_by_fencing = needs_stop && (needs_fencing || ctx.config[node].container.is_some());
+        Subject { ctx, unit, node, needs_fencing, is_stopped_by_fencing }
     }
 
-    /// Whether the unit could run on the node and was never probed there.
+    /// Whether the unit has a score for the node and was never probed there.
     fn may_be_active_unnoticed(&self) -> bool {
-        let Subject { scene, unit, node, .. } = *self;
-        let is_known = || match scene.config[unit].parent {
-            Some(parent) if scene.config[parent].as_clone().is_some() => scene.is_known_on(unit, node),
-            _ => scene.observed[unit].is_known_on(node),
+        let Subject { ctx, unit, node, .. } = *self;
+        let is_known = || match ctx.config[unit].parent {
+            Some(parent) if ctx.config[parent].as_clone().is_some() => ctx.is_known_on(unit, node),
+            _ => ctx.observed[unit].is_known_on(node),
         };
-        !scene.starts_unconditionally(unit) && scene.is_candidate(unit, node) && !is_known()
+        !ctx.starts_unconditionally(unit) && ctx.is_candidate(unit, node) && !is_known()
     }
 
     fn is_bundle_node(&self) -> bool {
-        self.scene.config[self.node].reserved_for.is_some()
+        self.ctx.config[self.node].reserved_for.is_some()
     }
 
     fn is_first_copy(&self) -> bool {
-        self.scene.observed[self.unit].active.first() == Some(&self.node)
+        self.ctx.observed[self.unit].active.first() == Some(&self.node)
     }
 
     /// Calls `visit` for each step of the selection.
     fn select(&self, steps: &Steps, selection: Selection, visit: impl FnMut(StepIdx)) {
-        let Subject { scene, unit, node, .. } = *self;
+        let Subject { ctx, unit, node, .. } = *self;
         let doing = |verb| steps.doing(unit, Task::Change(verb));
         match selection {
             Selection::Activations => {
@@ -113,7 +113,7 @@ impl<'a> Subject<'a> {
             }
             Selection::Start => doing(Verb::Start).for_each(visit),
             Selection::CollectionStop => {
-                let config = scene.config;
+                let config = ctx.config;
                 let parent = config[unit].parent.filter(|&parent| config[parent].as_bundle().is_none());
                 let collection =
                     parent.map(|parent| config.clone_of(parent).map_or(parent, |(clone, _)| clone));
@@ -124,7 +124,7 @@ impl<'a> Subject<'a> {
                 all.filter(|&step| steps[step].node == Some(node)).for_each(visit);
             }
             Selection::OtherStops => {
-                let is_active_on = |node: NodeIdx| scene.observed[unit].active.contains(&node);
+                let is_active_on = |node: NodeIdx| ctx.observed[unit].active.contains(&node);
                 let executed = doing(Verb::Stop).filter(|&stop| !steps[stop].implied);
                 executed.filter(|&stop| steps[stop].node.is_some_and(is_active_on)).for_each(visit);
             }

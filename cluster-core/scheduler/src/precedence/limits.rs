@@ -7,7 +7,7 @@
 use super::Fact::Blocked;
 use super::{Cause, Precedences};
 use crate::config::{CloneSet, NodeIdx, ResourceIdx, Role};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{Need, StepIdx, Steps, Verb};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,11 +19,17 @@ struct Limit {
     max: u32,
 }
 
-pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, clone: &CloneSet, out: &mut Precedences) {
+pub(super) fn lower(
+    ctx: PlanContext,
+    steps: &Steps,
+    rsc: ResourceIdx,
+    clone: &CloneSet,
+    out: &mut Precedences,
+) {
     // Each member of a cloned group is counted on its own.
     let mut by_name: BTreeMap<&str, Vec<ResourceIdx>> = BTreeMap::new();
-    for unit in scene.config.units_of(rsc) {
-        by_name.entry(&scene.config[unit].name).or_default().push(unit);
+    for unit in ctx.config.units_of(rsc) {
+        by_name.entry(&ctx.config[unit].name).or_default().push(unit);
     }
     let limits = [
         (Verb::Start, clone.max, clone.node_max),
@@ -33,36 +39,36 @@ pub(super) fn lower(scene: Scene, steps: &Steps, rsc: ResourceIdx, clone: &Clone
         for (verb, max, node_max) in limits {
             let downs = copies.iter().flat_map(|&unit| {
                 let nodes = steps.begin(unit, verb.inverse()).filter_map(|step| steps[step].node);
-                nodes.filter(move |&node| !will_hold(scene, unit, verb, Some(node)))
+                nodes.filter(move |&node| !will_hold(ctx, unit, verb, Some(node)))
             });
             let left: BTreeSet<NodeIdx> = downs.collect();
-            enforce(scene, steps, copies, Limit { verb, node: None, max }, out);
+            enforce(ctx, steps, copies, Limit { verb, node: None, max }, out);
             for node in left {
-                enforce(scene, steps, copies, Limit { verb, node: Some(node), max: node_max }, out);
+                enforce(ctx, steps, copies, Limit { verb, node: Some(node), max: node_max }, out);
             }
         }
     }
 }
 
-/// Is the unit in the role that `verb` leads to, on the node or anywhere?
-pub(super) fn holds(scene: Scene, unit: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
-    let state = &scene.observed[unit];
+/// Whether the unit is in the role that `verb` leads to, on the node or anywhere.
+pub(super) fn holds(ctx: PlanContext, unit: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
+    let state = &ctx.observed[unit];
     state.active.iter().any(|&at| node.is_none_or(|node| node == at))
         && (verb == Verb::Start || state.role == Role::Promoted)
 }
 
-/// The same for its placement.
-fn will_hold(scene: Scene, unit: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
-    let placed = &scene.placement[unit];
+/// Like [`holds`], but for the state after the transition.
+fn will_hold(ctx: PlanContext, unit: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
+    let placed = &ctx.placement[unit];
     placed.node.is_some_and(|at| node.is_none_or(|node| node == at))
         && (verb == Verb::Start || placed.role == Role::Promoted)
 }
 
-fn enforce(scene: Scene, steps: &Steps, copies: &[ResourceIdx], limit: Limit, out: &mut Precedences) {
+fn enforce(ctx: PlanContext, steps: &Steps, copies: &[ResourceIdx], limit: Limit, out: &mut Precedences) {
     let Limit { verb, node, max } = limit;
     let (mut room, mut arriving, mut leaving) = (max, Vec::new(), Vec::<StepIdx>::new());
     for &unit in copies {
-        match (holds(scene, unit, verb, node), will_hold(scene, unit, verb, node)) {
+        match (holds(ctx, unit, verb, node), will_hold(ctx, unit, verb, node)) {
             (true, true) => room = room.saturating_sub(1),
             (false, true) => arriving.push(unit),
             (true, false) => leaving.extend(
@@ -71,8 +77,8 @@ fn enforce(scene: Scene, steps: &Steps, copies: &[ResourceIdx], limit: Limit, ou
             (false, false) => {}
         }
     }
-    // A member of a group that is left as it is keeps its role, although its instance was not chosen.
-    let kept = copies.iter().filter(|&&unit| !scene.observed[unit].managed && holds(scene, unit, verb, node));
+    // An unmanaged member of a group keeps its role, although its instance was not chosen.
+    let kept = copies.iter().filter(|&&unit| !ctx.observed[unit].managed && holds(ctx, unit, verb, node));
     let kept = kept.flat_map(|&unit| steps.begin(unit, verb.inverse()));
     let cause = leaving.iter().copied().chain(kept).next().map(Cause::Step);
     let unmanaged = leaving.iter().filter(|&&step| steps[step].need == Need::Never).count();
@@ -84,9 +90,9 @@ fn enforce(scene: Scene, steps: &Steps, copies: &[ResourceIdx], limit: Limit, ou
             continue;
         }
         // A group is promoted as a whole or not at all.
-        let group = scene.config[unit].parent.filter(|&parent| scene.config[parent].as_group().is_some());
-        let members = scene.config.units_of(group.filter(|_| verb == Verb::Promote).unwrap_or(unit));
-        let members = members.filter(|&member| !holds(scene, member, verb, node));
+        let group = ctx.config[unit].parent.filter(|&parent| ctx.config[parent].as_group().is_some());
+        let members = ctx.config.units_of(group.filter(|_| verb == Verb::Promote).unwrap_or(unit));
+        let members = members.filter(|&member| !holds(ctx, member, verb, node));
         for step in members.flat_map(|member| steps.begin(member, verb)) {
             out.add(leaving.iter().copied().map(Blocked), Some(too_many), Blocked(step), cause);
         }

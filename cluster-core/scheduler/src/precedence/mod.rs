@@ -18,7 +18,7 @@ mod unit;
 pub use constraint::{Orders, read_orders};
 
 use crate::config::{self, NodeIdx, ResourceIdx};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{StepIdx, Steps};
 use rhapsody_xml::Element;
 use std::ops::Range;
@@ -32,13 +32,13 @@ pub struct Precedence {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// Nothing but the order.
+    /// Only the order, without an implication.
     Sequence,
     /// `after` cannot be done without `before`.
     Enables,
     /// Doing `before` makes `after` necessary.
     Triggers,
-    /// Both of these.
+    /// Both `Enables` and `Triggers`.
     Mandatory,
     /// Doing `after` makes `before` necessary.
     Demands,
@@ -59,11 +59,11 @@ pub struct Implication {
     pub cause: Option<Cause>,
 }
 
-/// What the transition summary names as the reason for a conclusion.
+/// The reason that the transition summary gives for a conclusion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     Step(StepIdx),
-    /// If it `prevails`, it is named even where an order leads to the same.
+    /// If `prevails` is set, this cause is reported even if an order leads to the same conclusion.
     Colocation {
         with: ResourceIdx,
         prevails: bool,
@@ -74,10 +74,10 @@ pub enum Cause {
 
 /// If `cause` turns out to need a start, `effect` is restarted.
 #[derive(Debug, Clone, Copy)]
-pub struct Ripple {
+pub struct RestartDependency {
     pub cause: ResourceIdx,
     pub effect: ResourceIdx,
-    /// Otherwise it only passes through: the instances of an interleaved clone have ripples of their own.
+    /// If false, the restart only passes through, because each interleaved instance has its own dependencies.
     pub reaches_members: bool,
 }
 
@@ -93,33 +93,33 @@ pub struct AfterProbes {
 #[derive(Default)]
 pub struct Precedences {
     pub waits: Vec<Precedence>,
-    /// Waits that are given up where they would close a cycle.
+    /// Waits that are dropped where they would close a cycle.
     pub weak_waits: Vec<Precedence>,
-    /// Waits that take the place of those by way of a milestone, if that is not passed.
+    /// Direct waits that replace those through a milestone, if the milestone does not run.
     pub bypasses: Vec<(StepIdx, Precedence)>,
     pub after_probes: Vec<AfterProbes>,
-    pub ripples: Vec<Ripple>,
+    pub restart_dependencies: Vec<RestartDependency>,
     pub implications: Vec<Implication>,
     premises: Vec<Fact>,
     /// The constraints, each with the part of `waits` that comes from it.
     pub sources: Vec<(Element, Range<usize>)>,
 }
 
-pub fn lower(scene: Scene, steps: &Steps, orders: &Orders) -> Precedences {
+pub fn lower(ctx: PlanContext, steps: &Steps, orders: &Orders) -> Precedences {
     let mut out = Precedences::default();
-    order::lower(scene, steps, orders, &mut out);
-    for rsc in scene.config.resource_indices() {
-        match &scene.config[rsc].kind {
-            config::Kind::Primitive(_) => unit::lower(scene, steps, rsc, &mut out),
-            config::Kind::Group(group) => collection::lower_group(scene, steps, rsc, group, &mut out),
-            config::Kind::Clone(clone) => collection::lower_clone(scene, steps, rsc, clone, &mut out),
-            config::Kind::Bundle(parts) => bundle::lower(scene, steps, rsc, parts, &mut out),
+    order::lower(ctx, steps, orders, &mut out);
+    for rsc in ctx.config.resource_indices() {
+        match &ctx.config[rsc].kind {
+            config::Kind::Primitive(_) => unit::lower(ctx, steps, rsc, &mut out),
+            config::Kind::Group(group) => collection::lower_group(ctx, steps, rsc, group, &mut out),
+            config::Kind::Clone(clone) => collection::lower_clone(ctx, steps, rsc, clone, &mut out),
+            config::Kind::Bundle(parts) => bundle::lower(ctx, steps, rsc, parts, &mut out),
         }
     }
-    colocation::lower(scene, steps, &mut out);
-    remote::lower(scene, steps, &mut out);
-    fencing::lower(scene, steps, &mut out);
-    node::lower(scene, steps, &mut out);
+    colocation::lower(ctx, steps, &mut out);
+    remote::lower(ctx, steps, &mut out);
+    fencing::lower(ctx, steps, &mut out);
+    node::lower(ctx, steps, &mut out);
     out
 }
 
@@ -130,7 +130,7 @@ impl Precedences {
 
     fn link(&mut self, before: StepIdx, kind: Kind, after: StepIdx) {
         self.waits.push(Precedence { before, after });
-        self.couple(before, kind, after);
+        self.imply_by_kind(before, kind, after);
     }
 
     fn link_all(
@@ -145,30 +145,30 @@ impl Precedences {
         }
     }
 
-    /// What a precedence of this kind implies, for steps that wait for each other only by way of others.
-    fn couple(&mut self, before: StepIdx, kind: Kind, after: StepIdx) {
+    /// Adds the implications of this kind without the wait, for steps that are ordered only indirectly.
+    fn imply_by_kind(&mut self, before: StepIdx, kind: Kind, after: StepIdx) {
         use Fact::{Blocked, Required};
         if matches!(kind, Kind::Triggers | Kind::Mandatory) {
-            self.because(Cause::Step(before), [Required(before)], Required(after));
+            self.imply_with_cause(Cause::Step(before), [Required(before)], Required(after));
         }
         if matches!(kind, Kind::Enables | Kind::Mandatory) {
-            self.because(Cause::Step(before), [Blocked(before)], Blocked(after));
+            self.imply_with_cause(Cause::Step(before), [Blocked(before)], Blocked(after));
         }
         if kind == Kind::Demands {
-            self.because(Cause::Step(after), [Required(after)], Required(before));
+            self.imply_with_cause(Cause::Step(after), [Required(after)], Required(before));
         }
     }
 
-    /// If all premises hold.
+    /// Adds an implication that applies if all premises hold.
     fn imply(&mut self, premises: impl IntoIterator<Item = Fact>, conclusion: Fact) {
         self.add(premises, None, conclusion, None);
     }
 
-    fn because(&mut self, cause: Cause, premises: impl IntoIterator<Item = Fact>, conclusion: Fact) {
+    fn imply_with_cause(&mut self, cause: Cause, premises: impl IntoIterator<Item = Fact>, conclusion: Fact) {
         self.add(premises, None, conclusion, Some(cause));
     }
 
-    /// If any premise holds.
+    /// Adds an implication that applies if any premise holds.
     fn imply_any(&mut self, premises: impl IntoIterator<Item = Fact>, conclusion: Fact) {
         self.add(premises, Some(1), conclusion, None);
     }
@@ -191,7 +191,7 @@ impl Precedences {
         self.after_probes.extend(after.into_iter().map(|after| AfterProbes { unit, node: None, after }));
     }
 
-    fn ripple(&mut self, cause: ResourceIdx, effect: ResourceIdx) {
-        self.ripples.push(Ripple { cause, effect, reaches_members: true });
+    fn add_restart_dependency(&mut self, cause: ResourceIdx, effect: ResourceIdx) {
+        self.restart_dependencies.push(RestartDependency { cause, effect, reaches_members: true });
     }
 }

@@ -6,7 +6,7 @@
 use super::{Kind, Precedence, Precedences};
 use crate::config::{NodeIdx, Requires, ResourceIdx};
 use crate::observe::ChoreKind;
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{Need, StepIdx, Steps, Task, Verb, needs_unfencing};
 
 /// The first element comes before the second, in the given kind of order, if the condition holds.
@@ -37,8 +37,8 @@ const ON_SAME_NODE: [Rule<Task, StepCondition>; 6] = {
     use Task::{Change, Probe, Shutdown, Unfence, Vacated};
     use Verb::{Start, Stop};
     [
-        (Unfence, Probe, Sequence, |s| needs_unfencing(s.scene, s.unit)),
-        (Unfence, Change(Start), Triggers, |s| needs_unfencing(s.scene, s.unit)),
+        (Unfence, Probe, Sequence, |s| needs_unfencing(s.ctx, s.unit)),
+        (Unfence, Change(Start), Triggers, |s| needs_unfencing(s.ctx, s.unit)),
         (Change(Stop), Unfence, Sequence, |s| s.uses_unfenced_device()),
         (Change(Stop), Vacated, Sequence, |s| s.takes_capacity() && s.is_active_on_node()),
         (Vacated, Change(Start), Sequence, |s| s.takes_capacity()),
@@ -64,17 +64,17 @@ enum Selection {
     DcShutdown,
 }
 
-pub(super) fn lower(scene: Scene, steps: &Steps, out: &mut Precedences) {
-    order_departures(scene, steps, out);
-    order_on_same_node(scene, steps, out);
-    order_migrations_after_vacating(scene, steps, out);
+pub(super) fn lower(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
+    order_departures(ctx, steps, out);
+    order_on_same_node(ctx, steps, out);
+    order_migrations_after_vacating(ctx, steps, out);
 }
 
-fn order_departures(scene: Scene, steps: &Steps, out: &mut Precedences) {
+fn order_departures(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
     let departs =
         |&node: &NodeIdx| steps.of_node(node, Task::Fence).or(steps.of_node(node, Task::Shutdown)).is_some();
-    for node in scene.config.node_indices().filter(departs) {
-        let departure = Departure { scene, steps, node };
+    for node in ctx.config.node_indices().filter(departs) {
+        let departure = Departure { ctx, steps, node };
         for &(first, then, kind, applies) in &OF_DEPARTING_NODE {
             if applies(&departure) {
                 out.link_all(departure.select(first), kind, departure.select(then));
@@ -83,18 +83,18 @@ fn order_departures(scene: Scene, steps: &Steps, out: &mut Precedences) {
     }
 }
 
-fn order_on_same_node(scene: Scene, steps: &Steps, out: &mut Precedences) {
+fn order_on_same_node(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
     // Most transitions have no steps of nodes, and then the steps of units need not be visited.
-    let occurs = |task| scene.config.node_indices().any(|node| steps.of_node(node, task).is_some());
+    let occurs = |task| ctx.config.node_indices().any(|node| steps.of_node(node, task).is_some());
     for &(first, then, kind, applies) in &ON_SAME_NODE {
         let (node_task, unit_task) = if first.is_of_node() { (first, then) } else { (then, first) };
         if !occurs(node_task) {
             continue;
         }
-        for unit in scene.config.units() {
+        for unit in ctx.config.units() {
             for step in steps.doing(unit, unit_task) {
                 if let Some(node) = steps[step].node
-                    && applies(&UnitStep { scene, steps, step, unit, node })
+                    && applies(&UnitStep { ctx, steps, step, unit, node })
                     && let Some(node_step) = steps.of_node(node, node_task)
                 {
                     let (before, after) =
@@ -107,10 +107,10 @@ fn order_on_same_node(scene: Scene, steps: &Steps, out: &mut Precedences) {
 }
 
 /// These waits are weak, because two units that swap nodes cannot both wait. The unit placed last goes ahead.
-fn order_migrations_after_vacating(scene: Scene, steps: &Steps, out: &mut Precedences) {
-    let units = scene.placement.order.iter().rev().copied();
+fn order_migrations_after_vacating(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
+    let units = ctx.placement.order.iter().rev().copied();
     for unit in units.filter(|unit| steps.takes_capacity[unit.index()]) {
-        let vacated = scene.target(unit).and_then(|node| steps.of_node(node, Task::Vacated));
+        let vacated = ctx.target(unit).and_then(|node| steps.of_node(node, Task::Vacated));
         let waits = vacated.zip(steps.find(unit, Task::MigrateTo));
         out.weak_waits.extend(waits.map(|(before, after)| Precedence { before, after }));
     }
@@ -119,26 +119,26 @@ fn order_migrations_after_vacating(scene: Scene, steps: &Steps, out: &mut Preced
 /// A node that is fenced or shut down.
 #[derive(Clone, Copy)]
 struct Departure<'a> {
-    scene: Scene<'a>,
+    ctx: PlanContext<'a>,
     steps: &'a Steps,
     node: NodeIdx,
 }
 
 impl Departure<'_> {
     fn select(&self, selection: Selection) -> Vec<StepIdx> {
-        let Departure { scene, steps, node } = *self;
-        let of_dc = |task| steps.of_node(scene.observed.dc?, task);
+        let Departure { ctx, steps, node } = *self;
+        let of_dc = |task| steps.of_node(ctx.observed.dc?, task);
         let stops = |unit: Option<ResourceIdx>| unit.into_iter().flat_map(|unit| steps.stops(unit)).collect();
         match selection {
             Selection::Fence => Vec::from_iter(steps.of_node(node, Task::Fence)),
             Selection::Shutdown => Vec::from_iter(steps.of_node(node, Task::Shutdown)),
             Selection::HostFence => Vec::from_iter(self.host_fence()),
-            Selection::ContainerStops => stops(scene.config[node].container),
-            Selection::ConnectionStops => stops(scene.config[node].connection),
+            Selection::ContainerStops => stops(ctx.config[node].container),
+            Selection::ConnectionStops => stops(ctx.config[node].connection),
             Selection::ConnectionCleanup => {
-                let cleanup = scene.observed.chores.iter().find(|cleanup| {
+                let cleanup = ctx.observed.chores.iter().find(|cleanup| {
                     cleanup.kind == ChoreKind::ClearFailuresAfterFencing
-                        && scene.config[cleanup.unit].connects == Some(node)
+                        && ctx.config[cleanup.unit].connects == Some(node)
                 });
                 cleanup
                     .into_iter()
@@ -152,11 +152,11 @@ impl Departure<'_> {
     }
 
     fn is_dc(&self) -> bool {
-        self.scene.observed.dc == Some(self.node)
+        self.ctx.observed.dc == Some(self.node)
     }
 
     fn is_guest(&self) -> bool {
-        self.scene.config[self.node].container.is_some()
+        self.ctx.config[self.node].container.is_some()
     }
 
     fn is_guest_fenced_alone(&self) -> bool {
@@ -169,20 +169,20 @@ impl Departure<'_> {
     }
 
     fn has_active_container(&self) -> bool {
-        self.scene.config[self.node].container.is_some_and(|container| self.scene.is_active(container))
+        self.ctx.config[self.node].container.is_some_and(|container| self.ctx.is_active(container))
     }
 
     /// Only a host that precedes its guest in the order of nodes counts.
     fn host_fence(&self) -> Option<StepIdx> {
-        let host = self.scene.current(self.scene.config[self.node].container?)?;
+        let host = self.ctx.current(self.ctx.config[self.node].container?)?;
         self.steps.of_node(host, Task::Fence).filter(|_| host < self.node)
     }
 
     fn next_fence(&self) -> Option<StepIdx> {
-        if self.scene.config.settings.concurrent_fencing {
+        if self.ctx.config.settings.concurrent_fencing {
             return None;
         }
-        let later = self.scene.config.node_indices().skip(self.node.index() + 1);
+        let later = self.ctx.config.node_indices().skip(self.node.index() + 1);
         let mut later = later.filter(|&node| Departure { node, ..*self }.is_fenced_before_dc());
         later.find_map(|node| self.steps.of_node(node, Task::Fence))
     }
@@ -190,7 +190,7 @@ impl Departure<'_> {
 
 /// A step of a unit, with the node on which it is done.
 struct UnitStep<'a> {
-    scene: Scene<'a>,
+    ctx: PlanContext<'a>,
     steps: &'a Steps,
     step: StepIdx,
     unit: ResourceIdx,
@@ -199,7 +199,7 @@ struct UnitStep<'a> {
 
 impl UnitStep<'_> {
     fn uses_unfenced_device(&self) -> bool {
-        let resource = &self.scene.config[self.unit];
+        let resource = &self.ctx.config[self.unit];
         resource.requires == Requires::Unfencing && !resource.is_fence_device()
     }
 
@@ -208,12 +208,12 @@ impl UnitStep<'_> {
     }
 
     fn is_active_on_node(&self) -> bool {
-        self.scene.observed[self.unit].active.contains(&self.node)
+        self.ctx.observed[self.unit].active.contains(&self.node)
     }
 
     /// An unmanaged unit does not hold up a shutdown, unless it is blocked and not in maintenance.
     fn is_left_running(&self) -> bool {
-        let state = &self.scene.observed[self.unit];
+        let state = &self.ctx.observed[self.unit];
         self.steps[self.step].need == Need::Never && (!state.blocked || state.maintenance)
     }
 }

@@ -1,40 +1,40 @@
-//! What an order between two resources means for their steps.
+//! Translates orders between resources into waits and implications between their steps.
 
 use super::Fact::{Blocked, Required};
 use super::constraint::{Barrier, Change, Order, Orders, Strength};
-use super::{Cause, Kind, Precedence, Precedences, Ripple};
+use super::{Cause, Kind, Precedence, Precedences, RestartDependency};
 use crate::config::{NoQuorum, NodeIdx, ResourceIdx};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{Mark, Need, StepIdx, Steps, Task, Verb};
 
-pub(super) fn lower(scene: Scene, steps: &Steps, orders: &Orders, out: &mut Precedences) {
+pub(super) fn lower(ctx: PlanContext, steps: &Steps, orders: &Orders, out: &mut Precedences) {
     for order in &orders.pairs {
         let from = out.waits.len();
         if order.interleaved {
-            interleave(scene, steps, order, out);
+            interleave(ctx, steps, order, out);
         } else {
-            pair(scene, steps, order.first, order.strength, order.then, out);
+            pair(ctx, steps, order.first, order.strength, order.then, out);
         }
         if order.strength == Strength::Mandatory && order.first.verb == Verb::Start {
-            restart_passes_on(steps, order.first.resource, out);
+            propagate_final_stop(steps, order.first.resource, out);
         }
         out.sources.push((order.source, from..out.waits.len()));
     }
     for (number, barrier) in orders.barriers.iter().enumerate() {
-        await_enough(scene, steps, barrier, steps.barrier(number), out);
+        await_enough(ctx, steps, barrier, steps.barrier(number), out);
     }
 }
 
-/// To those that start after it, a unit that stops for good is one that would have to start again and cannot.
-pub(super) fn restart_passes_on(steps: &Steps, unit: ResourceIdx, out: &mut Precedences) {
+/// A unit that stops and is not placed counts as needing a start that is blocked, which stops its dependents.
+pub(super) fn propagate_final_stop(steps: &Steps, unit: ResourceIdx, out: &mut Precedences) {
     if let Some(start) = steps.start(unit).filter(|&start| steps[start].node.is_none()) {
         out.imply_any(steps.stops(unit).map(Required), Required(start));
     }
 }
 
-/// One order between two resources as wholes.
+/// Applies one order between two whole resources.
 pub(super) fn pair(
-    scene: Scene,
+    ctx: PlanContext,
     steps: &Steps,
     first: Change,
     strength: Strength,
@@ -42,59 +42,60 @@ pub(super) fn pair(
     out: &mut Precedences,
 ) {
     let (ends, begins) = (steps.end(first.resource, first.verb), steps.begin(then.resource, then.verb));
-    let clone_of = |change: Change| scene.config.clone_of(change.resource).map(|(clone, _)| clone);
+    let clone_of = |change: Change| ctx.config.clone_of(change.resource).map(|(clone, _)| clone);
     let are_partners = clone_of(first).is_some() && clone_of(first) != clone_of(then);
     let migrates = steps.find(first.resource, Task::MigrateFrom).is_some();
     for before in ends.clone() {
-        // The stop that ends a migration takes nothing down. One inside of a guest that is fenced follows
-        // from the stop of its container, and cannot come before that.
+        // The stop that ends a migration takes nothing down. A stop inside a guest that is fenced follows from the
+        // stop of its container, and cannot come before that.
         let is_weak = (migrates && (strength, first.verb) == (Strength::Optional, Verb::Stop))
             || (steps[before].implied
-                && steps[before].node.is_some_and(|node| scene.config[node].container.is_some()));
+                && steps[before].node.is_some_and(|node| ctx.config[node].container.is_some()));
         let waits = if is_weak { &mut out.weak_waits } else { &mut out.waits };
         waits.extend(begins.clone().map(|after| Precedence { before, after }));
     }
-    if first.verb == Verb::Stop && scene.config[first.resource].is_unit() && !are_partners {
+    if first.verb == Verb::Stop && ctx.config[first.resource].is_unit() && !are_partners {
         out.after_probes_of(first.resource, begins);
     }
     around_migrations(steps, first, strength, then, out);
-    if scene.input.live {
-        await_what_is_under_way(scene, steps, first, then, out);
+    if ctx.input.live {
+        await_pending_starts(ctx, steps, first, then, out);
     }
     if strength != Strength::Optional && !first.verb.raises() {
-        let frozen = scene.config.units_of(first.resource).filter(|&unit| scene.observed[unit].blocked);
+        let frozen = ctx.config.units_of(first.resource).filter(|&unit| ctx.observed[unit].blocked);
         for stop in frozen.flat_map(|unit| steps.end(unit, first.verb)) {
-            inside(scene, steps, then).for_each(|step| out.couple(stop, Kind::Enables, step));
+            inside(ctx, steps, then).for_each(|step| out.imply_by_kind(stop, Kind::Enables, step));
         }
-        // Not so if its node is lost: a partition without quorum has to stop what it runs, unless it freezes.
-        let is_frozen = !scene.observed.quorate && scene.config.settings.no_quorum == NoQuorum::Freeze;
+        // A stop on a lost node blocks nothing: a partition without quorum must stop its resources, unless it
+        // freezes.
+        let is_frozen = !ctx.observed.quorate && ctx.config.settings.no_quorum == NoQuorum::Freeze;
         let is_possible =
             |&end: &StepIdx| (steps[end].obstacle.is_none() || is_frozen) && steps[end].need != Need::Never;
         // These milestones are passed although some of the units stay as they are.
-        let hides_units = has_instances(scene, first.resource)
-            || (first.verb == Verb::Demote && !scene.config[first.resource].is_unit());
-        let units = scene.config.units_of(first.resource).filter(|_| hides_units);
+        let hides_units = has_instances(ctx, first.resource)
+            || (first.verb == Verb::Demote && !ctx.config[first.resource].is_unit());
+        let units = ctx.config.units_of(first.resource).filter(|_| hides_units);
         for end in ends.clone().chain(units.flat_map(|unit| steps.end(unit, first.verb))).filter(is_possible)
         {
-            for step in inside(scene, steps, then) {
-                out.because(Cause::Step(end), [Required(end), Blocked(end)], Blocked(step));
+            for step in inside(ctx, steps, then) {
+                out.imply_with_cause(Cause::Step(end), [Required(end), Blocked(end)], Blocked(step));
             }
         }
     }
     match strength {
         Strength::Optional => {}
-        Strength::Inverse => demand(scene, steps, first, then, out),
+        Strength::Inverse => demand(ctx, steps, first, then, out),
         Strength::Mandatory | Strength::OneWay => {
             if first.verb.raises() && ends.clone().next().is_none() {
-                // Something that has no such role never gets into it.
-                inside(scene, steps, then).for_each(|step| out.imply([], Blocked(step)));
+                // A resource without that role never reaches it, so `then` is blocked.
+                inside(ctx, steps, then).for_each(|step| out.imply([], Blocked(step)));
             }
             for end in ends {
                 if first.verb.raises() || strength == Strength::OneWay {
-                    gate(scene, steps, end, strength, then, out);
+                    gate(ctx, steps, end, strength, then, out);
                 }
                 if strength == Strength::Mandatory {
-                    trigger(scene, steps, first, end, then, out);
+                    trigger(ctx, steps, first, end, then, out);
                 }
             }
         }
@@ -102,70 +103,84 @@ pub(super) fn pair(
 }
 
 /// The steps with which a change begins in a resource and in everything inside of it.
-fn inside(scene: Scene, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
-    scene.config.subtree(change.resource).flat_map(move |rsc| steps.begin(rsc, change.verb))
+fn inside(ctx: PlanContext, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
+    ctx.config.subtree(change.resource).flat_map(move |rsc| steps.begin(rsc, change.verb))
 }
 
-/// The same without the members of a group that follow an active one: they go with that one anyway, and
-/// name it as their reason.
-fn leading(scene: Scene, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
-    let config = scene.config;
+/// Like [`inside`], but without group members that follow an active member. They restart with that member anyway, and
+/// report it as their reason.
+fn leading(ctx: PlanContext, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
+    let config = ctx.config;
     let follows = move |rsc: ResourceIdx| {
         let group = config[rsc].parent.map(|parent| &config[parent]);
         let ordered = group.filter(|group| group.as_group().is_some_and(|group| group.ordered));
         // The members of a group are numbered in a row.
-        ordered.is_some_and(|group| group.children[0] != rsc && scene.is_active(ResourceIdx(rsc.0 - 1)))
+        ordered.is_some_and(|group| group.children[0] != rsc && ctx.is_active(ResourceIdx(rsc.0 - 1)))
     };
     let kept =
         move |&rsc: &ResourceIdx| rsc == change.resource || change.verb != Verb::Start || !follows(rsc);
     config.subtree(change.resource).filter(kept).flat_map(move |rsc| steps.begin(rsc, change.verb))
 }
 
-/// Nothing of `then` happens if `end` cannot.
-fn gate(scene: Scene, steps: &Steps, end: StepIdx, strength: Strength, then: Change, out: &mut Precedences) {
+/// Blocks all of `then` if `end` is blocked.
+fn gate(
+    ctx: PlanContext,
+    steps: &Steps,
+    end: StepIdx,
+    strength: Strength,
+    then: Change,
+    out: &mut Precedences,
+) {
     if strength != Strength::OneWay {
-        return leading(scene, steps, then).for_each(|step| out.couple(end, Kind::Enables, step));
+        return leading(ctx, steps, then).for_each(|step| out.imply_by_kind(end, Kind::Enables, step));
     }
-    for step in inside(scene, steps, then) {
+    for step in inside(ctx, steps, then) {
         let is_due = (steps[step].need != Need::Seamless).then_some(Required(step));
-        out.because(Cause::Step(end), [Blocked(end)].into_iter().chain(is_due), Blocked(step));
+        out.imply_with_cause(Cause::Step(end), [Blocked(end)].into_iter().chain(is_due), Blocked(step));
     }
 }
 
 /// If `first` happens, `then` happens again.
-fn trigger(scene: Scene, steps: &Steps, first: Change, end: StepIdx, then: Change, out: &mut Precedences) {
-    let config = scene.config;
+fn trigger(
+    ctx: PlanContext,
+    steps: &Steps,
+    first: Change,
+    end: StepIdx,
+    then: Change,
+    out: &mut Precedences,
+) {
+    let config = ctx.config;
     if (first.verb, then.verb) == (Verb::Start, Verb::Start) {
         let (cause, effect) = (first.resource, then.resource);
         let is_next_member = config[effect].parent.is_some() && config[effect].parent == config[cause].parent;
         let is_interleaved = config[effect].as_clone().is_some_and(|clone| clone.interleave);
-        let reaches_members = is_next_member || (scene.target(effect).is_some() && !is_interleaved);
-        out.ripples.push(Ripple { cause, effect, reaches_members });
+        let reaches_members = is_next_member || (ctx.target(effect).is_some() && !is_interleaved);
+        out.restart_dependencies.push(RestartDependency { cause, effect, reaches_members });
     }
     // A single resource depends only on the instance beside it (ordering/instance-elsewhere-stops).
-    let node = scene.target(then.resource).filter(|_| !has_instances(scene, then.resource));
-    let premises: Vec<_> = match node.filter(|_| has_instances(scene, first.resource)) {
+    let node = ctx.target(then.resource).filter(|_| !has_instances(ctx, then.resource));
+    let premises: Vec<_> = match node.filter(|_| has_instances(ctx, first.resource)) {
         None => vec![Required(end)],
         Some(node) => {
             let local =
-                instances(scene, first).filter(|&instance| host(scene, instance, first.verb) == Some(node));
+                instances(ctx, first).filter(|&instance| host(ctx, instance, first.verb) == Some(node));
             local.flat_map(|instance| steps.end(instance, first.verb)).map(Required).collect()
         }
     };
-    for step in leading(scene, steps, then) {
+    for step in leading(ctx, steps, then) {
         out.add(premises.iter().copied(), Some(1), Required(step), Some(Cause::Step(end)));
     }
 }
 
 /// The dependent (`first`) goes down before what it depends on (`then`) does.
-fn demand(scene: Scene, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
-    if first.verb.raises() || !scene.is_active(first.resource) {
+fn demand(ctx: PlanContext, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
+    if first.verb.raises() || !ctx.is_active(first.resource) {
         return;
     }
-    // That one instance of a clone goes down asks nothing: the others still serve.
-    if !has_instances(scene, then.resource) && !has_instances(scene, first.resource) {
+    // Stopping one instance of a clone demands nothing, because the other instances remain.
+    if !has_instances(ctx, then.resource) && !has_instances(ctx, first.resource) {
         for begin in steps.begin(then.resource, then.verb) {
-            inside(scene, steps, first).for_each(|step| out.couple(step, Kind::Demands, begin));
+            inside(ctx, steps, first).for_each(|step| out.imply_by_kind(step, Kind::Demands, begin));
         }
     }
 }
@@ -189,12 +204,12 @@ pub(super) fn around_migrations(
             } else if let Some((before, after)) = steps.start(first.resource).zip(departure) {
                 out.weak_waits.push(Precedence { before, after });
             }
-            // What it depends on is away for a while, so it cannot keep running meanwhile.
+            // The resource that it depends on is down for a while, so it cannot keep running and migrate.
             if let Some(own) = arrival(then).filter(|_| strength == Strength::Mandatory) {
                 let is_back = steps.begin(first.resource, first.verb).next().map(Required);
                 for down in steps.begin(first.resource, first.verb.inverse()) {
                     let premises = [Required(down)].into_iter().chain(is_back).chain(arrives.map(Blocked));
-                    out.because(Cause::Step(down), premises, Blocked(own));
+                    out.imply_with_cause(Cause::Step(down), premises, Blocked(own));
                 }
             }
         }
@@ -217,21 +232,21 @@ pub(super) fn around_migrations(
     }
 }
 
-/// A start of an earlier plan is part of no milestone, so whoever follows waits for it directly.
-fn await_what_is_under_way(scene: Scene, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
-    let starting = scene.config.units_of(first.resource).filter(|&unit| scene.observed[unit].is_starting());
+/// A pending start of an earlier transition belongs to no milestone, so dependent steps wait for it directly.
+fn await_pending_starts(ctx: PlanContext, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
+    let starting = ctx.config.units_of(first.resource).filter(|&unit| ctx.observed[unit].is_starting());
     for start in starting.filter(|_| first.verb == Verb::Start).filter_map(|unit| steps.start(unit)) {
-        inside(scene, steps, then).for_each(|step| out.link(start, Kind::Sequence, step));
+        inside(ctx, steps, then).for_each(|step| out.link(start, Kind::Sequence, step));
     }
 }
 
-fn has_instances(scene: Scene, rsc: ResourceIdx) -> bool {
-    scene.config[rsc].as_clone().is_some() || scene.config[rsc].as_bundle().is_some()
+fn has_instances(ctx: PlanContext, rsc: ResourceIdx) -> bool {
+    ctx.config[rsc].as_clone().is_some() || ctx.config[rsc].as_bundle().is_some()
 }
 
-/// The instances of a clone; of a bundle the containers, or what is promoted in them.
-fn instances(scene: Scene, change: Change) -> impl Iterator<Item = ResourceIdx> {
-    let resource = &scene.config[change.resource];
+/// The instances of a clone. For a bundle, the containers, or the inner instances for a promote or demote.
+fn instances(ctx: PlanContext, change: Change) -> impl Iterator<Item = ResourceIdx> {
+    let resource = &ctx.config[change.resource];
     let replicas = resource.as_bundle().into_iter().flat_map(|bundle| &bundle.replicas);
     let parts = replicas.filter_map(move |replica| match change.verb {
         Verb::Start | Verb::Stop => Some(replica.container),
@@ -241,17 +256,17 @@ fn instances(scene: Scene, change: Change) -> impl Iterator<Item = ResourceIdx> 
 }
 
 /// The node on which an instance makes a change; for the inside of a bundle, that of its container.
-pub(super) fn host(scene: Scene, instance: ResourceIdx, verb: Verb) -> Option<NodeIdx> {
-    let locate = |rsc| if verb.raises() { scene.target(rsc) } else { scene.current(rsc) };
+pub(super) fn host(ctx: PlanContext, instance: ResourceIdx, verb: Verb) -> Option<NodeIdx> {
+    let locate = |rsc| if verb.raises() { ctx.target(rsc) } else { ctx.current(rsc) };
     let node = locate(instance)?;
-    match scene.config[node].container {
-        Some(container) if scene.config[node].reserved_for.is_some() => locate(container),
+    match ctx.config[node].container {
+        Some(container) if ctx.config[node].reserved_for.is_some() => locate(container),
         _ => Some(node),
     }
 }
 
 /// Each instance depends on the other clone's instance on its own node, and on no other.
-fn interleave(scene: Scene, steps: &Steps, order: &Order, out: &mut Precedences) {
+fn interleave(ctx: PlanContext, steps: &Steps, order: &Order, out: &mut Precedences) {
     let Order { first, then, strength, .. } = *order;
     let is_forward = matches!(strength, Strength::Mandatory | Strength::OneWay) && first.verb.raises();
     let kind = match strength {
@@ -260,34 +275,38 @@ fn interleave(scene: Scene, steps: &Steps, order: &Order, out: &mut Precedences)
     };
     out.link_all(steps.end(first.resource, first.verb), kind, steps.begin(then.resource, then.verb));
     if kind == Kind::Mandatory {
-        out.ripples.push(Ripple { cause: first.resource, effect: then.resource, reaches_members: false });
+        out.restart_dependencies.push(RestartDependency {
+            cause: first.resource,
+            effect: then.resource,
+            reaches_members: false,
+        });
     }
-    let mut partners = vec![None; scene.config.nodes.len()];
-    for instance in instances(scene, first) {
-        if let Some(node) = host(scene, instance, then.verb) {
+    let mut partners = vec![None; ctx.config.nodes.len()];
+    for instance in instances(ctx, first) {
+        if let Some(node) = host(ctx, instance, then.verb) {
             partners[node.index()].get_or_insert(instance);
         }
     }
-    for instance in instances(scene, then) {
-        let Some(node) = host(scene, instance, then.verb) else { continue };
+    for instance in instances(ctx, then) {
+        let Some(node) = host(ctx, instance, then.verb) else { continue };
         let then = Change { resource: instance, ..then };
         match partners[node.index()] {
             Some(resource) => {
                 let first = Change { resource, ..first };
-                pair(scene, steps, first, strength, then, out);
+                pair(ctx, steps, first, strength, then, out);
                 // An unmanaged instance does not go down, so the one below it has to stay.
-                let kept = inside(scene, steps, first).find(|&step| steps[step].need == Need::Never);
+                let kept = inside(ctx, steps, first).find(|&step| steps[step].need == Need::Never);
                 if let Some(kept) = kept.filter(|_| strength == Strength::Inverse && first.verb == Verb::Stop)
                 {
-                    for step in inside(scene, steps, then) {
-                        out.because(Cause::Step(kept), [Required(step)], Blocked(step));
+                    for step in inside(ctx, steps, then) {
+                        out.imply_with_cause(Cause::Step(kept), [Required(step)], Blocked(step));
                     }
                 }
             }
             None if is_forward && then.verb.raises() => {
-                for step in scene.config.units_of(instance).flat_map(|unit| steps.begin(unit, then.verb)) {
+                for step in ctx.config.units_of(instance).flat_map(|unit| steps.begin(unit, then.verb)) {
                     let is_due = (strength == Strength::OneWay).then_some(Required(step));
-                    out.because(Cause::NoPartner, is_due, Blocked(step));
+                    out.imply_with_cause(Cause::NoPartner, is_due, Blocked(step));
                 }
             }
             None => {}
@@ -295,12 +314,11 @@ fn interleave(scene: Scene, steps: &Steps, order: &Order, out: &mut Precedences)
     }
 }
 
-fn await_enough(scene: Scene, steps: &Steps, barrier: &Barrier, step: StepIdx, out: &mut Precedences) {
-    // Of a clone, a set awaits only that it begins (hybrid/one-of-clones).
+fn await_enough(ctx: PlanContext, steps: &Steps, barrier: &Barrier, step: StepIdx, out: &mut Precedences) {
+    // For a clone, a set waits only for the beginning of its change (case `hybrid/one-of-clones`).
     let ends = || {
         barrier.alternatives.iter().flat_map(|&Change { resource, verb }| {
-            let begin =
-                steps.milestone(resource, verb, Mark::Begin).filter(|_| has_instances(scene, resource));
+            let begin = steps.milestone(resource, verb, Mark::Begin).filter(|_| has_instances(ctx, resource));
             begin.into_iter().chain(steps.end(resource, verb).filter(move |_| begin.is_none()))
         })
     };
@@ -311,17 +329,17 @@ fn await_enough(scene: Scene, steps: &Steps, barrier: &Barrier, step: StepIdx, o
     for &then in &barrier.then {
         out.link_all([step], Kind::Sequence, steps.begin(then.resource, then.verb));
         if barrier.strength != Strength::Optional {
-            gate(scene, steps, step, barrier.strength, then, out);
+            gate(ctx, steps, step, barrier.strength, then, out);
         }
-        for &first in barrier.alternatives.iter().filter(|_| scene.input.live) {
-            await_what_is_under_way(scene, steps, first, then, out);
+        for &first in barrier.alternatives.iter().filter(|_| ctx.input.live) {
+            await_pending_starts(ctx, steps, first, then, out);
         }
     }
-    // With instances that are counted, the clone passes its start whenever one of them goes.
+    // If the barrier counts instances, the clone passes its start milestone whenever one of them stops.
     for change in
         barrier.alternatives.iter().filter(|change| barrier.counts_instances && change.verb == Verb::Start)
     {
-        let clone = scene.config[change.resource].parent;
+        let clone = ctx.config[change.resource].parent;
         if let Some(begin) = clone.and_then(|clone| steps.milestone(clone, Verb::Start, Mark::Begin)) {
             out.imply_any(steps.stops(change.resource).map(Required), Required(begin));
         }

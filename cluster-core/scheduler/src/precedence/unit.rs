@@ -3,34 +3,33 @@
 use super::Fact::{Blocked, Required};
 use super::{Kind, Precedences};
 use crate::config::{ResourceIdx, Role};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::steps::{Mark, Obstacle, Recurring, StepIdx, Steps, Task, Verb};
 
-pub(super) fn lower(scene: Scene, steps: &Steps, unit: ResourceIdx, out: &mut Precedences) {
+pub(super) fn lower(ctx: PlanContext, steps: &Steps, unit: ResourceIdx, out: &mut Precedences) {
     let Some(start) = steps.start(unit) else { return };
-    restart(scene, steps, unit, start, out);
+    restart(ctx, steps, unit, start, out);
     migration(steps, unit, start, out);
-    probes(scene, steps, unit, start, out);
-    upkeep(scene, steps, unit, start, out);
-    if let Some(container) = scene.config[unit].container {
+    probes(ctx, steps, unit, start, out);
+    auxiliary_steps(ctx, steps, unit, start, out);
+    if let Some(container) = ctx.config[unit].container {
         // After its container in a group, it is the group's order that makes it follow.
-        let parent =
-            scene.config[unit].parent.filter(|&parent| Some(parent) == scene.config[container].parent);
+        let parent = ctx.config[unit].parent.filter(|&parent| Some(parent) == ctx.config[container].parent);
         let follows = container < unit
-            && parent.and_then(|rsc| scene.config[rsc].as_group()).is_some_and(|group| group.ordered);
+            && parent.and_then(|rsc| ctx.config[rsc].as_group()).is_some_and(|group| group.ordered);
         out.link_all(steps.start(container), if follows { Kind::Sequence } else { Kind::Mandatory }, [start]);
         out.link_all(steps.stops(unit), Kind::Demands, steps.stops(container));
         out.link_all(steps.stops(unit), Kind::Sequence, steps.find(container, Task::MigrateTo));
-        if scene.config[unit].connects.is_some() {
+        if ctx.config[unit].connects.is_some() {
             out.link_all(steps.doing(container, Task::Probe), Kind::Sequence, steps.stops(unit));
         } else {
-            out.ripple(container, unit);
+            out.add_restart_dependency(container, unit);
         }
     }
 }
 
 /// Demote, stop, start, promote. An active unit cannot do one of stop and start without the other.
-fn restart(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
+fn restart(ctx: PlanContext, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
     let demotes = steps.doing(unit, Task::Change(Verb::Demote));
     let promote = steps.find(unit, Task::Change(Verb::Promote));
     let restarts = steps[start].node.is_some()
@@ -51,8 +50,7 @@ fn restart(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: 
     }
     if let Some(promote) = promote {
         // In a group the milestones keep the two apart.
-        let in_group =
-            scene.config[unit].parent.is_some_and(|parent| scene.config[parent].as_group().is_some());
+        let in_group = ctx.config[unit].parent.is_some_and(|parent| ctx.config[parent].as_group().is_some());
         out.link_all(demotes.filter(|_| !in_group).chain([start]), Kind::Sequence, [promote]);
         out.imply([Blocked(start)], Blocked(promote));
     }
@@ -75,33 +73,39 @@ fn migration(steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precede
 }
 
 /// Nothing starts before it is known to be active nowhere else.
-fn probes(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
-    let clone = scene.config.clone_of(unit).map(|(clone, _)| clone);
+fn probes(ctx: PlanContext, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
+    let clone = ctx.config.clone_of(unit).map(|(clone, _)| clone);
     let begin = clone.and_then(|clone| steps.milestone(clone, Verb::Start, Mark::Begin)).unwrap_or(start);
     let reload = steps.find(unit, Task::Reload);
     for probe in steps.doing(unit, Task::Probe) {
         out.link_all([probe], Kind::Sequence, [begin].into_iter().chain(reload));
         let may_be_blocked = steps[probe].obstacle.is_some()
-            || steps[probe].node.is_some_and(|node| scene.config[node].is_remote());
-        if !may_be_blocked || scene.config.bundle_of(unit).is_some() {
+            || steps[probe].node.is_some_and(|node| ctx.config[node].is_remote());
+        if !may_be_blocked || ctx.config.bundle_of(unit).is_some() {
             continue;
         }
         let whole = clone.unwrap_or(unit);
-        if !scene.is_active(whole) {
-            let starts = scene.config.subtree(whole).flat_map(|rsc| steps.begin(rsc, Verb::Start));
+        if !ctx.is_active(whole) {
+            let starts = ctx.config.subtree(whole).flat_map(|rsc| steps.begin(rsc, Verb::Start));
             starts.for_each(|start| out.imply([Blocked(probe)], Blocked(start)));
             continue;
         }
-        let inactive = scene.config.units_of(whole).filter(|&other| !scene.is_active(other));
+        let inactive = ctx.config.units_of(whole).filter(|&other| !ctx.is_active(other));
         inactive
             .filter_map(|other| steps.start(other))
-            .for_each(|start| out.couple(probe, Kind::Enables, start));
+            .for_each(|start| out.imply_by_kind(probe, Kind::Enables, start));
     }
 }
 
 /// Monitors, cancels, reloads and cleanups.
-fn upkeep(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &mut Precedences) {
-    let resource = &scene.config[unit];
+fn auxiliary_steps(
+    ctx: PlanContext,
+    steps: &Steps,
+    unit: ResourceIdx,
+    start: StepIdx,
+    out: &mut Precedences,
+) {
+    let resource = &ctx.config[unit];
     let promote = steps.find(unit, Task::Change(Verb::Promote));
     let promote = promote.filter(|&promote| steps[promote].obstacle != Some(Obstacle::Unwanted));
     let is_for_stopped = |operation: u32| resource.operations[operation as usize].role == Some(Role::Stopped);
@@ -112,8 +116,8 @@ fn upkeep(scene: Scene, steps: &Steps, unit: ResourceIdx, start: StepIdx, out: &
                 out.link_all(here(Task::Probe), Kind::Enables, [at]);
                 out.link_all(here(Task::Change(Verb::Stop)), Kind::Mandatory, [at]);
             }
-            // It goes on running, whatever becomes of those that it depends on.
-            Task::Monitor(_) if !scene.observed[unit].managed => {}
+            // An unmanaged unit keeps running, regardless of the resources that it depends on.
+            Task::Monitor(_) if !ctx.observed[unit].managed => {}
             Task::Monitor(_) => {
                 out.link(start, Kind::Mandatory, at);
                 out.link_all(promote, Kind::Enables, [at]);

@@ -1,24 +1,24 @@
-//! The transition as a drawing, in the language of Graphviz.
+//! Renders the transition in Graphviz's DOT language.
 //!
-//! Green is done, red should be done and cannot, blue need not be done. Milestones are written in
-//! orange.
+//! Green steps run, red ones are required but blocked, and blue ones are not required. Pseudo-actions have orange
+//! text.
 
 use crate::export::{Exporter, key};
-use crate::plan::{Plan, Scene};
+use crate::plan::{Plan, PlanContext};
 use crate::steps::{Need, StepIdx};
 use rhapsody_transition::ActionKind;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-/// With `all`, what need not be done is drawn too.
-pub fn write(scene: Scene, plan: &Plan, all: bool) -> String {
-    let (graph, exporter) = (&plan.graph, Exporter::new(scene, plan));
+/// With `all`, steps that are not required are drawn too.
+pub fn write(ctx: PlanContext, plan: &Plan, all: bool) -> String {
+    let (graph, exporter) = (&plan.graph, Exporter::new(ctx, plan));
     let is_missed = |at: StepIdx| plan.steps[at].need != Need::Never && plan.resolution.is_required(at);
     let is_drawn = |at: StepIdx| all || graph.runs(at) || is_missed(at);
     let is_pseudo = |at| exporter.heading(at).kind == ActionKind::Pseudo;
     let label = |at| {
         let step = graph.step(&plan.steps, at);
-        let text = match (key(scene, &plan.steps, step), step.node.map(|node| &scene.config[node].name)) {
+        let text = match (key(ctx, &plan.steps, step), step.node.map(|node| &ctx.config[node].name)) {
             (key, Some(node)) => format!("{key} {node}"),
             (key, None) if is_pseudo(at) => key,
             (key, None) => format!("{key} <none>"),

@@ -1,12 +1,11 @@
-//! Carrying out a transition on paper: every action succeeds at once (but those that are to fail) and
-//! is written into the status.
+//! Simulates a transition. Each action succeeds at once, unless a failure is injected, and is recorded in the status.
 
 use super::history::{Agent, Deleted, History, Outcome};
 use super::inject::{self, OpSpec};
 use super::output::Step;
 use crate::Cluster;
 use crate::export::Exporter;
-use crate::plan::{Plan, Scene};
+use crate::plan::{Plan, PlanContext};
 use crate::steps::StepIdx;
 use rhapsody_cib::digest::{in_op_digest, op_digest};
 use rhapsody_transition::{Action, ActionKind};
@@ -14,18 +13,22 @@ use rhapsody_xml::Document;
 use rustc_hash::FxHashSet;
 use smol_str::SmolStr;
 
-/// Fire what is ready, pass by pass, until nothing is: what happened, and what it made obsolete. An
-/// action is written down in full when its turn comes and not before: all of them at once would be
-/// most of the memory of a simulation.
-pub fn execute(scene: Scene, plan: &Plan, doc: &mut Document, to_fail: &[OpSpec]) -> (Vec<Step>, Deleted) {
-    let mut engine = Engine::new(doc, scene.cluster, to_fail);
-    let mut exporter = Exporter::new(scene, plan);
+/// Runs the ready actions in passes until none is ready. Returns the events and the deleted history entries. Each
+/// action is built only when it runs, because all of them together would take most of a simulation's memory.
+pub fn execute(
+    ctx: PlanContext,
+    plan: &Plan,
+    doc: &mut Document,
+    to_fail: &[OpSpec],
+) -> (Vec<Step>, Deleted) {
+    let mut engine = Engine::new(doc, ctx.cluster, to_fail);
+    let mut exporter = Exporter::new(ctx, plan);
     let mut done = vec![false; plan.graph.capacity()];
     let mut waiting: Vec<StepIdx> = plan.graph.actions().collect();
     loop {
         let before = waiting.len();
         waiting.retain(|&at| {
-            // After a failure only milestones pass: the rest waits for a new plan.
+            // After a failure only pseudo-actions run. The rest waits for a new transition.
             let is_ready = plan.graph.inputs(at).iter().all(|input| done[input.index()]);
             if !is_ready || (engine.failed && exporter.heading(at).kind != ActionKind::Pseudo) {
                 return true;
@@ -48,7 +51,7 @@ pub fn execute(scene: Scene, plan: &Plan, doc: &mut Document, to_fail: &[OpSpec]
 pub struct Recorder<'a>(Engine<'a>);
 
 impl<'a> Recorder<'a> {
-    /// `cluster` is what the transition was planned for.
+    /// `cluster` is the state for which the transition was computed.
     pub fn new(doc: &'a mut Document, cluster: &Cluster, to_fail: &'a [OpSpec]) -> Recorder<'a> {
         let mut engine = Engine::new(doc, cluster, to_fail);
         // Unlike crm_simulate, a node never numbers an anonymous instance.

@@ -1,9 +1,9 @@
-//! Writing into a status section: node states, operation histories, fail counts, tickets.
+//! Writes into a status section: node states, operation histories, fail counts, tickets.
 
 use rhapsody_xml::{Document, Element};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// The status section of a document, with its node states and histories at hand.
+/// The status section of a document, with an index of its node states and histories.
 pub struct History<'a> {
     doc: &'a mut Document,
     root: Element,
@@ -31,18 +31,18 @@ pub struct Outcome<'a> {
     pub interval_ms: u64,
     pub rc: i32,
     pub expected: i32,
-    /// `None`: the number of the call.
+    /// The id of the action. If `None`, the call id is used.
     pub action: Option<u32>,
     /// The id of the entry where it does not follow from the operation.
     pub entry: Option<String>,
     pub exit_reason: &'a str,
     pub digest: Option<String>,
-    /// More attributes.
+    /// Additional attributes of the entry.
     pub more: Vec<(&'static str, String)>,
 }
 
 impl Outcome<'_> {
-    /// Recorded as a failure too, and counted.
+    /// Whether the result is also recorded as the last failure, and counted.
     pub fn is_failure(&self) -> bool {
         let found_stopped = self.rc == 7 && self.interval_ms == 0 && self.task == "monitor";
         self.rc != self.expected && self.rc != 0 && !found_stopped
@@ -93,7 +93,7 @@ impl<'a> History<'a> {
         s
     }
 
-    /// The four words of a node state: in_ccm, crmd, join, expected.
+    /// Sets `in_ccm`, `crmd`, `join` and `expected` of a node state.
     pub fn set_node(&mut self, node: &str, id: &str, words: [&str; 4]) {
         let s = self.state(node, id);
         for (k, v) in ["in_ccm", "crmd", "join", "expected"].into_iter().zip(words) {
@@ -101,7 +101,7 @@ impl<'a> History<'a> {
         }
     }
 
-    /// Offline and clean, nothing remembered.
+    /// Marks the node as offline and clean, and erases its history and transient attributes.
     pub fn node_down(&mut self, node: &str, id: &str) {
         self.set_node(node, id, ["false", "offline", "down", "down"]);
         let s = self.state(node, id);
@@ -114,7 +114,7 @@ impl<'a> History<'a> {
         self.deleted.retain(|(n, _), _| n != node);
     }
 
-    /// All that is known of a resource on a node is obsolete.
+    /// Marks the history of a resource on a node as deleted.
     pub fn delete(&mut self, node: &str, resource: &str) {
         let key = (node.to_owned(), resource.to_owned());
         let Some(history) = self.histories.get(&key) else { return };
@@ -127,7 +127,7 @@ impl<'a> History<'a> {
         std::mem::take(&mut self.deleted)
     }
 
-    /// Take out what was deleted.
+    /// Removes the deleted entries from the document.
     pub fn drop_deleted(&mut self, deleted: &Deleted) {
         for (key, ids) in deleted {
             let Some(history) = self.histories.get(key).copied() else { continue };
@@ -144,7 +144,7 @@ impl<'a> History<'a> {
         }
     }
 
-    /// Write a result down; a failure as the last failure too.
+    /// Records a result. A failure is also recorded as the last failure.
     pub fn record(&mut self, node: &str, node_id: &str, agent: &Agent, done: &Outcome) {
         let key = (node.to_owned(), agent.name.to_owned());
         let history = match self.histories.get(&key) {
@@ -161,7 +161,7 @@ impl<'a> History<'a> {
             }
         };
         if self.deleted.contains_key(&key) {
-            // Begun anew, perhaps by another agent.
+            // The history starts again, possibly with another agent.
             self.name_agent(history, agent);
         }
         let all: Vec<Element> = self.doc.children_named(history, "lrm_rsc_op").collect();
@@ -242,7 +242,7 @@ impl<'a> History<'a> {
         }
     }
 
-    /// Set a transient attribute of a node.
+    /// Sets a transient attribute of a node.
     pub fn set_attribute(&mut self, node: &str, node_id: &str, name: &str, value: &str) {
         let block = self.attributes(node, node_id);
         rhapsody_cib::nvpair::set(self.doc, block, name, value);
@@ -280,7 +280,7 @@ impl<'a> History<'a> {
     }
 }
 
-/// The child of that name, made if it is not there.
+/// Returns the child of that name, and creates it if it is missing.
 fn child(doc: &mut Document, parent: Element, name: &str) -> Element {
     match doc.child(parent, name) {
         Some(c) => c,

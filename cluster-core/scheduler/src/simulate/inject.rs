@@ -1,5 +1,4 @@
-//! What `simulate` may change in its input before planning: nodes, quorum, tickets, results of
-//! operations.
+//! Injects changes into the input of a simulation: the state of nodes, quorum, tickets and results of operations.
 
 use super::history::{Agent, History, Outcome};
 use super::output::{InjectedAttribute, Modification};
@@ -10,7 +9,7 @@ use rhapsody_xml::Document;
 /// `RESOURCE_TASK_INTERVAL@NODE=RC`
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpSpec {
-    /// As it was written.
+    /// The original text.
     pub text: String,
     pub resource: String,
     pub task: String,
@@ -54,7 +53,7 @@ impl OpSpec {
     }
 }
 
-/// Everything that can be asked for, in the order in which it is done.
+/// The requested changes, in the order in which they are applied.
 #[derive(Debug, Clone, Default)]
 pub struct Injections {
     pub quorum: Option<String>,
@@ -86,7 +85,7 @@ impl Injections {
             && lists.iter().all(|list| list.is_empty())
     }
 
-    /// Change the document; an error names what is not there, and nothing is to be used then.
+    /// Changes the document. An error names the unknown object, and the document must then be discarded.
     pub fn apply(&self, doc: &mut Document, c: &Cluster, now: i64) -> Result<Vec<Modification>, String> {
         let mut done = Vec::new();
         let root = doc.root();
@@ -190,7 +189,7 @@ fn operation(
     Ok(count_failure(history, &OpSpec { resource: agent.name.to_owned(), ..spec.clone() }, node_id, now))
 }
 
-/// One failure more, and when it was.
+/// Increments the fail count, and records the time of the failure.
 pub fn count_failure(
     history: &mut History,
     spec: &OpSpec,
@@ -209,8 +208,9 @@ pub fn count_failure(
     history.set_attribute(&spec.node, node_id, &count, &next);
     let when = format!("last-failure-{operation}");
     history.set_attribute(&spec.node, node_id, &when, &now.to_string());
-    let told = |name: String, value: String| InjectedAttribute { name, value, node_id: node_id.to_owned() };
-    vec![told(count, "value++".to_owned()), told(when, now.to_string())]
+    let attribute =
+        |name: String, value: String| InjectedAttribute { name, value, node_id: node_id.to_owned() };
+    vec![attribute(count, "value++".to_owned()), attribute(when, now.to_string())]
 }
 
 fn boolean(option: &str, value: &str) -> Result<bool, String> {
@@ -218,7 +218,7 @@ fn boolean(option: &str, value: &str) -> Result<bool, String> {
         .ok_or_else(|| format!("'{value}' is neither true nor false ({option} takes 1 or 0)"))
 }
 
-/// A node that comes up for the first time is configured by that.
+/// Adds a node to the configuration if it is not there yet.
 fn add_node(doc: &mut Document, c: &Cluster, name: &str) {
     if c.config.node(name).is_some() {
         return;
@@ -231,7 +231,7 @@ fn add_node(doc: &mut Document, c: &Cluster, name: &str) {
     doc.set_attr(node, "uname", name);
 }
 
-/// Set a cluster property where it is, or in the first set.
+/// Sets a cluster property in the set that has it, or else in the first set.
 fn set_property(doc: &mut Document, name: &str, value: &str) {
     let root = doc.root();
     let configuration = doc.child(root, "configuration").unwrap_or_else(|| doc.append(root, "configuration"));
@@ -253,7 +253,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_operation_is_taken_apart() {
+    fn an_operation_is_parsed() {
         let spec = OpSpec::parse("my_db:1_migrate_to_0@n1.example.com=7").unwrap();
         assert_eq!((spec.resource.as_str(), spec.task.as_str()), ("my_db:1", "migrate_to"));
         assert_eq!((spec.interval_ms, spec.node.as_str(), spec.rc), (0, "n1.example.com", 7));
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_operation_is_named() {
+    fn an_invalid_operation_names_the_missing_part() {
         for (text, part) in [
             ("foo@n1=1", "interval"),
             ("vip_monitor_10@n1=x", "exit code"),

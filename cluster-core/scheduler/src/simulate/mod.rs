@@ -1,5 +1,5 @@
-//! Simulation: change the input as asked, plan, then carry the plan out on a copy of the CIB and
-//! show what comes of it.
+//! Simulation: applies the requested changes to the input, computes the transition, runs it on a copy of the CIB, and
+//! reports the result.
 //!
 //! This crate reads no files and no clock: the caller gives the document and the time.
 
@@ -14,39 +14,39 @@ pub use engine::Recorder;
 pub use inject::{Injections, OpSpec};
 pub use output::{InjectedAttribute, Modification, Output, Step, When};
 
-use crate::plan::{self, Scene};
+use crate::plan::{self, PlanContext};
 use crate::{Cluster, Input, Issue, export, lower, place, summary};
 use history::History;
 use rhapsody_cib::{Cib, number, time};
 use rhapsody_xml::Document;
 use std::borrow::Cow;
 
-/// What to do and to show.
+/// The options of a simulation.
 #[derive(Debug, Clone, Default)]
 pub struct Request {
-    /// Seconds since 1970 when nothing else says what time it is.
+    /// Seconds since 1970. Used unless `set_datetime` or the CIB's `execution-date` gives the time.
     pub now: i64,
     /// `--set-datetime`, as given.
     pub set_datetime: Option<String>,
     /// Carry the transition out (`--simulate`).
     pub simulate: bool,
-    /// Plan and print (`--run`).
+    /// Compute and print the transition (`--run`).
     pub plan: bool,
     pub show_scores: bool,
     pub show_utilization: bool,
     /// Render the transition graph.
     pub graph: bool,
-    /// Draw it.
+    /// Render the transition graph in the DOT language.
     pub dot: bool,
     /// Actions that need not be done are drawn too.
     pub all_actions: bool,
-    /// Changes before planning.
+    /// Changes that are applied before scheduling.
     pub injections: Injections,
     /// Operations that fail when the transition is carried out.
     pub to_fail: Vec<OpSpec>,
 }
 
-/// Results beside what the [`Output`] was told.
+/// The results other than those written to the [`Output`].
 #[derive(Debug, Clone, Default)]
 pub struct Answer {
     pub graph: Option<String>,
@@ -57,11 +57,11 @@ pub struct Answer {
     pub document: Option<Document>,
     /// Actions were left that wait for each other.
     pub is_stuck: bool,
-    /// What of the configuration could not be used as it is.
+    /// Errors and warnings about the configuration.
     pub issues: Vec<Issue>,
 }
 
-/// Run a simulation; an error is about what was asked for (a date, a node that is not there).
+/// Runs a simulation. An error means an invalid request, such as a bad date or an unknown node.
 pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Result<Answer, String> {
     let original = doc.attr(doc.root(), "execution-date").and_then(number::integer).filter(|t| *t > 0);
     let here = time::local_offset_s(request.now);
@@ -84,7 +84,7 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
     let read = |doc| {
         let mut env = Input::new(doc, now);
         env.sanitized = true;
-        // A time that is given is one of a clock in its own zone.
+        // Rules use the time zone of an explicitly given time.
         env.utc_offset_s = given_offset.unwrap_or(env.utc_offset_s);
         env
     };
@@ -130,22 +130,22 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
     let cluster = cluster.for_planning();
     let facts = lower::placement_facts(&env, &cluster);
     let placement = place::place(&env, &cluster, &facts, &options);
-    let scene = Scene::new(&env, &cluster, &facts, &placement);
-    let plan = plan::plan(scene);
+    let ctx = PlanContext::new(&env, &cluster, &facts, &placement);
+    let plan = plan::plan(ctx);
     if shows {
         out.scores(&placement.scores);
     }
-    out.summary(&summary::changes(scene, &plan));
-    answer.dot = request.dot.then(|| dot::write(scene, &plan, request.all_actions));
+    out.summary(&summary::changes(ctx, &plan));
+    answer.dot = request.dot.then(|| dot::write(ctx, &plan, request.all_actions));
     answer.issues = cluster.issues().chain(&facts.issues).chain(&plan.issues).cloned().collect();
     // The actions with all their parameters are most of the work: they are made only on request.
     answer.graph =
-        request.graph.then(|| graph_xml::write(&cluster.config.settings, &export::transition(scene, &plan)));
+        request.graph.then(|| graph_xml::write(&cluster.config.settings, &export::transition(ctx, &plan)));
     if !request.simulate {
         return Ok(answer);
     }
     let mut after = input.clone().into_owned();
-    let (steps, deleted) = engine::execute(scene, &plan, &mut after, &request.to_fail);
+    let (steps, deleted) = engine::execute(ctx, &plan, &mut after, &request.to_fail);
     answer.is_stuck = steps.contains(&Step::Incomplete);
     out.steps(&steps);
     drop((plan, placement, facts, cluster));
@@ -153,7 +153,7 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
         out.remark(remark);
     }
     let mut revised = Cluster::read(&Input::new(&after, now));
-    // Only the first status speaks of what is in flight.
+    // Only the initial status shows pending operations.
     revised.observed.resources.iter_mut().for_each(|state| state.pending = None);
     out.status(When::After, &after, &revised);
     History::new(&mut after, now).drop_deleted(&deleted);
@@ -161,7 +161,7 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
     Ok(answer)
 }
 
-/// The CIB in a text, upgraded from any older schema, or why it is none.
+/// Parses a CIB and upgrades it from any older schema.
 pub fn read_cib(xml: String) -> Result<Document, String> {
     let doc = Document::from_string(xml).map_err(|e| format!("not a CIB: {e}"))?;
     match doc.name(doc.root()) {
@@ -169,7 +169,7 @@ pub fn read_cib(xml: String) -> Result<Document, String> {
         other => return Err(format!("not a CIB: the outermost element is <{other}>")),
     }
     if doc.child(doc.root(), "configuration").is_none() {
-        // Nothing to upgrade and nothing to plan, but a status to show.
+        // There is nothing to upgrade or schedule, but the status can be shown.
         return Ok(doc);
     }
     let cib = Cib::try_from(doc).map_err(|e| format!("not a CIB: {e}"))?;

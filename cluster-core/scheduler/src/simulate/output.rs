@@ -1,18 +1,18 @@
-//! What a simulation tells, step by step. Who writes it down has the words for it.
+//! The events that a simulation reports. Implementations of [`Output`] format them.
 
 use crate::Cluster;
 use crate::place::ScoreLine;
 use crate::summary::Change;
 use rhapsody_xml::Document;
 
-/// Which of the two statuses.
+/// Distinguishes the status before the transition from the one after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum When {
     Before,
     After,
 }
 
-/// Writes a simulation down, as text or in another form.
+/// Formats a simulation, as text or in another form.
 pub trait Output {
     /// A remark about the effective time.
     fn remark(&mut self, text: &str);
@@ -23,7 +23,7 @@ pub trait Output {
     fn steps(&mut self, steps: &[Step]);
 }
 
-/// Nobody listens: only the answer counts.
+/// Discards the output, for callers that need only the returned result.
 impl Output for () {
     fn remark(&mut self, _: &str) {}
     fn status(&mut self, _: When, _: &Document, _: &Cluster) {}
@@ -33,7 +33,7 @@ impl Output for () {
     fn steps(&mut self, _: &[Step]) {}
 }
 
-/// What was done to the input before planning.
+/// A change that was injected before scheduling.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Modification {
     Quorum(String),
@@ -56,7 +56,7 @@ pub struct InjectedAttribute {
     pub node_id: String,
 }
 
-/// One thing that happened while the transition was carried out.
+/// An event during the simulated transition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
     Pseudo {

@@ -3,7 +3,7 @@
 use super::drift::{Finding, Remedy};
 use super::{Fencing, Need, Obstacle, Step, Task, Verb};
 use crate::config::{MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 
 /// How a unit gets from where it is to where it is placed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,7 +14,7 @@ enum Route {
     Stay,
     /// Stop wherever it is active, then start if it is placed.
     Restart,
-    /// The same, only because its parameters have changed.
+    /// A restart that is needed only because the parameters have changed.
     Redefine,
     /// `multiple-active=stop_unexpected`: stop everywhere but where it belongs.
     Prune,
@@ -25,12 +25,12 @@ enum Route {
     FinishMigration,
 }
 
-fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
-    let (resource, state) = (&scene.config[unit], &scene.observed[unit]);
+fn route(ctx: PlanContext, unit: ResourceIdx, findings: &[Finding]) -> Route {
+    let (resource, state) = (&ctx.config[unit], &ctx.observed[unit]);
     if !state.managed {
         return Route::Untouched;
     }
-    let Some(target) = scene.target(unit) else { return Route::Restart };
+    let Some(target) = ctx.target(unit) else { return Route::Restart };
     let has = |remedy| findings.iter().any(|finding| finding.remedy == remedy);
     let redefined = has(Remedy::Restart);
     let can_migrate = resource.allow_migrate
@@ -40,16 +40,16 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
         && state.dangling.is_empty()
         && !state.is_starting()
         && state.role != Role::Promoted
-        && state.active.iter().all(|&node| scene.is_up(node));
+        && state.active.iter().all(|&node| ctx.is_up(node));
     if let Some(migration) = state.migration {
         let goes_on = can_migrate && migration.target == target && state.active.len() == 2;
         return if goes_on { Route::FinishMigration } else { Route::Restart };
     }
-    // A copy on a lost node does not count for what may start without fencing.
-    let copies = state.active.iter().filter(|&&node| resource.needs_fencing() || scene.is_up(node)).count();
+    // A copy on a lost node does not count for a unit that may start without fencing.
+    let copies = state.active.iter().filter(|&&node| resource.needs_fencing() || ctx.is_up(node)).count();
     let is_there = state.active.contains(&target);
     match state.active[..] {
-        [source] if !is_there && can_migrate && !(redefined && scene.input.live) => Route::Migrate { source },
+        [source] if !is_there && can_migrate && !(redefined && ctx.input.live) => Route::Migrate { source },
         _ if copies > 1 && is_there && resource.multiple_active == MultipleActive::StopUnexpected => {
             Route::Prune
         }
@@ -61,13 +61,13 @@ fn route(scene: Scene, unit: ResourceIdx, findings: &[Finding]) -> Route {
 }
 
 pub(super) fn steps(
-    scene: Scene,
+    ctx: PlanContext,
     unit: ResourceIdx,
     findings: &[Finding],
     fencings: &[Option<Fencing>],
 ) -> Vec<Step> {
-    let (state, placed) = (&scene.observed[unit], &scene.placement[unit]);
-    let route = route(scene, unit, findings);
+    let (state, placed) = (&ctx.observed[unit], &ctx.placement[unit]);
+    let route = route(ctx, unit, findings);
     let (stop, start) = match route {
         Route::Untouched => (Need::Never, Need::Never),
         Route::Stay if state.is_starting() => (Need::Optional, Need::Seamless),
@@ -89,7 +89,7 @@ pub(super) fn steps(
         let implied = fencings[node.index()].is_some();
         let obstacle = match () {
             () if state.blocked => Some(Obstacle::Frozen),
-            () if !implied && !can_act_on(scene, node) && need != Need::Never => Some(Obstacle::Unreachable),
+            () if !implied && !can_act_on(ctx, node) && need != Need::Never => Some(Obstacle::Unreachable),
             () => None,
         };
         Step { implied, obstacle, ..Step::of(unit, Task::Change(verb), Some(node), need) }
@@ -97,9 +97,9 @@ pub(super) fn steps(
     let raise = |verb, is_wanted: bool, need| {
         let obstacle = match () {
             () if !is_wanted => Some(Obstacle::Unwanted),
-            // What a lost ticket has frozen still serves those that are ordered after it.
+            // A unit that a lost ticket has frozen still satisfies the orders of its dependents.
             () if state.blocked && (state.failed || !state.frozen) => Some(Obstacle::Frozen),
-            () => obstacle(scene, unit),
+            () => obstacle(ctx, unit),
         };
         let implied = route == Route::Prune && verb == Verb::Start;
         Step { implied, obstacle, ..Step::of(unit, Task::Change(verb), placed.node, need) }
@@ -135,34 +135,35 @@ pub(super) fn steps(
     steps.push(raise(Verb::Start, placed.node.is_some(), start));
     if promoted {
         steps.push(raise(Verb::Promote, true, role_change));
-    } else if scene.config.is_promotable(unit) {
+    } else if ctx.config.is_promotable(unit) {
         steps.push(raise(Verb::Promote, false, Need::Optional));
     }
     steps
 }
 
 /// A remote node that is offline may be reached later in the transition; its connection's start decides.
-pub(super) fn can_act_on(scene: Scene, node: NodeIdx) -> bool {
-    let state = &scene.observed[node];
+pub(super) fn can_act_on(ctx: PlanContext, node: NodeIdx) -> bool {
+    let state = &ctx.observed[node];
     let host_is_lost =
-        |container: ResourceIdx| scene.observed[container].active.iter().any(|&host| !scene.is_up(host));
-    !scene.is_unclean(node)
+        |container: ResourceIdx| ctx.observed[container].active.iter().any(|&host| !ctx.is_up(host));
+    !ctx.is_unclean(node)
         && !state.pending
-        && (state.online || scene.config[node].is_remote())
-        && !scene.config[node].container.is_some_and(host_is_lost)
+        && (state.online || ctx.config[node].is_remote())
+        && !ctx.config[node].container.is_some_and(host_is_lost)
 }
 
-/// What keeps a placed unit from starting (Pacemaker Explained, `no-quorum-policy` and `requires`).
-fn obstacle(scene: Scene, unit: ResourceIdx) -> Option<Obstacle> {
-    let (state, placed) = (&scene.observed[unit], &scene.placement[unit]);
-    if scene.observed.quorate || !state.managed || !scene.config[unit].needs_quorum() {
+/// The obstacle, if any, that a lack of quorum puts before the start of a placed unit (Pacemaker Explained,
+/// `no-quorum-policy` and `requires`).
+fn obstacle(ctx: PlanContext, unit: ResourceIdx) -> Option<Obstacle> {
+    let (state, placed) = (&ctx.observed[unit], &ctx.placement[unit]);
+    if ctx.observed.quorate || !state.managed || !ctx.config[unit].needs_quorum() {
         return None;
     }
-    match scene.config.settings.no_quorum {
+    match ctx.config.settings.no_quorum {
         NoQuorum::Ignore => None,
         NoQuorum::Demote if state.role >= Role::Unpromoted => None,
         NoQuorum::Freeze => {
-            (!scene.is_active(unit) || placed.role > state.role).then_some(Obstacle::QuorumFreeze)
+            (!ctx.is_active(unit) || placed.role > state.role).then_some(Obstacle::QuorumFreeze)
         }
         NoQuorum::Stop | NoQuorum::Demote | NoQuorum::Fence => Some(Obstacle::NoQuorum),
     }

@@ -1,4 +1,4 @@
-//! What each unit, collection and node may have to do to get from the observed state to the placement.
+//! Lists the steps that each unit, collection and node may need to get from the observed state to the placement.
 //!
 //! A step is a candidate. A unit that stays where it is has a stop and a start too, both optional:
 //! [`crate::resolve`] finds out whether something it depends on makes them necessary.
@@ -18,7 +18,7 @@ pub use unfencing::{Unfencing, needs_unfencing};
 
 use crate::config::{Kind, NodeIdx, PlacementStrategy, ResourceIdx};
 use crate::lower::Effect;
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 use crate::precedence::Orders;
 use smol_str::SmolStr;
 use std::ops::{Index, Range};
@@ -38,12 +38,12 @@ pub struct Steps {
     pub barriers: Vec<(SmolStr, bool)>,
 }
 
-pub fn derive(scene: Scene, orders: &Orders) -> Steps {
-    let config = scene.config;
-    let probes = probes::needed(scene);
-    let fencings = fencing::decide(scene);
-    let findings = drift::review(scene);
-    let unfencings = unfencing::decide(scene, &probes, &findings);
+pub fn derive(ctx: PlanContext, orders: &Orders) -> Steps {
+    let config = ctx.config;
+    let probes = probes::needed(ctx);
+    let fencings = fencing::decide(ctx);
+    let findings = drift::review(ctx);
+    let unfencings = unfencing::decide(ctx, &probes, &findings);
 
     let mut all = Vec::with_capacity(probes.iter().map(Vec::len).sum::<usize>() + 4 * config.resources.len());
     let mut by_resource = Vec::with_capacity(config.resources.len());
@@ -51,19 +51,19 @@ pub fn derive(scene: Scene, orders: &Orders) -> Steps {
         let from = all.len() as u32;
         if config[rsc].is_unit() {
             let findings = &findings[rsc.index()];
-            all.extend(lifecycle::steps(scene, rsc, findings, &fencings));
-            all.extend(monitors::steps(scene, rsc, findings, &fencings));
+            all.extend(lifecycle::steps(ctx, rsc, findings, &fencings));
+            all.extend(monitors::steps(ctx, rsc, findings, &fencings));
             all.extend(findings.iter().filter_map(|finding| finding.step(rsc, &fencings)));
-            all.extend(probes::steps(scene, rsc, &probes[rsc.index()], &fencings));
+            all.extend(probes::steps(ctx, rsc, &probes[rsc.index()], &fencings));
         } else {
-            all.extend(milestones(scene, rsc));
+            all.extend(milestones(ctx, rsc));
         }
         by_resource.push(from..all.len() as u32);
     }
 
-    let takes_capacity: Vec<bool> = config.resource_indices().map(|rsc| takes_capacity(scene, rsc)).collect();
+    let takes_capacity: Vec<bool> = config.resource_indices().map(|rsc| takes_capacity(ctx, rsc)).collect();
     let mut offers_capacity = vec![false; config.nodes.len()];
-    for preference in scene
+    for preference in ctx
         .facts
         .preferences
         .iter()
@@ -74,7 +74,7 @@ pub fn derive(scene: Scene, orders: &Orders) -> Steps {
     let mut by_node = Vec::with_capacity(config.nodes.len());
     for node in config.node_indices() {
         let from = all.len() as u32;
-        let state = &scene.observed[node];
+        let state = &ctx.observed[node];
         let fencing = &fencings[node.index()];
         let leaves = state.online && state.shutdown && fencing.is_none() && !config[node].is_remote();
         let may_be_vacated =
@@ -100,11 +100,11 @@ pub fn derive(scene: Scene, orders: &Orders) -> Steps {
 }
 
 /// The points at which a collection begins and ends each of its changes.
-fn milestones(scene: Scene, rsc: ResourceIdx) -> impl Iterator<Item = Step> {
-    let resource = &scene.config[rsc];
+fn milestones(ctx: PlanContext, rsc: ResourceIdx) -> impl Iterator<Item = Step> {
+    let resource = &ctx.config[rsc];
     let promotable = match &resource.kind {
-        Kind::Bundle(bundle) => bundle.inner.is_some_and(|inner| scene.config.is_promotable(inner)),
-        _ => scene.config.is_promotable(rsc),
+        Kind::Bundle(bundle) => bundle.inner.is_some_and(|inner| ctx.config.is_promotable(inner)),
+        _ => ctx.config.is_promotable(rsc),
     };
     let verbs = if promotable { &Verb::ALL[..] } else { &[Verb::Stop, Verb::Start] };
     let notifies = resource.notify && resource.as_clone().is_some();
@@ -114,17 +114,17 @@ fn milestones(scene: Scene, rsc: ResourceIdx) -> impl Iterator<Item = Step> {
     })
 }
 
-/// Is the unit one whose start has to wait until the stops on its node have freed capacity?
-fn takes_capacity(scene: Scene, rsc: ResourceIdx) -> bool {
-    let config = scene.config;
-    // What the primitive of a bundle needs is taken from the host of its container.
+/// Whether the unit's start must wait until the stops on its node have freed capacity.
+fn takes_capacity(ctx: PlanContext, rsc: ResourceIdx) -> bool {
+    let config = ctx.config;
+    // The utilization of a bundle's primitive is taken from the host of its container.
     let mut replicas = config.bundle_of(rsc).into_iter().flat_map(|(_, bundle)| &bundle.replicas);
     let inner = replicas.find(|replica| replica.container == rsc).and_then(|replica| replica.instance);
     config.settings.placement != PlacementStrategy::Default
         && config[rsc].is_unit()
-        && scene.observed[rsc].managed
+        && ctx.observed[rsc].managed
         && !(config.bundle_of(rsc).is_some() && config.clone_of(rsc).is_some())
-        && !config.utilization(scene.input, inner.unwrap_or(rsc)).is_empty()
+        && !config.utilization(ctx.input, inner.unwrap_or(rsc)).is_empty()
 }
 
 impl Steps {
@@ -173,7 +173,7 @@ impl Steps {
         self.doing(rsc, Task::Change(verb)).chain(self.milestone(rsc, verb, Mark::Begin))
     }
 
-    /// The steps after which a change is complete for those outside: with its notifications.
+    /// The steps after which a change, including its notifications, is complete for other resources.
     pub fn end(&self, rsc: ResourceIdx, verb: Verb) -> impl Iterator<Item = StepIdx> + Clone {
         let notified = self.milestone(rsc, verb, Mark::Notified(When::Post));
         self.doing(rsc, Task::Change(verb)).chain(notified.or_else(|| self.milestone(rsc, verb, Mark::End)))

@@ -6,15 +6,15 @@ use super::lifecycle::can_act_on;
 use super::{Fencing, Need, Obstacle, Recurring, Step, Task};
 use crate::config::{self, NodeIdx, Operation, ResourceIdx, Role};
 use crate::observe::{History, Record, Verdict};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 
 pub(super) fn steps(
-    scene: Scene,
+    ctx: PlanContext,
     unit: ResourceIdx,
     findings: &[Finding],
     fencings: &[Option<Fencing>],
 ) -> Vec<Step> {
-    let (resource, state, placed) = (&scene.config[unit], &scene.observed[unit], &scene.placement[unit]);
+    let (resource, state, placed) = (&ctx.config[unit], &ctx.observed[unit], &ctx.placement[unit]);
     let mut steps = Vec::new();
     if state.blocked || state.maintenance {
         return steps;
@@ -26,36 +26,35 @@ pub(super) fn steps(
         if !can_recur(operation) || resource.operations.iter().filter(|other| is_twin(other)).count() > 1 {
             continue;
         }
-        let runs_on = |node| is_running(scene, unit, node, operation);
+        let runs_on = |node| is_running(ctx, unit, node, operation);
         let rerun = Remedy::Rerun { interval_ms: operation.interval_ms as u32 };
         let is_outdated = |node| findings.contains(&Finding { node, remedy: rerun });
         // A stop or a promote ends the unit's recurring operations too.
         let ends_anyway = |node| {
             let is_recovered =
-                state.must_stop && placed.role > state.role && has_failed(scene, unit, node, operation);
+                state.must_stop && placed.role > state.role && has_failed(ctx, unit, node, operation);
             is_recovered || (is_outdated(node) && (placed.role >= state.role || is_redefined))
         };
         let begin = |node| {
             let need = Need::required_if(!runs_on(node) || is_outdated(node));
             Step::of(unit, Task::Monitor(at as u32), Some(node), need)
         };
-        // Between the halves of a migration that nobody finishes, it still counts as being on the source.
-        let home = if state.managed { placed.node } else { placed.node.and(scene.current(unit)) };
-        if let Some(node) = home.filter(|&node| !scene.observed[node].maintenance) {
+        // An unmanaged unit in a half-done migration still counts as being on the source.
+        let home = if state.managed { placed.node } else { placed.node.and(ctx.current(unit)) };
+        if let Some(node) = home.filter(|&node| !ctx.observed[node].maintenance) {
             if operation.role.map_or(placed.role != Role::Promoted, |role| role == placed.role) {
-                let is_lost = !state.managed && !scene.is_up(node);
+                let is_lost = !state.managed && !ctx.is_up(node);
                 steps.push(Step { obstacle: is_lost.then_some(Obstacle::Unreachable), ..begin(node) });
             } else if runs_on(node) && !ends_anyway(node) {
                 let cancel = Task::Cancel(Recurring::Configured(at as u32));
-                let is_gone = fencings[node.index()].is_some() || !can_act_on(scene, node);
+                let is_gone = fencings[node.index()].is_some() || !can_act_on(ctx, node);
                 steps.extend((!is_gone).then(|| Step::of(unit, cancel, Some(node), Need::Required)));
             }
         }
         if operation.role == Some(Role::Stopped) && resource.unique {
-            let is_watched = |&node: &NodeIdx| {
-                Some(node) != home && scene.is_up(node) && !scene.observed[node].maintenance
-            };
-            steps.extend(scene.config.node_indices().filter(is_watched).map(begin));
+            let is_watched =
+                |&node: &NodeIdx| Some(node) != home && ctx.is_up(node) && !ctx.observed[node].maintenance;
+            steps.extend(ctx.config.node_indices().filter(is_watched).map(begin));
         }
     }
     steps
@@ -68,21 +67,21 @@ fn can_recur(operation: &Operation) -> bool {
         && matches!(task, config::Task::Monitor | config::Task::Other)
 }
 
-fn is_running(scene: Scene, unit: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {
-    let Some(history) = scene.observed[unit].history(node) else { return false };
+fn is_running(ctx: PlanContext, unit: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {
+    let Some(history) = ctx.observed[unit].history(node) else { return false };
     let records = match operation.role {
-        Some(Role::Stopped) => since_last_change(scene.observed.records(history)),
-        _ => present_records(scene, history),
+        Some(Role::Stopped) => since_last_change(ctx.observed.records(history)),
+        _ => present_records(ctx, history),
     };
     records.iter().any(|record| {
         u64::from(record.interval_ms) == operation.interval_ms
             && !matches!(record.result, Verdict::Pending | Verdict::Cancelled)
-            && scene.input.doc.attr(record.element, "operation") == Some(&operation.name)
+            && ctx.input.doc.attr(record.element, "operation") == Some(&operation.name)
     })
 }
 
-fn has_failed(scene: Scene, unit: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {
-    let mut records = scene.observed[unit].history(node).into_iter().flat_map(|h| present_records(scene, h));
+fn has_failed(ctx: PlanContext, unit: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {
+    let mut records = ctx.observed[unit].history(node).into_iter().flat_map(|h| present_records(ctx, h));
     records.any(|record| {
         u64::from(record.interval_ms) == operation.interval_ms && record.result == Verdict::Failed
     })
@@ -96,13 +95,13 @@ fn since_last_change(records: &[Record]) -> &[Record] {
 /// The operations since the unit last became active on a node, that one included; none if it has
 /// stopped since. A history keeps only the latest one-time operation, so a probe that found the unit, a
 /// promote or a demote has to stand in for a start that is gone.
-pub(super) fn present_records<'a>(scene: Scene<'a>, history: &History) -> &'a [Record] {
+pub(super) fn present_records<'a>(ctx: PlanContext<'a>, history: &History) -> &'a [Record] {
     use config::Task::{Demote, MigrateFrom, Promote, Start, Stop};
-    let records = scene.observed.records(history);
+    let records = ctx.observed.records(history);
     let stopped = records.iter().rposition(|record| record.task == Stop && record.result == Verdict::Done);
     let since = &records[stopped.map_or(0, |at| at + 1)..];
     let found_active = |record: &Record| {
-        record.is_probe() && matches!(scene.input.doc.attr(record.element, "rc-code"), Some("0" | "8"))
+        record.is_probe() && matches!(ctx.input.doc.attr(record.element, "rc-code"), Some("0" | "8"))
     };
     let started = since
         .iter()

@@ -3,28 +3,28 @@
 
 use super::{Fencing, Need, Obstacle, Step, Task};
 use crate::config::{NodeIdx, NodeKind, ResourceIdx};
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 
 /// For each resource, the nodes on which it is probed.
-pub(super) fn needed(scene: Scene) -> Vec<Vec<NodeIdx>> {
-    let config = scene.config;
+pub(super) fn needed(ctx: PlanContext) -> Vec<Vec<NodeIdx>> {
+    let config = ctx.config;
     let mut probes = vec![Vec::new(); config.resources.len()];
     if !config.settings.startup_probes {
         return probes;
     }
-    let nodes: Vec<NodeIdx> = config.node_indices().filter(|&node| can_be_asked(scene, node)).collect();
+    let nodes: Vec<NodeIdx> = config.node_indices().filter(|&node| can_be_asked(ctx, node)).collect();
     for rsc in config.resource_indices() {
         let resource = &config[rsc];
         let is_anonymous = |clone: ResourceIdx| !config[clone].unique && config.bundle_of(clone).is_none();
         if resource.as_clone().is_some() && is_anonymous(rsc) {
             for &node in &nodes {
-                for unit in unknown_in_anonymous_clone(scene, rsc, node) {
+                for unit in unknown_in_anonymous_clone(ctx, rsc, node) {
                     probes[unit.index()].push(node);
                 }
             }
         } else if resource.is_unit() && !config.clone_of(rsc).is_some_and(|(clone, _)| is_anonymous(clone)) {
             let is_unknown =
-                |&node: &NodeIdx| !scene.observed[rsc].is_known_on(node) && may_probe(scene, rsc, node);
+                |&node: &NodeIdx| !ctx.observed[rsc].is_known_on(node) && may_probe(ctx, rsc, node);
             probes[rsc.index()] = nodes.iter().copied().filter(is_unknown).collect();
         }
     }
@@ -32,38 +32,38 @@ pub(super) fn needed(scene: Scene) -> Vec<Vec<NodeIdx>> {
 }
 
 /// Anonymous instances cannot be told apart, so one is probed for all: the one that is or will be there.
-fn unknown_in_anonymous_clone(scene: Scene, clone: ResourceIdx, node: NodeIdx) -> Vec<ResourceIdx> {
-    let mut instances = scene.config[clone].children.iter().copied();
-    let active = instances.clone().find(|&instance| scene.observed[instance].active.contains(&node));
-    let placed = || instances.clone().find(|&instance| scene.target(instance) == Some(node));
+fn unknown_in_anonymous_clone(ctx: PlanContext, clone: ResourceIdx, node: NodeIdx) -> Vec<ResourceIdx> {
+    let mut instances = ctx.config[clone].children.iter().copied();
+    let active = instances.clone().find(|&instance| ctx.observed[instance].active.contains(&node));
+    let placed = || instances.clone().find(|&instance| ctx.target(instance) == Some(node));
     let Some(instance) = active.or_else(placed).or_else(|| instances.next()) else { return Vec::new() };
-    let units = scene.config.units_of(instance);
-    units.filter(|&unit| may_probe(scene, unit, node) && !scene.is_known_on(unit, node)).collect()
+    let units = ctx.config.units_of(instance);
+    units.filter(|&unit| may_probe(ctx, unit, node) && !ctx.is_known_on(unit, node)).collect()
 }
 
-fn can_be_asked(scene: Scene, at: NodeIdx) -> bool {
-    let (node, state) = (&scene.config[at], &scene.observed[at]);
-    if scene.is_unclean(at) || !state.discovery || node.is_quorum_only {
+fn can_be_asked(ctx: PlanContext, at: NodeIdx) -> bool {
+    let (node, state) = (&ctx.config[at], &ctx.observed[at]);
+    if ctx.is_unclean(at) || !state.discovery || node.is_quorum_only {
         return false;
     }
     let connection = node.connection;
     match node.kind {
         NodeKind::Member => state.online,
-        NodeKind::Remote => state.online || connection.is_some_and(|unit| scene.target(unit).is_some()),
+        NodeKind::Remote => state.online || connection.is_some_and(|unit| ctx.target(unit).is_some()),
         // Nothing is active in a guest that is down, or about to be.
         NodeKind::Guest => node.container.is_some_and(|container| {
-            let current = scene.current(container);
+            let current = ctx.current(container);
             !state.needs_reconnect
-                && !scene.observed[container].failed
+                && !ctx.observed[container].failed
                 && current.is_some()
-                && current == scene.target(container)
+                && current == ctx.target(container)
         }),
     }
 }
 
-pub fn may_probe(scene: Scene, unit: ResourceIdx, at: NodeIdx) -> bool {
-    let (config, resource, node) = (scene.config, &scene.config[unit], &scene.config[at]);
-    // What is inside of a container is not asked for from the outside.
+pub fn may_probe(ctx: PlanContext, unit: ResourceIdx, at: NodeIdx) -> bool {
+    let (config, resource, node) = (ctx.config, &ctx.config[unit], &ctx.config[at]);
+    // A resource inside a container is not probed from outside it.
     if resource.is_removed() || (resource.container.is_some() && resource.connects.is_none()) {
         return false;
     }
@@ -75,17 +75,17 @@ pub fn may_probe(scene: Scene, unit: ResourceIdx, at: NodeIdx) -> bool {
     let needs_member = resource.is_fence_device()
         || resource.connects.is_some()
         || (hosts_guest() && node.kind == NodeKind::Guest);
-    !(node.is_remote() && needs_member) && scene.facts.may_probe(unit, at)
+    !(node.is_remote() && needs_member) && ctx.facts.may_probe(unit, at)
 }
 
 pub(super) fn steps(
-    scene: Scene,
+    ctx: PlanContext,
     unit: ResourceIdx,
     nodes: &[NodeIdx],
     fencings: &[Option<Fencing>],
 ) -> impl Iterator<Item = Step> {
     nodes.iter().filter(|node| fencings[node.index()].is_none()).map(move |&node| Step {
-        obstacle: scene.observed[node].pending.then_some(Obstacle::Unreachable),
+        obstacle: ctx.observed[node].pending.then_some(Obstacle::Unreachable),
         ..Step::of(unit, Task::Probe, Some(node), Need::Required)
     })
 }

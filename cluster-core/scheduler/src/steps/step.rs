@@ -1,4 +1,4 @@
-//! One thing that may have to be done.
+//! The types of a step: a candidate action of a resource or a node.
 
 use crate::config::{NodeIdx, ResourceIdx};
 use rhapsody_xml::Element;
@@ -10,7 +10,7 @@ pub struct StepIdx(pub u32);
 pub struct Step {
     pub task: Task,
     pub resource: Option<ResourceIdx>,
-    /// Where it is done, or the node that it is about.
+    /// The node on which the step is done, or which it affects.
     pub node: Option<NodeIdx>,
     pub need: Need,
     pub obstacle: Option<Obstacle>,
@@ -18,7 +18,7 @@ pub struct Step {
     pub implied: bool,
 }
 
-/// A change of role, which is what order constraints speak of.
+/// A change of role, as order constraints name it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Verb {
     Demote,
@@ -37,13 +37,13 @@ pub enum Task {
     MigrateTo,
     MigrateFrom,
     Reload,
-    /// Have the node forget the unit.
+    /// Delete the unit's history on the node.
     Delete,
     ClearFailures,
     /// Erase the history in the CIB only, as the node may be down.
     ClearHistory,
     Notify(Verb, When),
-    /// The other instances are told (`Mark::Notify`), or have been, that fencing has stopped this one.
+    /// The beginning or end of notifying the other instances that fencing has stopped this one.
     FencingNotice(Mark),
     Milestone(Verb, Mark),
     Fence,
@@ -58,9 +58,9 @@ pub enum Task {
 /// The recurring operation that is cancelled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recurring {
-    /// One for a role that the unit gives up, by its position among the operations.
+    /// An operation for a role that the unit gives up, identified by its position among the operations.
     Configured(u32),
-    /// One that the configuration no longer wants, by its history entry.
+    /// An operation that was removed or is paused by maintenance, identified by its history entry.
     Recorded { entry: Element, interval_ms: u32 },
 }
 
@@ -89,7 +89,7 @@ pub enum Need {
     /// In the graph in any case, but no reason to restart what depends on it: a start that is under
     /// way already, or the stop and the start of a live migration.
     Seamless,
-    /// Of an unmanaged unit. It passes consequences on and is never done.
+    /// A step of an unmanaged unit. It propagates implications and never runs.
     Never,
 }
 
@@ -165,7 +165,7 @@ impl Verb {
         }
     }
 
-    /// Does it lead to a higher role?
+    /// Whether the change leads to a higher role.
     pub fn raises(self) -> bool {
         matches!(self, Verb::Start | Verb::Promote)
     }

@@ -1,30 +1,30 @@
-//! Which nodes are unfenced (Pacemaker Explained, "Unfencing").
+//! Decides which nodes are unfenced (Pacemaker Explained, "Unfencing").
 
 use super::Task;
 use super::drift::{Finding, Remedy};
 use crate::config::{NodeIdx, Requires, ResourceIdx};
 use crate::digest;
-use crate::plan::Scene;
+use crate::plan::PlanContext;
 
 #[derive(Debug, Clone)]
 pub struct Unfencing {
     /// `None`: the node was unfenced with other devices or parameters than there are now.
     pub reason: Option<String>,
-    /// What the node keeps as `#digests-all` and `#digests-secure`.
+    /// The values of the node attributes `#digests-all` and `#digests-secure`.
     pub digests: [String; 2],
 }
 
-/// May the unit be probed and started only on a node that is unfenced?
-pub fn needs_unfencing(scene: Scene, unit: ResourceIdx) -> bool {
-    scene.config[unit].requires == Requires::Unfencing || scene.config[unit].is_fence_device()
+/// Whether the unit may be probed and started only on an unfenced node.
+pub fn needs_unfencing(ctx: PlanContext, unit: ResourceIdx) -> bool {
+    ctx.config[unit].requires == Requires::Unfencing || ctx.config[unit].is_fence_device()
 }
 
 pub(super) fn decide(
-    scene: Scene,
+    ctx: PlanContext,
     probes: &[Vec<NodeIdx>],
     findings: &[Vec<Finding>],
 ) -> Vec<Option<Unfencing>> {
-    let config = scene.config;
+    let config = ctx.config;
     let mut devices: Vec<ResourceIdx> =
         config.units().filter(|&unit| config[unit].provides_unfencing()).collect();
     if !config.settings.fencing || !config.unfencing {
@@ -32,14 +32,14 @@ pub(super) fn decide(
     }
     devices.reverse();
     let decide = |node: NodeIdx| {
-        let state = &scene.observed[node];
+        let state = &ctx.observed[node];
         if config[node].container.is_some()
-            || scene.is_unclean(node)
+            || ctx.is_unclean(node)
             || !(state.online || config[node].is_remote())
         {
             return None;
         }
-        let entries: Vec<[String; 2]> = devices.iter().map(|&device| entries(scene, device, node)).collect();
+        let entries: Vec<[String; 2]> = devices.iter().map(|&device| entries(ctx, device, node)).collect();
         let is_recorded = |attribute, entry: &str| {
             state.attr(attribute).is_some_and(|list| list.split(',').any(|recorded| recorded == entry))
         };
@@ -47,7 +47,7 @@ pub(super) fn decide(
             is_recorded("#digests-all", all) || is_recorded("#digests-secure", public)
         };
         let reason = match state.attr("#node-unfenced") {
-            None | Some("0") => Some(first_user(scene, node, probes)?),
+            None | Some("0") => Some(first_user(ctx, node, probes)?),
             Some(_) => changed_device(&devices, node, findings),
         };
         let is_outdated = state.attr("#digests-all").is_some() && !entries.iter().all(is_current);
@@ -57,21 +57,20 @@ pub(super) fn decide(
     config.node_indices().map(decide).collect()
 }
 
-fn entries(scene: Scene, device: ResourceIdx, node: NodeIdx) -> [String; 2] {
-    let resource = &scene.config[device];
+fn entries(ctx: PlanContext, device: ResourceIdx, node: NodeIdx) -> [String; 2] {
+    let resource = &ctx.config[device];
     let agent = resource.agent().map_or("", |agent| &agent.name);
-    digest::of_unit(scene, device, node).map(|digest| format!("{}:{agent}:{digest}", resource.id))
+    digest::of_unit(ctx, device, node).map(|digest| format!("{}:{agent}:{digest}", resource.id))
 }
 
-fn first_user(scene: Scene, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<String> {
-    let tops = scene.config.top.iter();
-    let users = || {
-        tops.clone().flat_map(|&top| scene.config.units_of(top)).filter(|&unit| needs_unfencing(scene, unit))
-    };
+fn first_user(ctx: PlanContext, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<String> {
+    let tops = ctx.config.top.iter();
+    let users =
+        || tops.clone().flat_map(|&top| ctx.config.units_of(top)).filter(|&unit| needs_unfencing(ctx, unit));
     let probed = users().find(|unit| probes[unit.index()].contains(&node)).map(|unit| (unit, "monitor"));
-    let is_started = |&unit: &ResourceIdx| scene.target(unit) == Some(node) && scene.observed[unit].managed;
+    let is_started = |&unit: &ResourceIdx| ctx.target(unit) == Some(node) && ctx.observed[unit].managed;
     let (unit, operation) = probed.or_else(|| Some((users().find(is_started)?, "start")))?;
-    Some(format!("required by {} {operation}", scene.config[unit].id))
+    Some(format!("required by {} {operation}", ctx.config[unit].id))
 }
 
 fn changed_device(devices: &[ResourceIdx], node: NodeIdx, findings: &[Vec<Finding>]) -> Option<String> {

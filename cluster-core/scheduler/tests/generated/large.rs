@@ -56,7 +56,7 @@ fn exponentially_many_ways_between_two_resources_are_not_all_followed() {
 
 /// Pacemaker Explained, "Mandatory Placement".
 #[test]
-fn of_many_that_all_avoid_each_other_one_runs_on_each_node() {
+fn mutually_anti_colocated_resources_get_one_node_each() {
     let mut nodes = starts(60, "-INFINITY", (0..60).flat_map(|a| (0..a).map(move |b| (a, b))));
     nodes.sort();
     assert_eq!(nodes, ["n1", "n2"]);

@@ -1,11 +1,11 @@
-//! What a transition leaves behind: nothing to do, and no primitive that runs twice.
+//! After a transition, no actions remain and no primitive is active twice.
 
 use super::{NOW, after, generate, seeds};
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::{Cluster, Options, schedule, unpack};
 use rhapsody_transition::ActionKind;
 
-/// Actions that a plan for the document has, milestones aside.
+/// The actions of the transition for the CIB, without pseudo-actions.
 fn actions(cib: &Cib) -> Vec<String> {
     let plan = schedule(cib, &Options { now: NOW, ..Options::default() });
     let real = plan.transition.actions.iter().filter(|a| a.kind != ActionKind::Pseudo);
@@ -24,8 +24,8 @@ const RUNS: usize = 4;
 
 #[test]
 fn a_cluster_comes_to_rest() {
-    let (mut wrong, mut unrest) = (Vec::new(), Vec::new());
-    let (mut tried, mut restless) = (0, 0);
+    let (mut wrong, mut never_settled) = (Vec::new(), Vec::new());
+    let (mut tried, mut needed_second_run) = (0, 0);
     for seed in seeds() {
         tried += 1;
         let mut source = generate::case(seed).cib;
@@ -43,16 +43,19 @@ fn a_cluster_comes_to_rest() {
                 left.clear();
                 break;
             }
-            restless += u64::from(run == 1);
+            needed_second_run += u64::from(run == 1);
             source = cib.to_xml();
         }
         if !left.is_empty() {
-            unrest.push(format!("seed {seed}: still to do: {left:?}"));
+            never_settled.push(format!("seed {seed}: still to do: {left:?}"));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    assert!(unrest.len() as u64 * 300 <= tried, "{}", unrest.join("\n"));
-    assert!(restless * 50 <= tried, "{restless} of {tried} clusters were not at rest after the first run");
+    assert!(never_settled.len() as u64 * 300 <= tried, "{}", never_settled.join("\n"));
+    assert!(
+        needed_second_run * 50 <= tried,
+        "{needed_second_run} of {tried} clusters were not at rest after the first run"
+    );
 }
 
 #[test]

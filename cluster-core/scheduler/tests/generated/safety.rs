@@ -8,7 +8,7 @@ use rhapsody_scheduler::{Cluster, Options, schedule, unpack};
 use rhapsody_transition::{Action, ActionKind, Transition};
 use std::collections::BTreeSet;
 
-/// Does `then` wait for `first`, directly or not?
+/// Whether `then` waits for `first`, directly or indirectly.
 fn waits_for(transition: &Transition, then: &Action, first: &Action) -> bool {
     let (mut seen, mut pending) = (BTreeSet::new(), then.inputs.clone());
     while let Some(id) = pending.pop() {
@@ -80,7 +80,7 @@ fn a_unit_starts_only_after_it_is_stopped_or_fenced_elsewhere() {
 
 /// Failures that block keep stops and demotes from being carried out.
 #[test]
-fn nothing_takes_the_place_of_what_is_blocked() {
+fn a_blocked_resource_is_not_replaced() {
     check(|case, _| {
         let source = case.cib.replace("<op ", "<op on-fail='block' ");
         let outcome = schedule(&Cib::parse(&source).unwrap(), &Options { now: NOW, ..Options::default() });
@@ -155,7 +155,7 @@ fn nodes(cluster: &Cluster, id: &str, role: Option<&str>) -> Vec<NodeIdx> {
     in_role.flat_map(|state| state.active.clone()).collect()
 }
 
-/// Can `from` be reached from `to` along colocations? Then one of them is placed without its primary.
+/// Whether colocations lead from `to` back to `from`. One of them is then placed without its primary.
 fn is_in_cycle(cib: &Cib, from: &str, to: &str) -> bool {
     let (mut seen, mut pending) = (BTreeSet::new(), vec![to]);
     while let Some(at) = pending.pop() {
@@ -180,7 +180,7 @@ fn is_in_cycle(cib: &Cib, from: &str, to: &str) -> bool {
 fn mandatory_locations_and_colocations_hold_in_the_end() {
     check(|case, cib| {
         let (end, is_stuck) = after(&case.cib);
-        // What is not managed stays where it is, and so does what has to wait for it.
+        // Unmanaged resources stay where they are, and so do those that wait for them.
         if is_stuck || case.features.iter().any(|feature| ["unmanaged", "maintenance-mode"].contains(feature))
         {
             return Vec::new();

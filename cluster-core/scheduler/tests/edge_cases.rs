@@ -1,4 +1,4 @@
-//! Orders at their limits: planning ends whatever is asked for, and says what it cannot do.
+//! Edge cases of orders and histories: scheduling always terminates, and reports what it cannot do.
 
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::simulate::{Request, read_cib, simulate};
@@ -33,7 +33,7 @@ fn plan(constraints: &str) -> usize {
 }
 
 #[test]
-fn an_instance_without_its_partner() {
+fn an_interleaved_instance_without_a_partner_is_scheduled() {
     let actions = plan(
         "<rsc_location id='l' rsc='a-clone' node='n2' score='-INFINITY'/>\
          <rsc_order id='o' first='a-clone' then='b-clone'/>",
@@ -42,7 +42,7 @@ fn an_instance_without_its_partner() {
 }
 
 #[test]
-fn orderings_in_a_circle() {
+fn a_cycle_of_orders_terminates() {
     let actions = plan(
         "<rsc_order id='o1' first='a-clone' then='b-clone'/><rsc_order id='o2' first='b-clone' then='c-clone'/>\
          <rsc_order id='o3' first='c-clone' then='a-clone'/><rsc_colocation id='k' rsc='a-clone' with-rsc='c-clone' score='INFINITY'/>",
@@ -51,7 +51,7 @@ fn orderings_in_a_circle() {
 }
 
 #[test]
-fn a_circle_that_cannot_be_carried_out_is_told() {
+fn a_simulation_reports_a_cycle_as_stuck() {
     let stuck = |order: &str| {
         let primitive =
             |id: &str| format!("<primitive id='{id}' class='ocf' provider='heartbeat' type='Dummy'/>");
@@ -71,7 +71,7 @@ fn a_circle_that_cannot_be_carried_out_is_told() {
     assert!(stuck("<rsc_order id='o2' first='b' then='a'/>"));
 }
 
-/// The plan for one node without fencing.
+/// Schedules a cluster of one node without fencing.
 fn outcome(resources: &str, constraints: &str, history: &str) -> Outcome {
     let cib = Cib::parse(&format!(
         "<cib have-quorum='1' dc-uuid='1' admin_epoch='0' epoch='1' num_updates='0'><configuration><crm_config>\
@@ -157,7 +157,7 @@ fn a_blocked_stop_holds_back_every_stop_before_it() {
 
 /// Pacemaker Explained, "Mandatory Ordering": `then` waits for the end of `first`, notifications or not.
 #[test]
-fn what_follows_a_bundle_with_notifications_waits_until_it_runs() {
+fn a_dependent_waits_for_a_bundle_with_notifications() {
     let bundle = format!(
         "<bundle id='b'><meta_attributes id='m'><nvpair id='n' name='notify' value='true'/></meta_attributes>\
          <podman image='i'/><network control-port='3121'/>{}</bundle>",
