@@ -1,4 +1,4 @@
-//! A cluster on paper. Unlike `crm_simulate`, it leaves the status that a live cluster would: a stop ends the
+//! A simulated cluster. Unlike `crm_simulate`, it leaves the status that a live cluster would: a stop ends the
 //! monitors, a failed start counts as INFINITY, time passes, and agents set their node attributes.
 
 use crate::edit::Cib;
@@ -18,7 +18,7 @@ const TRANSITIONS_MAX: usize = 6;
 
 pub struct Cluster {
     pub cib: Cib,
-    /// What a promotable agent sets when it is unpromoted, and when it is promoted.
+    /// The scores that a promotable agent sets when it is unpromoted, and when it is promoted.
     promotion_scores: [&'static str; 2],
     /// The recurring actions that run.
     pub monitors: Vec<Action>,
@@ -108,7 +108,7 @@ impl Cluster {
         }
     }
 
-    /// Carries a transition out. If an action is to fail with some exit code, only those beside it still end.
+    /// Runs a transition. If an action is to fail, only the actions that are ready at the same time still complete.
     pub fn run(&mut self, actions: &[Action], failure: Option<(ActionId, i32)>) {
         let mut done: Vec<ActionId> = Vec::new();
         while !failure.is_some_and(|(id, _)| done.contains(&id)) {

@@ -1,4 +1,4 @@
-//! What a transition graph decides, without pseudo-actions and the numbers of actions and instances.
+//! The decisions of a transition graph, without pseudo-actions and without the numbers of actions and instances.
 
 use crate::cluster::{self, NOW};
 use crate::edit::Cib;

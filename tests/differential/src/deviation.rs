@@ -1,5 +1,5 @@
-//! Where we differ on purpose; `docs/compatibility.md` lists the same. Each deviation is recognised by a flaw in
-//! the judge's own transition, and excuses only the actions that follow from that flaw.
+//! Recognises the deliberate differences from Pacemaker, which `docs/compatibility.md` lists. Each deviation is
+//! recognised by a flaw in the judge's own transition, and excuses only the actions that follow from that flaw.
 
 use crate::decision::{Decision, parts};
 use crate::edit::Cib;
@@ -31,7 +31,7 @@ pub fn find(cib: &Cib, ours: &Decision, theirs: &Decision) -> Option<Deviation> 
         let stack = connected(resources, &orders);
         !stack.is_empty() && differing().all(|[resource, ..]| stack.contains(*resource))
     };
-    if within(&undermined(cib, &orders, theirs) - &undermined(cib, &orders, ours)) {
+    if within(&stopped_below_dependent(cib, &orders, theirs) - &stopped_below_dependent(cib, &orders, ours)) {
         return Some(Deviation::KeepsOrder);
     }
     let apart = anti_colocations(cib);
@@ -61,7 +61,7 @@ pub fn find(cib: &Cib, ours: &Decision, theirs: &Decision) -> Option<Deviation> 
     let is_stuck = |[resource, ..]: &[&str; 3]| theirs.stuck.iter().any(|stuck| parts(stuck)[0] == *resource);
     (only_theirs.is_empty()
         && !only_ours.is_empty()
-        && undermined(cib, &orders, ours).is_empty()
+        && stopped_below_dependent(cib, &orders, ours).is_empty()
         && only_ours.iter().all(is_stuck))
     .then_some(Deviation::NoDeadlock)
 }
@@ -71,7 +71,7 @@ fn surplus<'a>(one: &'a Decision, other: &Decision) -> Vec<[&'a str; 3]> {
 }
 
 /// The primitives that go down on a node while one that is ordered after them stays there.
-fn undermined<'a>(cib: &Cib, orders: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
+fn stopped_below_dependent<'a>(cib: &Cib, orders: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
     let before = Decision::default().placement(cib);
     let is_broken = |(first, then, promoted): &&Link| {
         let mut stays =

@@ -1,8 +1,8 @@
-//! Seeded choices.
+//! Random choices from a seed.
 
 use std::cell::RefCell;
 
-/// Shared, so that a choice can be an argument of a call that chooses too.
+/// Uses interior mutability, so that one choice can be an argument of another.
 pub struct Dice(RefCell<fastrand::Rng>);
 
 impl Dice {

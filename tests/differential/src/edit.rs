@@ -1,4 +1,4 @@
-//! A CIB with short ways to find and write its elements.
+//! A wrapper around a CIB, with shorthands to find and write its elements.
 
 use rhapsody_cib::nvpair;
 use rhapsody_xml::{Document, Element};
@@ -55,7 +55,7 @@ impl Cib {
         element
     }
 
-    /// The child with that name and id, made if it is missing.
+    /// The child with that name and id, created if it is missing.
     pub fn child(&mut self, parent: Element, name: &str, id: &str) -> Element {
         let found = self.0.children_named(parent, name).find(|&e| self.attr(e, "id") == id);
         found.unwrap_or_else(|| {

@@ -1,4 +1,4 @@
-//! A case: a settled cluster after one or two events.
+//! Generates a case: a settled cluster after one or two events.
 
 use crate::arbitrary::Case;
 use crate::cluster::{self, Cluster, FIXED_PARAMETER, NOW};
@@ -30,20 +30,20 @@ const EVENTS: [Event; 13] = [
 pub fn case(seed: u64) -> Case {
     let dice = &Dice::new(seed);
     let (cib, mut features) = layout::generate(dice);
-    // Those of Stateful, DRBD and PAF.
+    // The promotion scores of Stateful, DRBD and PAF.
     let mut cluster = Cluster::boot(cib, dice.pick(&[["5", "10"], ["10000", "10000"], ["1000", "1001"]]));
     if dice.one_in(25) {
         features.push("first start");
     } else {
         cluster.settle();
-        features.extend(happen(&mut cluster, dice));
+        features.extend(apply_random_event(&mut cluster, dice));
     }
     match dice.below(6) {
         0 | 1 => features.extend(fail_action(&mut cluster, dice)),
-        2 => features.extend(happen(&mut cluster, dice)),
+        2 => features.extend(apply_random_event(&mut cluster, dice)),
         3 => {
             cluster.settle();
-            features.extend(happen(&mut cluster, dice));
+            features.extend(apply_random_event(&mut cluster, dice));
         }
         _ => {}
     }
@@ -59,7 +59,7 @@ pub fn case(seed: u64) -> Case {
     Case { cib: cib.0.to_xml(), features }
 }
 
-fn happen(cluster: &mut Cluster, dice: &Dice) -> Option<&'static str> {
+fn apply_random_event(cluster: &mut Cluster, dice: &Dice) -> Option<&'static str> {
     let weighted: Vec<Event> = EVENTS.iter().flat_map(|&event| vec![event; event.1]).collect();
     (0..20).map(|_| dice.pick(&weighted)).find_map(|(name, _, apply)| apply(cluster, dice).map(|()| name))
 }
@@ -97,7 +97,7 @@ fn busy_node(cluster: &Cluster, dice: &Dice) -> Option<String> {
     dice.any(cluster.monitors.iter().filter_map(|monitor| monitor.node.clone()).chain(cluster.online()))
 }
 
-/// Anything that a constraint can name.
+/// Chooses a resource that a constraint can name.
 fn resource(cluster: &Cluster, dice: &Dice) -> Option<Element> {
     let cib = &cluster.cib;
     let top = cib.0.children(cib.section("resources")).filter(|&e| cib.attr(e, "class") != "stonith");

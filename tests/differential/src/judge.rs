@@ -1,4 +1,4 @@
-//! One version of `crm_simulate`, with its answers cached by input.
+//! Runs one version of `crm_simulate`, and caches its results by input.
 
 use crate::Result;
 use crate::decision::Decision;

@@ -1,4 +1,4 @@
-//! Configurations as sites run them: one or two textbook layouts on two to five nodes.
+//! Generates realistic configurations: one or two textbook layouts on two to five nodes.
 
 use crate::dice::Dice;
 use crate::edit::Cib;
@@ -33,11 +33,11 @@ struct Site<'a> {
     cib: Cib,
     dice: &'a Dice,
     nodes: Vec<Element>,
-    /// What an operator would put a location or a ticket on.
+    /// The resources on which an operator would put a location or a ticket.
     services: Vec<Party>,
 }
 
-/// A configuration without a status, and the names of what is in it.
+/// A configuration without a status, and the names of its layouts.
 pub fn generate(dice: &Dice) -> (Cib, Vec<&'static str>) {
     let mut site = Site { cib: Cib::empty(), dice, nodes: Vec::new(), services: Vec::new() };
     site.cluster();
@@ -102,7 +102,7 @@ impl Site<'_> {
         (group, "")
     }
 
-    /// Of a group, if there are several names.
+    /// Adds a clone of a primitive, or of a group if there are several names.
     fn clone_of(&mut self, names: &[&str], agent: &str) -> Party {
         let clone = self.cib.add(self.cib.section("resources"), "clone", &format!("{}-clone", names[0]), &[]);
         let parent = if names.len() > 1 { self.cib.add(clone, "group", "base", &[]) } else { clone };

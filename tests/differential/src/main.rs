@@ -1,5 +1,6 @@
-//! `make differential`: our scheduler against Pacemaker's on generated clusters. Where the judges agree, we have
-//! to agree; `docs/internals/scheduler.md` describes the method.
+//! `make differential`: compares our scheduler with Pacemaker's on generated clusters. Each version of `crm_simulate`
+//! is a *judge*; where the judges agree, our scheduler must agree too. Start reading at [`run`] and
+//! [`verdict::try_case`]. `docs/internals/scheduler.md` describes the method.
 
 mod arbitrary;
 mod cluster;
@@ -26,7 +27,7 @@ use verdict::{Verdict, try_case};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-/// Of a thousand cases on which the judges agree, so many may differ in a harmless way.
+/// The number of harmless differences allowed in a thousand cases on which the judges agree.
 const TOLERATED_PER_THOUSAND: usize = 5;
 
 /// Compares the scheduler with crm_simulate on generated clusters.

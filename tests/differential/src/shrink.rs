@@ -37,7 +37,7 @@ pub fn shrink(mut cib: Cib, still_differs: impl Fn(&Cib) -> Result<bool>) -> Res
     Ok(cib)
 }
 
-/// Also removes what refers to the part. `None` if the rest would be no sensible cluster.
+/// Removes the part and all references to it. Returns `None` if the rest would not be a valid cluster.
 fn without(cib: &Cib, part: Element) -> Option<Cib> {
     let (mut cib, root) = (cib.clone(), cib.0.root());
     if cib.attr(part, "name") == "promotable" || cib.attr(part, "name") == "stonith-enabled" {

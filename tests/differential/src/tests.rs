@@ -1,3 +1,5 @@
+//! Tests of the verdicts and of shrinking, and a comparison of fixed seeds with the installed `crm_simulate`.
+
 use crate::decision::Decision;
 use crate::deviation::Deviation;
 use crate::edit::Cib;

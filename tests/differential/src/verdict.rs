@@ -1,4 +1,4 @@
-//! Our decision against those of the judges.
+//! Compares our decision with those of the judges.
 
 use crate::Result;
 use crate::decision::Decision;

@@ -24,11 +24,11 @@ impl Builder {
     }
 
     fn location(&mut self, n: u64, rsc: &str) {
-        self.has("location");
+        self.add_feature("location");
         let node = self.dice.pick(&self.nodes.clone()).clone();
         let score = *self.dice.pick(&SCORES);
         let xml = if self.promotables.iter().any(|p| p == rsc) && self.dice.one_in(2) {
-            self.has("location-role");
+            self.add_feature("location-role");
             format!(
                 r##"<rsc_location id="l{n}" rsc="{rsc}"><rule id="l{n}-r" role="Promoted" score="{score}"><expression id="l{n}-e" attribute="#uname" operation="eq" value="{node}"/></rule></rsc_location>"##
             )
@@ -43,21 +43,21 @@ impl Builder {
         if !self.promotables.iter().any(|p| p == rsc) || self.dice.one_in(2) {
             return String::new();
         }
-        self.has("colocation-role");
+        self.add_feature("colocation-role");
         let role = *self.dice.pick(&["Promoted", "Promoted", "Unpromoted"]);
         format!(r#" {name}="{role}""#)
     }
 
     fn colocation(&mut self, n: u64, rsc: &str, with: &str) {
-        self.has("colocation");
+        self.add_feature("colocation");
         let score = *self.dice.pick(&SCORES);
         let mut options = self.role(rsc, "rsc-role") + &self.role(with, "with-rsc-role");
         if self.dice.one_in(6) {
-            self.has("node-attribute");
+            self.add_feature("node-attribute");
             options.push_str(r#" node-attribute="site""#);
         }
         if self.dice.one_in(6) {
-            self.has("influence");
+            self.add_feature("influence");
             let influence = self.dice.one_in(2);
             let _ = write!(options, r#" influence="{influence}""#);
         }
@@ -68,23 +68,23 @@ impl Builder {
     }
 
     fn order(&mut self, n: u64, first: &str, then: &str) {
-        self.has("order");
+        self.add_feature("order");
         let kind = *self.dice.pick(&["Mandatory", "Mandatory", "Optional", "Serialize"]);
         let promotable = |b: &Self, rsc: &str| b.promotables.iter().any(|p| p == rsc);
         let mut options = if promotable(self, first) && self.dice.one_in(2) {
-            self.has("order-promote");
+            self.add_feature("order-promote");
             r#" first-action="promote" then-action="start""#.to_owned()
         } else if promotable(self, then) && self.dice.one_in(2) {
-            self.has("order-then-promote");
+            self.add_feature("order-then-promote");
             r#" first-action="start" then-action="promote""#.to_owned()
         } else {
             String::new()
         };
         if self.dice.one_in(6) {
-            self.has("asymmetrical");
+            self.add_feature("asymmetrical");
             options.push_str(r#" symmetrical="false""#);
         } else if self.dice.one_in(6) {
-            self.has("require-all");
+            self.add_feature("require-all");
             options.push_str(r#" require-all="false""#);
         }
         let _ = write!(
@@ -105,10 +105,10 @@ impl Builder {
         let sequential = self.dice.one_in(2);
         let all = self.dice.one_in(2);
         let (open, close) = if self.dice.one_in(2) {
-            self.has("colocation set");
+            self.add_feature("colocation set");
             (format!(r#"<rsc_colocation id="s{n}" score="INFINITY">"#), "</rsc_colocation>")
         } else {
-            self.has("order set");
+            self.add_feature("order set");
             (format!(r#"<rsc_order id="s{n}">"#), "</rsc_order>")
         };
         let require =

@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 mod constraints;
 
-/// A generated cluster and what is in it.
+/// A generated cluster and the features that it uses.
 pub struct Case {
     pub cib: String,
     pub features: Vec<&'static str>,
@@ -46,7 +46,7 @@ struct Builder {
     singles: Vec<String>,
     /// Primitives of clones, each with its agent.
     cloned: Vec<(String, &'static str)>,
-    /// Nodes have so much, resources need so much.
+    /// Whether nodes have capacities and resources have utilization.
     utilization: bool,
     resources: String,
     constraints: String,
@@ -83,7 +83,7 @@ pub fn case(seed: u64) -> Case {
 }
 
 impl Builder {
-    fn has(&mut self, feature: &'static str) {
+    fn add_feature(&mut self, feature: &'static str) {
         self.features.push(feature);
     }
 
@@ -93,7 +93,7 @@ impl Builder {
 
     fn options(&mut self) {
         if self.dice.one_in(3) {
-            self.has("fencing");
+            self.add_feature("fencing");
             let all = self.nodes.join(" ");
             let _ = write!(
                 self.resources,
@@ -103,15 +103,15 @@ impl Builder {
             self.option("stonith-enabled", "false");
         }
         if self.dice.one_in(6) {
-            self.has("asymmetric");
+            self.add_feature("asymmetric");
             self.option("symmetric-cluster", "false");
         }
         if self.dice.one_in(10) {
-            self.has("maintenance-mode");
+            self.add_feature("maintenance-mode");
             self.option("maintenance-mode", "true");
         }
         if self.dice.one_in(8) {
-            self.has("placement-strategy");
+            self.add_feature("placement-strategy");
             let strategy = *self.dice.pick(&["balanced", "utilization", "minimal"]);
             self.option("placement-strategy", strategy);
             self.utilization = true;
@@ -165,7 +165,7 @@ impl Builder {
         )
     }
 
-    /// What a clone runs: a primitive, or a group of two.
+    /// Generates the child of a clone: a primitive, or a group of two.
     fn cloned_part(&mut self, id: &str, group: &str, roles: bool) -> String {
         let agent = if roles { "Stateful" } else { "Dummy" };
         self.cloned.push((id.to_owned(), agent));
@@ -173,7 +173,7 @@ impl Builder {
         if !self.dice.one_in(3) {
             return first;
         }
-        self.has("cloned group");
+        self.add_feature("cloned group");
         let id = format!("{id}2");
         let second = self.primitive(&id, roles);
         self.cloned.push((id, agent));
@@ -189,7 +189,7 @@ impl Builder {
             self.singles.push(id);
         }
         if self.dice.one_in(2) {
-            self.has("group");
+            self.add_feature("group");
             let mut members = String::new();
             for n in 0..2 + self.dice.roll(2) {
                 let id = format!("g-{n}");
@@ -200,7 +200,7 @@ impl Builder {
             self.tops.push("g".to_owned());
         }
         if self.dice.one_in(2) {
-            self.has("clone");
+            self.add_feature("clone");
             let inner = self.cloned_part("ca", "cg", false);
             let interleave = self.dice.one_in(2);
             let _ = write!(
@@ -210,11 +210,11 @@ impl Builder {
             self.tops.push("c".to_owned());
         }
         if self.dice.one_in(3) {
-            self.has("promotable");
+            self.add_feature("promotable");
             let inner = self.cloned_part("ma", "mg", true);
             let notify = self.dice.one_in(2);
             if notify {
-                self.has("notify");
+                self.add_feature("notify");
             }
             let _ = write!(
                 self.resources,
@@ -234,14 +234,14 @@ impl Builder {
             .into_iter()
             .map(|id| (id, self.dice.roll(self.nodes.len() as u64 + 1) as usize))
             .collect();
-        // a group runs as a whole: its members share the first one's home
+        // A group runs as a whole, so its members share the node of the first.
         let group_home = homes.iter().find(|(id, _)| id == "g-0").map(|(_, home)| *home);
         let (mut nodes, mut status) = (String::new(), String::new());
         for (n, name) in self.nodes.clone().into_iter().enumerate() {
             let id = n + 1;
             let mut attributes = String::new();
             if self.dice.one_in(10) {
-                self.has("standby");
+                self.add_feature("standby");
                 let _ = write!(attributes, r#"<nvpair id="n{id}-standby" name="standby" value="on"/>"#);
             }
             let site = *self.dice.pick(&["a", "b"]);
@@ -258,9 +258,9 @@ impl Builder {
                 nodes,
                 r#"<node id="{id}" uname="{name}"><instance_attributes id="n{id}-ia">{attributes}</instance_attributes>{room}</node>"#
             );
-            // the first node is the DC and stays up
+            // The first node is the DC and stays up.
             if n > 0 && self.dice.one_in(8) {
-                self.has("node lost");
+                self.add_feature("node lost");
                 let _ = write!(
                     status,
                     r#"<node_state id="{id}" uname="{name}" in_ccm="false" crmd="offline" join="down" expected="member">"#
@@ -273,7 +273,7 @@ impl Builder {
             }
             let mut lrm = String::new();
             if history > 0 {
-                self.has(if history == 1 { "stopped" } else { "running" });
+                self.add_feature(if history == 1 { "stopped" } else { "running" });
                 for (rsc, home) in &homes {
                     let home = if rsc.starts_with("g-") { group_home.unwrap_or(*home) } else { *home };
                     self.history(&mut lrm, (rsc, "Dummy"), &name, history == 2 && home == n);
@@ -283,7 +283,7 @@ impl Builder {
                     self.history(&mut lrm, (&rsc, agent), &name, running);
                 }
             } else {
-                self.has("unprobed");
+                self.add_feature("unprobed");
             }
             let scores = self.promotion_scores(id);
             let _ = write!(
@@ -294,12 +294,12 @@ impl Builder {
         (nodes, status)
     }
 
-    /// What the agents of promotable clones have said about a node.
+    /// Generates the promotion scores that agents have set for a node.
     fn promotion_scores(&mut self, id: usize) -> String {
         let mut scores = String::new();
         for (rsc, agent) in self.cloned.clone() {
             if agent == "Stateful" && !self.dice.one_in(4) {
-                self.has("promotion score");
+                self.add_feature("promotion score");
                 let score = *self.dice.pick(&[5, 10, 100]);
                 let _ = write!(scores, r#"<nvpair id="s{id}-{rsc}" name="master-{rsc}" value="{score}"/>"#);
             }
@@ -320,7 +320,7 @@ impl Builder {
         if running {
             ops = op("start", 0, 2, 0, 0);
             if self.dice.one_in(6) {
-                self.has("failed monitor");
+                self.add_feature("failed monitor");
                 ops.push_str(&op("monitor", 10000, 4, 7, 0));
             }
         }
