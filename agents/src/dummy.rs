@@ -135,7 +135,8 @@ mod tests {
 
     #[test]
     fn runs_where_its_file_is() {
-        let dir = std::env::temp_dir().join(format!("rhapsody-dummy-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let dir = temp.path().join("state");
         let vars = |interval: &str| {
             Env::from_vars([
                 ("HA_RSCTMP".into(), dir.clone().into()),
@@ -157,6 +158,5 @@ mod tests {
         assert_eq!(run("stop", &probe), Ok(Exit::Success));
         assert_eq!(run("monitor", &probe), Ok(Exit::NotRunning));
         assert_eq!(run("fly", &probe).unwrap_err().exit, Exit::Unimplemented);
-        fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -66,7 +66,8 @@ fn call(env: &Env, name: &str) {
 
 #[test]
 fn a_failed_command_fails_nothing_and_a_second_stop_runs_none() {
-    let directory = std::env::temp_dir().join(format!("rhapsody-hook-{}", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path().join("state");
     let on_stop = format!("echo stop >> {}/calls; exit 1", directory.display());
     let variables = [
         ("HA_RSCTMP", directory.to_str().unwrap()),
@@ -80,5 +81,4 @@ fn a_failed_command_fails_nothing_and_a_second_stop_runs_none() {
     }
     assert_eq!(run("monitor", &env), Ok(Exit::NotRunning));
     assert_eq!(std::fs::read_to_string(directory.join("calls")).unwrap(), "stop\n");
-    std::fs::remove_dir_all(directory).unwrap();
 }

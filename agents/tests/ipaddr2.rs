@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
+use tempfile::TempDir;
 
 const VIP: &str = "10.9.0.200";
 
@@ -10,7 +11,7 @@ const VIP: &str = "10.9.0.200";
 struct Wire {
     a: Child,
     b: Child,
-    dir: PathBuf,
+    dir: TempDir,
 }
 
 impl Wire {
@@ -28,9 +29,7 @@ impl Wire {
             rhapsody_needs::missing(&format!("{name} needs root, unshare, nsenter and ip"));
             return None;
         };
-        let dir = std::env::temp_dir().join(format!("rhapsody-ip-{name}-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
-        let wire = Wire { a, b, dir };
+        let wire = Wire { a, b, dir: TempDir::new().unwrap() };
         let own = std::fs::read_link("/proc/self/ns/net").unwrap();
         for child in [&wire.a, &wire.b] {
             let link = format!("/proc/{}/ns/net", child.id());
@@ -67,7 +66,7 @@ impl Wire {
     fn agent(&self, action: &str, params: &[(&str, &str)]) -> Output {
         let mut c = self.inside(&self.a, env!("CARGO_BIN_EXE_rhapsody-agent"));
         c.args(["ocf:rhapsody:IPaddr2", action]);
-        c.env("HA_RSCTMP", &self.dir);
+        c.env("HA_RSCTMP", self.dir.path());
         for (name, value) in params {
             c.env(format!("OCF_RESKEY_{name}"), value);
         }
@@ -80,7 +79,7 @@ impl Wire {
 
     /// The pids of the background senders that this test has started.
     fn senders(&self) -> Vec<u32> {
-        std::fs::read_dir(&self.dir)
+        std::fs::read_dir(self.dir.path())
             .unwrap()
             .filter_map(|f| std::fs::read_to_string(f.ok()?.path()).ok())
             .filter_map(|t| t.split(' ').next()?.parse().ok())
@@ -106,7 +105,6 @@ impl Drop for Wire {
             let _ = child.kill();
             let _ = child.wait();
         }
-        let _ = std::fs::remove_dir_all(&self.dir);
     }
 }
 

@@ -147,11 +147,10 @@ mod tests {
     }
 
     /// Creates a directory with a fake `rhapsody` that prints its arguments as a candidate.
-    fn fake_program(name: &str) -> std::path::PathBuf {
+    fn fake_program() -> tempfile::TempDir {
         use std::os::unix::fs::PermissionsExt;
-        let directory = std::env::temp_dir().join(format!("rhapsody-{name}-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
-        let program = directory.join("rhapsody");
+        let directory = tempfile::tempdir().unwrap();
+        let program = directory.path().join("rhapsody");
         std::fs::write(&program, "#!/bin/sh\nshift 3\necho \"asked-$(echo $* | tr ' ' '-')\tall words\"\n")
             .unwrap();
         std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
@@ -167,16 +166,15 @@ mod tests {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/completion/rhapsody.zsh");
         let checked = Command::new("zsh").args(["-n", path]).output().unwrap();
         assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
-        let directory = fake_program("zsh");
+        let directory = fake_program();
         // `compadd` and related functions work only inside the line editor, so the script replaces them with stubs that
         // print.
         let script = format!(
             "path=({} $path); compdef() {{ : }}; _describe() {{ print -l -- \"${{(@P)2}}\" }}; _files() {{ print files }}\n\
              source {path}\nwords=(rhapsody resource upd); CURRENT=3; _rhapsody\n",
-            directory.display()
+            directory.path().display()
         );
         let out = Command::new("zsh").args(["-f", "-c", &script]).output().unwrap();
-        std::fs::remove_dir_all(&directory).unwrap();
         let out = String::from_utf8_lossy(&out.stdout).into_owned();
         assert!(out.contains("asked-resource-upd:all words"), "{out}");
     }
@@ -190,17 +188,16 @@ mod tests {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/completion/rhapsody.fish");
         let checked = Command::new("fish").args(["-n", path]).output().unwrap();
         assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
-        let directory = fake_program("fish");
+        let directory = fake_program();
         let script = format!(
             "set -x PATH {} $PATH; source {path}; complete -C 'rhapsody resource asked'",
-            directory.display()
+            directory.path().display()
         );
         let out = Command::new("fish")
             .args(["--no-config", "-c", &script])
-            .env("HOME", &directory)
+            .env("HOME", directory.path())
             .output()
             .unwrap();
-        std::fs::remove_dir_all(&directory).unwrap();
         let out = String::from_utf8_lossy(&out.stdout).into_owned();
         assert!(out.contains("asked-resource-asked\tall words"), "{out}");
     }

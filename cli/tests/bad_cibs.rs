@@ -2,7 +2,7 @@
 //! file unchanged.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Output};
 
 /// Commands that read or change the CIB. Each runs on a fresh copy of the file.
@@ -25,12 +25,6 @@ const COMMANDS: &[&str] = &[
     "resource delete a",
 ];
 
-fn directory(name: &str) -> PathBuf {
-    let directory = std::env::temp_dir().join(format!("rhapsody-bad-cibs-{}-{name}", std::process::id()));
-    fs::create_dir_all(&directory).unwrap();
-    directory
-}
-
 fn rhapsody(file: &Path, line: &str) -> Output {
     let agents = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/agents");
     Command::new(env!("CARGO_BIN_EXE_rhapsody"))
@@ -44,7 +38,8 @@ fn rhapsody(file: &Path, line: &str) -> Output {
 
 /// Runs every command on a file with these bytes, and passes each result to `check`.
 fn each(name: &str, bytes: &[u8], check: impl Fn(&str, &Output, bool)) {
-    let directory = directory(name);
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     let file = directory.join("cib.xml");
     for line in COMMANDS {
         fs::write(&file, bytes).unwrap();
@@ -59,7 +54,6 @@ fn each(name: &str, bytes: &[u8], check: impl Fn(&str, &Output, bool)) {
         }
         check(line, &output, unchanged);
     }
-    fs::remove_dir_all(&directory).unwrap();
 }
 
 /// Asserts that every command refuses the file.
@@ -184,7 +178,8 @@ fn huge_content_causes_no_crash() {
 
 #[test]
 fn a_missing_file_is_created_if_its_directory_exists() {
-    let directory = directory("begun");
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     let file = directory.join("new.xml");
     let output = rhapsody(&file, "resource config");
     assert_eq!((output.status.code(), output.stdout.len(), file.exists()), (Some(0), 0, false));
@@ -193,6 +188,5 @@ fn a_missing_file_is_created_if_its_directory_exists() {
     assert!(fs::read_to_string(&file).unwrap().contains("<primitive id=\"a\""));
     let nowhere = directory.join("no/such/folder.xml");
     assert_eq!(rhapsody(&nowhere, "resource config").status.code(), Some(1));
-    assert_eq!(rhapsody(&directory, "resource config").status.code(), Some(1));
-    fs::remove_dir_all(&directory).unwrap();
+    assert_eq!(rhapsody(directory, "resource config").status.code(), Some(1));
 }

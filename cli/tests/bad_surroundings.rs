@@ -10,6 +10,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
+use tempfile::TempDir;
 
 const CIB: &str = r#"<?xml version='1.0'?>
 <cib crm_feature_set='3.16.1' validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">
@@ -24,19 +25,17 @@ const CIB: &str = r#"<?xml version='1.0'?>
   <status/>
 </cib>"#;
 
-struct TestDir(PathBuf);
+struct TestDir(TempDir);
 
 impl TestDir {
-    fn new(name: &str) -> TestDir {
-        let directory =
-            std::env::temp_dir().join(format!("rhapsody-bad-surroundings-{}-{name}", std::process::id()));
-        fs::create_dir_all(&directory).unwrap();
-        fs::write(directory.join("cib.xml"), CIB).unwrap();
+    fn new() -> TestDir {
+        let directory = TempDir::new().unwrap();
+        fs::write(directory.path().join("cib.xml"), CIB).unwrap();
         TestDir(directory)
     }
 
     fn file(&self) -> PathBuf {
-        self.0.join("cib.xml")
+        self.0.path().join("cib.xml")
     }
 
     fn text(&self) -> String {
@@ -44,14 +43,7 @@ impl TestDir {
     }
 
     fn has_no_other_files(&self) -> bool {
-        fs::read_dir(&self.0).unwrap().count() == 1
-    }
-}
-
-impl Drop for TestDir {
-    fn drop(&mut self) {
-        let _ = fs::set_permissions(&self.0, fs::Permissions::from_mode(0o755));
-        let _ = fs::remove_dir_all(&self.0);
+        fs::read_dir(self.0.path()).unwrap().count() == 1
     }
 }
 
@@ -93,7 +85,7 @@ fn is_root() -> bool {
 
 #[test]
 fn closed_and_full_streams_cause_no_panic() {
-    let dir = TestDir::new("streams");
+    let dir = TestDir::new();
     for (shell, code) in [
         ("resource config <&-", 0),
         ("resource config >&-", 0),
@@ -117,19 +109,21 @@ fn closed_and_full_streams_cause_no_panic() {
 
 #[test]
 fn missing_permissions_are_reported() {
-    let dir = TestDir::new("rights");
+    let dir = TestDir::new();
     let (file, mode) = (dir.file(), |mode| fs::Permissions::from_mode(mode));
     let program = PublicCopy::of(Path::new(env!("CARGO_BIN_EXE_rhapsody")));
     fs::set_permissions(&file, mode(0o000)).unwrap();
     assert_refused(&as_nobody(&program, &file, "resource config"), "Permission denied");
     fs::set_permissions(&file, mode(0o444)).unwrap();
-    fs::set_permissions(&dir.0, mode(0o555)).unwrap();
+    fs::set_permissions(dir.0.path(), mode(0o555)).unwrap();
     let output = as_nobody(&program, &file, CHANGE);
     assert_refused(&output, "Permission denied");
     assert!(dir.text() == CIB && dir.has_no_other_files());
     // The file is writable but its directory is not, so it is overwritten in place.
     fs::set_permissions(&file, mode(0o666)).unwrap();
     let output = as_nobody(&program, &file, CHANGE);
+    // Without root, a read-only directory could not be removed.
+    fs::set_permissions(dir.0.path(), mode(0o755)).unwrap();
     assert!(output.status.success(), "{output:?}");
     assert!(dir.text() != CIB && dir.has_no_other_files());
 }
@@ -140,7 +134,7 @@ fn the_owner_of_the_file_is_preserved() {
         rhapsody_needs::missing("a file of somebody else needs root");
         return;
     }
-    let dir = TestDir::new("owner");
+    let dir = TestDir::new();
     std::os::unix::fs::chown(dir.file(), Some(65534), Some(65534)).unwrap();
     assert!(rhapsody(&dir.file(), CHANGE).status().unwrap().success());
     let owner = fs::metadata(dir.file()).unwrap();
@@ -149,9 +143,9 @@ fn the_owner_of_the_file_is_preserved() {
 
 #[test]
 fn directories_devices_and_binary_input_are_refused() {
-    let dir = TestDir::new("no-file");
+    let dir = TestDir::new();
     for line in ["resource config", CHANGE] {
-        assert_refused(&rhapsody(&dir.0, line).output().unwrap(), "directory");
+        assert_refused(&rhapsody(dir.0.path(), line).output().unwrap(), "directory");
         assert_refused(&rhapsody(Path::new("/dev/zero"), line).output().unwrap(), "it is no text");
         assert_refused(&rhapsody(Path::new("/dev/null"), line).output().unwrap(), "no element at all");
     }
@@ -165,12 +159,12 @@ fn directories_devices_and_binary_input_are_refused() {
 
 #[test]
 fn a_full_disk_leaves_the_file_unchanged() {
-    let dir = TestDir::new("full");
+    let dir = TestDir::new();
     let long = format!("resource meta a x={}", "y".repeat(8000));
     // A file size limit fails in the middle of a write, as a full disk does.
     for in_place in [false, true] {
         if in_place {
-            fs::hard_link(dir.file(), dir.0.join("second-name")).unwrap();
+            fs::hard_link(dir.file(), dir.0.path().join("second-name")).unwrap();
         }
         let line = format!(
             "trap '' XFSZ; ulimit -f 8; exec '{}' -f '{}' {long}",
@@ -185,8 +179,8 @@ fn a_full_disk_leaves_the_file_unchanged() {
 
 #[test]
 fn links_are_followed_and_kept() {
-    let dir = TestDir::new("links");
-    let elsewhere = TestDir::new("links-target");
+    let dir = TestDir::new();
+    let elsewhere = TestDir::new();
     fs::remove_file(dir.file()).unwrap();
     std::os::unix::fs::symlink(elsewhere.file(), dir.file()).unwrap();
     assert!(rhapsody(&dir.file(), CHANGE).status().unwrap().success());
@@ -203,7 +197,7 @@ fn links_are_followed_and_kept() {
 
 #[test]
 fn many_writers_of_one_file_lose_nothing() {
-    let dir = TestDir::new("writers");
+    let dir = TestDir::new();
     let writers: Vec<_> = (0..8)
         .map(|n| rhapsody(&dir.file(), &format!("resource create r{n} systemd:daemon")).spawn().unwrap())
         .collect();
@@ -218,7 +212,7 @@ fn many_writers_of_one_file_lose_nothing() {
 
 #[test]
 fn a_change_leaves_the_rest_of_the_file_untouched() {
-    let dir = TestDir::new("untouched");
+    let dir = TestDir::new();
     assert!(
         rhapsody(&dir.file(), "resource create b systemd:daemon --no-default-ops")
             .status()

@@ -12,7 +12,7 @@ mod agent_calls;
 mod clients;
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 const TRANSCRIPT: &str = include_str!("compat/transcript.txt");
@@ -113,15 +113,10 @@ fn answer(case: &Case, real: bool, directory: &Path) -> String {
     text
 }
 
-fn directory(name: &str) -> PathBuf {
-    let directory = std::env::temp_dir().join(format!("rhapsody-compat-{name}-{}", std::process::id()));
-    std::fs::create_dir_all(&directory).unwrap();
-    directory
-}
-
 #[test]
 fn ours_answer_as_recorded() {
-    let directory = directory("ours");
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     let mut all = String::new();
     let mut wrong = Vec::new();
     let mut cib = "";
@@ -130,13 +125,12 @@ fn ours_answer_as_recorded() {
             cib = case.cib.0;
             all.push_str(&format!("# {cib}\n"));
         }
-        let ours = answer(&case, false, &directory);
+        let ours = answer(&case, false, directory);
         all.push_str(&format!("{} {}\n{ours}", case.sign, case.command));
         if ours != case.answer {
             wrong.push(format!("$ {}\nrecorded:\n{}ours:\n{ours}", case.command, case.answer));
         }
     }
-    std::fs::remove_dir_all(&directory).unwrap();
     if std::env::var_os("UPDATE").is_some() {
         std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat/transcript.txt"), all).unwrap();
         return;
@@ -181,21 +175,22 @@ fn the_real_tools_answer_as_recorded() {
         rhapsody_needs::missing("Pacemaker is not installed");
         return;
     }
-    let directory = directory("real");
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     let mut wrong = Vec::new();
     for case in cases().into_iter().filter(|case| case.sign == '$') {
-        let real = answer(&case, true, &directory);
+        let real = answer(&case, true, directory);
         if normalize_version(&real) != normalize_version(&case.answer) {
             wrong.push(format!("$ {}\nrecorded:\n{}real:\n{real}", case.command, case.answer));
         }
     }
-    std::fs::remove_dir_all(&directory).unwrap();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]
 fn a_closed_pipe_is_not_an_error() {
-    let directory = directory("gone");
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     let file = directory.join("cib.xml");
     std::fs::write(&file, CIBS[0].1).unwrap();
     let (reader, writer) = std::os::unix::net::UnixStream::pair().unwrap();
@@ -206,7 +201,6 @@ fn a_closed_pipe_is_not_an_error() {
         .stdout(std::os::fd::OwnedFd::from(writer))
         .output()
         .unwrap();
-    std::fs::remove_dir_all(&directory).unwrap();
     assert!(out.status.success(), "{out:?}");
     assert_eq!(String::from_utf8_lossy(&out.stderr), "");
 }

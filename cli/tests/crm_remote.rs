@@ -2,8 +2,8 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::PathBuf;
 use std::process::Command;
+use tempfile::TempDir;
 
 const CONF: &str = "totem {\n version: 2\n}\nnodelist {\n\
     node {\n name: here.invalid\n nodeid: 1\n ring0_addr: 127.0.0.1\n }\n\
@@ -27,18 +27,19 @@ root@198.51.100.2:*) cp -p "$2" "$FOLDER/there/$(basename "$2")" ;;
 esac
 "#;
 
-struct Nodes(PathBuf);
+struct Nodes(TempDir);
 
 impl Nodes {
     fn new() -> Nodes {
-        let directory = std::env::temp_dir().join(format!("rhapsody-crm-remote-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         fs::create_dir_all(directory.join("there")).unwrap();
         fs::write(directory.join("corosync.conf"), CONF).unwrap();
         for (name, text) in [("ssh", SSH), ("scp", SCP)] {
             fs::write(directory.join(name), text).unwrap();
             fs::set_permissions(directory.join(name), fs::Permissions::from_mode(0o755)).unwrap();
         }
-        Nodes(directory)
+        Nodes(temp)
     }
 
     /// Runs `crm cluster`, and returns its exit code, stdout and stderr.
@@ -46,28 +47,23 @@ impl Nodes {
         let output = Command::new(env!("CARGO_BIN_EXE_rhapsody"))
             .args(["crm", "cluster"])
             .args(words)
-            .current_dir(&self.0)
+            .current_dir(self.0.path())
             .env("PATH", path)
-            .env("FOLDER", &self.0)
-            .env("RHAPSODY_SETTING_corosync_conf_file", self.0.join("corosync.conf"))
+            .env("FOLDER", self.0.path())
+            .env("RHAPSODY_SETTING_corosync_conf_file", self.0.path().join("corosync.conf"))
             .output()
             .unwrap();
-        let text =
-            |bytes: Vec<u8>| String::from_utf8(bytes).unwrap().replace(&*self.0.to_string_lossy(), "FOLDER");
+        let text = |bytes: Vec<u8>| {
+            String::from_utf8(bytes).unwrap().replace(&*self.0.path().to_string_lossy(), "FOLDER")
+        };
         (output.status.code().unwrap(), text(output.stdout), text(output.stderr))
-    }
-}
-
-impl Drop for Nodes {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
     }
 }
 
 #[test]
 fn other_nodes_are_reached_by_ssh() {
     let nodes = Nodes::new();
-    let path = format!("{}:/usr/bin:/bin", nodes.0.display());
+    let path = format!("{}:/usr/bin:/bin", nodes.0.path().display());
     let crm = |words: &[&str]| nodes.crm(&path, words);
 
     let (code, out, err) = crm(&["run", "echo 'it  is'; echo so >&2"]);
@@ -82,13 +78,13 @@ fn other_nodes_are_reached_by_ssh() {
     let (code, _, err) = crm(&["run", "true", "-oProxyCommand=evil"]);
     assert_eq!((code, err.as_str()), (1, "ERROR: -oProxyCommand=evil is not a node of this cluster\n"));
 
-    fs::write(nodes.0.join("it's"), "one\ntwo\n").unwrap();
+    fs::write(nodes.0.path().join("it's"), "one\ntwo\n").unwrap();
     let (code, _, err) = crm(&["diff", "it's", "there.invalid"]);
     assert!(code == 1 && err.contains("ERROR: there.invalid: ended with exit code"), "{err}");
     assert_eq!(crm(&["copy", "it's", "there.invalid"]).0, 0);
     let (code, out, err) = crm(&["diff", "it's", "there.invalid"]);
     assert_eq!((code, out.as_str()), (0, ""), "{err}");
-    fs::write(nodes.0.join("there/it's"), "one\n2\n").unwrap();
+    fs::write(nodes.0.path().join("there/it's"), "one\n2\n").unwrap();
     let (code, out, _) = crm(&["diff", "it's", "there.invalid"]);
     assert_eq!(code, 0);
     assert!(out.contains("--- here.invalid\n+++ there.invalid\n") && out.contains("-two\n+2\n"), "{out}");

@@ -8,18 +8,14 @@ const CIB: &str = r#"<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0
 
 /// Sends all keys at once and closes the input. Returns the screen output and the resulting CIB.
 fn run_on_terminal(command: &str, keys: &str) -> (String, String) {
-    let directory = std::env::temp_dir().join(format!(
-        "rhapsody-crm-shell-{}-{:?}",
-        std::process::id(),
-        std::thread::current().id()
-    ));
-    std::fs::create_dir_all(&directory).unwrap();
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     let cib = directory.join("cib.xml");
     std::fs::write(&cib, CIB).unwrap();
     let line = format!("{} -f '{}' crm {command}", env!("CARGO_BIN_EXE_rhapsody"), cib.display());
     let mut child = Command::new("script")
         .args(["-qec", &line, "/dev/null"])
-        .env("HOME", &directory)
+        .env("HOME", directory)
         .env("TERM", "xterm")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -28,7 +24,6 @@ fn run_on_terminal(command: &str, keys: &str) -> (String, String) {
     child.stdin.take().unwrap().write_all(keys.as_bytes()).unwrap();
     let output = child.wait_with_output().unwrap();
     let found = std::fs::read_to_string(&cib).unwrap();
-    std::fs::remove_dir_all(&directory).unwrap();
     (String::from_utf8_lossy(&output.stdout).into_owned(), found)
 }
 

@@ -185,7 +185,6 @@ fn play(name: &str, text: &str, directory: &Path) -> String {
 #[test]
 fn sessions_play_as_written() {
     let sessions = sessions();
-    let directory = std::env::temp_dir().join(format!("rhapsody-sessions-{}", std::process::id()));
     let mut files: Vec<_> = fs::read_dir(&sessions)
         .unwrap()
         .map(|entry| entry.unwrap().path())
@@ -197,9 +196,8 @@ fn sessions_play_as_written() {
     for path in files {
         let text = fs::read_to_string(&path).unwrap();
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
-        fs::create_dir_all(&directory).unwrap();
-        let played = play(&name, &text, &directory);
-        fs::remove_dir_all(&directory).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let played = play(&name, &text, directory.path());
         if played != text {
             if std::env::var_os("UPDATE").is_some() {
                 fs::write(&path, &played).unwrap();

@@ -1,9 +1,10 @@
 //! Tests the input sources, output files and errors of `rhapsody simulate`.
 
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
+use tempfile::TempDir;
 
 const PRIMITIVE: &str = r#"class="ocf" provider="heartbeat" type="Dummy""#;
 
@@ -17,27 +18,19 @@ fn vip() -> String {
     cib(&format!(r#"<primitive id="vip" {PRIMITIVE}/>"#), "")
 }
 
-struct TestDir(PathBuf);
+struct TestDir(TempDir);
 
 impl TestDir {
-    fn new(name: &str) -> TestDir {
-        let path = std::env::temp_dir().join(format!("rhapsody-simulate-{name}-{}", std::process::id()));
-        std::fs::create_dir_all(&path).unwrap();
-        TestDir(path)
+    fn new() -> TestDir {
+        TestDir(TempDir::new().unwrap())
     }
 
     fn write(&self, name: &str, bytes: impl AsRef<[u8]>) {
-        std::fs::write(self.0.join(name), bytes).unwrap();
+        std::fs::write(self.0.path().join(name), bytes).unwrap();
     }
 
     fn read(&self, name: &str) -> String {
-        std::fs::read_to_string(self.0.join(name)).unwrap()
-    }
-}
-
-impl Drop for TestDir {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
+        std::fs::read_to_string(self.0.path().join(name)).unwrap()
     }
 }
 
@@ -71,22 +64,22 @@ fn simulate(directory: &Path, line: &str, input: &str) -> Outcome {
 
 #[test]
 fn a_cib_comes_from_a_file_a_pipe_or_a_compressed_input() {
-    let directory = TestDir::new("sources");
+    let directory = TestDir::new();
     directory.write("a.xml", vip());
     let mut packed = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
     packed.write_all(vip().as_bytes()).unwrap();
     directory.write("pe-input-1.bz2", packed.finish().unwrap());
-    let plain = simulate(&directory.0, "-x a.xml -S", "");
+    let plain = simulate(directory.0.path(), "-x a.xml -S", "");
     assert_eq!(plain.code, Some(0));
     assert!(plain.out.contains("  * Start      vip     (    n1 )"), "{}", plain.out);
     for (line, input) in [("-p -S", vip()), ("-x - -S", vip()), ("-Sx pe-input-1.bz2", String::new())] {
-        assert_eq!(simulate(&directory.0, line, &input).out, plain.out, "{line}");
+        assert_eq!(simulate(directory.0.path(), line, &input).out, plain.out, "{line}");
     }
     // An active shadow copy replaces the live cluster.
     directory.write("shadow.draft", vip());
     let copy = Command::new(env!("CARGO_BIN_EXE_rhapsody"))
         .args(["simulate", "-LS"])
-        .envs([("CIB_shadow_dir", directory.0.as_os_str()), ("CIB_shadow", "draft".as_ref())])
+        .envs([("CIB_shadow_dir", directory.0.path().as_os_str()), ("CIB_shadow", "draft".as_ref())])
         .output()
         .unwrap();
     assert_eq!(String::from_utf8_lossy(&copy.stdout), plain.out);
@@ -94,10 +87,10 @@ fn a_cib_comes_from_a_file_a_pipe_or_a_compressed_input() {
 
 #[test]
 fn requested_output_files_are_written() {
-    let directory = TestDir::new("kept");
+    let directory = TestDir::new();
     directory.write("a.xml", vip());
     let line = "-x a.xml -S -d n1 -I in.xml -O out.xml -G graph.xml -D graph.dot --output-to text";
-    let done = simulate(&directory.0, line, "");
+    let done = simulate(directory.0.path(), line, "");
     assert_eq!((done.code, done.out.as_str(), done.err.as_str()), (Some(0), "", ""));
     assert!(directory.read("text").contains("  * Taking node n1 offline\n"));
     assert!(directory.read("in.xml").contains(r#"in_ccm="false" crmd="offline""#));
@@ -105,16 +98,16 @@ fn requested_output_files_are_written() {
     assert!(directory.read("graph.xml").starts_with("<transition_graph "));
     assert!(directory.read("graph.dot").contains(r#""vip_start_0 n2" [ style=bold"#));
     // `-X` writes the result into the file, so the second run has nothing to do.
-    assert_eq!(simulate(&directory.0, "-x a.xml -X", "").code, Some(0));
-    let again = simulate(&directory.0, "-x a.xml -R", "");
+    assert_eq!(simulate(directory.0.path(), "-x a.xml -X", "").code, Some(0));
+    let again = simulate(directory.0.path(), "-x a.xml -R", "");
     assert!(again.out.ends_with("\nTransition Summary:\n"), "{}", again.out);
-    let xml = simulate(&directory.0, "-x a.xml -R --output-as=xml", "").out;
+    let xml = simulate(directory.0.path(), "-x a.xml -R --output-as=xml", "").out;
     assert!(xml.contains(r#"<resource id="vip" "#) && xml.contains(r#"<status code="0" message="OK"/>"#));
 }
 
 #[test]
 fn invalid_arguments_are_refused() {
-    let directory = TestDir::new("refused");
+    let directory = TestDir::new();
     directory.write("a.xml", vip());
     for (line, part) in [
         ("-x nowhere.xml", "cannot read nowhere.xml"),
@@ -127,7 +120,7 @@ fn invalid_arguments_are_refused() {
         // No cluster runs under this `RHAPSODY_ROOT`.
         ("-L", "Error: "),
     ] {
-        let done = simulate(&directory.0, line, "");
+        let done = simulate(directory.0.path(), line, "");
         assert_eq!(done.code, Some(1), "{line}: {}", done.out);
         assert!(done.err.contains(part), "{line}: {}", done.err);
     }
@@ -136,11 +129,11 @@ fn invalid_arguments_are_refused() {
 
 #[test]
 fn disabled_schema_validation_gives_a_warning() {
-    let directory = TestDir::new("unchecked");
+    let directory = TestDir::new();
     directory.write("checked.xml", vip());
     directory.write("unchecked.xml", vip().replace("<cib ", "<cib validate-with=\"none\" "));
-    let checked = simulate(&directory.0, "-x checked.xml -S", "");
-    let unchecked = simulate(&directory.0, "-x unchecked.xml -S", "");
+    let checked = simulate(directory.0.path(), "-x checked.xml -S", "");
+    let unchecked = simulate(directory.0.path(), "-x unchecked.xml -S", "");
     assert_eq!((checked.err.as_str(), checked.out), ("", unchecked.out));
     assert!(unchecked.err.starts_with("Schema validation of configuration is disabled"), "{}", unchecked.err);
     assert_eq!(unchecked.err.lines().count(), 1);
@@ -149,8 +142,8 @@ fn disabled_schema_validation_gives_a_warning() {
 /// Runs a simulation, and asserts that it ends quickly and without a panic.
 fn run_without_crash(name: &str, input: &str) -> Outcome {
     let begin = Instant::now();
-    let directory = TestDir::new(name);
-    let done = simulate(&directory.0, "-p -S -V", input);
+    let directory = TestDir::new();
+    let done = simulate(directory.0.path(), "-p -S -V", input);
     assert!(begin.elapsed() < Duration::from_secs(20), "{name} takes {:?}", begin.elapsed());
     assert!(matches!(done.code, Some(0 | 1)), "{name}: {:?}", done.code);
     assert!(!done.err.contains("panicked"), "{name}: {}", done.err);

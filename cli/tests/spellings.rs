@@ -9,7 +9,6 @@ const PACEMAKER: &str = "/usr/sbin/crm_simulate";
 const COUNT: usize = 150;
 
 struct Kind {
-    name: &'static str,
     /// A spelling is one piece of each list, separated by `|`.
     pieces: &'static [&'static str],
     /// The XML inside the primitive `ID`. `constraint` is the XML of its constraint.
@@ -67,15 +66,14 @@ fn compare(kind: &Kind) {
     let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().unwrap());
     let mut rng = Rng::with_seed(seed);
     let values: Vec<String> = (0..COUNT).map(|_| spelling(&mut rng, kind.pieces)).collect();
-    let directory =
-        std::env::temp_dir().join(format!("rhapsody-spellings-{}-{}", kind.name, std::process::id()));
-    std::fs::create_dir_all(&directory).unwrap();
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     let text = cib(kind, &values);
     std::fs::write(directory.join("cib.xml"), &text).unwrap();
     let run = |command: &mut Command| {
         let output = command
             .args(["-R", "-s", "-x", "cib.xml", "-G", "graph.xml"])
-            .current_dir(&directory)
+            .current_dir(directory)
             .output()
             .unwrap();
         let graph = std::fs::read_to_string(directory.join("graph.xml")).unwrap();
@@ -84,7 +82,6 @@ fn compare(kind: &Kind) {
     };
     let theirs = run(&mut Command::new(PACEMAKER));
     let ours = run(Command::new(env!("CARGO_BIN_EXE_rhapsody")).arg("simulate"));
-    std::fs::remove_dir_all(&directory).unwrap();
 
     let warnings = misread::all(&Cib::parse(&text).unwrap());
     let (mut wrong, mut readings) = (Vec::new(), std::collections::HashSet::new());
@@ -116,7 +113,6 @@ const TIMES: &[&str] = &[
 ];
 const ISO_TIMES: &[&str] = &["P", "||1D|2W", "T|T|T|", "|1H", "|5M", "30S|1S"];
 const INTERVAL: Kind = Kind {
-    name: "interval",
     pieces: TIMES,
     settings: "<operations><op id='ID-op' name='monitor' interval='VALUE'/></operations>",
     constraint: "",
@@ -124,14 +120,12 @@ const INTERVAL: Kind = Kind {
     differs: |_| false,
 };
 const TIMEOUT: Kind = Kind {
-    name: "timeout",
     settings: "<operations><op id='ID-op' name='start' interval='0' timeout='VALUE'/></operations>",
     reading: r#"(?s)<rsc_op [^>]*operation_key="ID_start_0".*?CRM_meta_timeout="(\d+)""#,
     differs: |value| value.starts_with('P'),
     ..INTERVAL
 };
 const BOOLEAN: Kind = Kind {
-    name: "boolean",
     pieces: &["||||| ", "true|True|yes|y|on|1|false|no|n|off|0|t|f|2|00|enabled|flase|default", "|||||| |s"],
     settings: "<meta_attributes id='ID-meta'><nvpair id='ID-pair' name='is-managed' value='VALUE'/></meta_attributes>",
     reading: r#"operation_key="ID_(start)_0""#,
@@ -149,7 +143,6 @@ fn durations_are_read_as_by_pacemaker() {
 #[test]
 fn scores_are_read_as_by_pacemaker() {
     compare(&Kind {
-        name: "score",
         pieces: &[
             "||||| ",
             "||+|-",
@@ -167,7 +160,6 @@ fn scores_are_read_as_by_pacemaker() {
 fn booleans_and_roles_are_read_as_by_pacemaker() {
     compare(&BOOLEAN);
     compare(&Kind {
-        name: "role",
         pieces: &[
             "||||| ",
             "Stopped|Started|Promoted|Unpromoted|Master|Slave|Stoped|Stop|default",

@@ -105,8 +105,8 @@ mod tests {
 
     #[test]
     fn an_instance_is_copied_and_names_outside_the_directory_are_refused() {
-        let (one, two) = (crate::testing::directory("booth-1"), crate::testing::directory("booth-2"));
-        let (one, two) = (Paths::below(&one), Paths::below(&two));
+        let (temp_one, temp_two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (one, two) = (Paths::below(temp_one.path()), Paths::below(temp_two.path()));
         assert_eq!(read(&one, "booth").unwrap(), None);
         std::fs::create_dir_all(one.booth()).unwrap();
         let conf = "authfile = /etc/booth/b.key\nsite = 10.0.0.1\n";

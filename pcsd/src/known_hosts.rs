@@ -124,7 +124,8 @@ mod tests {
 
     #[test]
     fn changes_raise_the_version_and_newer_files_win() {
-        let hosts = KnownHosts::new(crate::testing::directory("hosts").join("known-hosts"));
+        let temp = tempfile::tempdir().unwrap();
+        let hosts = KnownHosts::new(temp.path().join("known-hosts"));
         let one = hosts.change(|all| drop(all.insert("n1".into(), host("a", Some("p"))))).unwrap();
         assert_eq!(one.data_version, 1);
         assert_eq!(hosts.change(|_| ()).unwrap().data_version, 1);

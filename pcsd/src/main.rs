@@ -42,8 +42,6 @@ mod settings;
 mod status;
 mod stdio;
 mod tasks;
-#[cfg(test)]
-mod testing;
 mod tls;
 
 use anyhow::Context;

@@ -192,7 +192,8 @@ mod tests {
 
     #[test]
     fn the_list_determines_each_users_permissions() {
-        let paths = Paths::below(crate::testing::directory("permissions"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let may = |user: &User, permission| Access::Needs(permission).allows(user, &paths);
         let member = User::in_groups("joe", Some(vec!["haclient".into()]));
         let stranger = User::in_groups("eve", Some(vec![]));
@@ -220,7 +221,8 @@ mod tests {
 
     #[test]
     fn one_entry_is_changed_and_the_rest_stays() {
-        let paths = Paths::below(crate::testing::directory("permissions-change"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let entry = |kind: &str, name: &str, allow: &[&str]| Entry {
             kind: kind.into(),
             name: name.into(),

@@ -238,13 +238,14 @@ mod tests {
         };
         let bytes = [line(10), line(20), "half a li\n".to_owned(), line(30)].concat();
         assert_eq!(events(bytes.as_bytes(), &(15..=25)), line(20).as_bytes());
-        let directory = crate::testing::directory("report");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         std::fs::write(directory.join("core.log"), "text\n").unwrap();
         std::fs::write(directory.join("journal.jsonl"), &bytes).unwrap();
         let now = rhapsody_host::unix_seconds();
-        assert_eq!(logs(&directory, &(now + 60..=now + 70)).len(), 0, "nothing was written then");
-        assert_eq!(logs(&directory, &(now - 60..=now + 1))["core.log"], b"text\n");
+        assert_eq!(logs(directory, &(now + 60..=now + 70)).len(), 0, "nothing was written then");
+        assert_eq!(logs(directory, &(now - 60..=now + 1))["core.log"], b"text\n");
         std::fs::write(directory.join("pe-input-1.bz2"), "damaged").unwrap();
-        assert!(inputs(&directory, &(now - 60..=now + 1), &mut BTreeSet::new()).is_empty());
+        assert!(inputs(directory, &(now - 60..=now + 1), &mut BTreeSet::new()).is_empty());
     }
 }

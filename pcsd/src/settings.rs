@@ -170,7 +170,8 @@ mod tests {
 
     #[test]
     fn port_and_addresses_of_pcs_apply_unless_overridden() {
-        let paths = Paths::below(crate::testing::directory("pcs-defaults"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let write = |path: &std::path::Path, text: &str| {
             rhapsody_host::files::write_volatile(path, text.as_bytes(), 0o644).unwrap();
         };

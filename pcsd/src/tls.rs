@@ -215,7 +215,8 @@ mod tests {
 
     #[test]
     fn only_a_pair_replaces_a_pair() {
-        let paths = Paths::below(crate::testing::directory("tls-replace"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let tls = Tls::load(&paths, "n1").unwrap();
         let (key, certificate) = generate("n1").unwrap();
         let (other, _) = generate("n1").unwrap();
@@ -232,7 +233,8 @@ mod tests {
 
     #[test]
     fn renewed_files_are_served_unless_they_are_incomplete_or_out_of_date() {
-        let paths = Paths::below(crate::testing::directory("tls-reload"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let tls = Tls::load(&paths, "n1").unwrap();
         let (first, key) = (tls.fingerprint(), rcgen::KeyPair::generate().unwrap());
         let install = |from, until| {
@@ -254,7 +256,8 @@ mod tests {
 
     #[test]
     fn a_pair_is_made_once_and_kept() {
-        let paths = Paths::below(crate::testing::directory("tls"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         Tls::load(&paths, "n1").unwrap();
         let first = std::fs::read(paths.pcsd("pcsd.crt")).unwrap();
         Tls::load(&paths, "n1").unwrap();

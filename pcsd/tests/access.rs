@@ -5,8 +5,8 @@ use crate::fake_core::FakeCore;
 use serde_json::{Value, json};
 
 /// Starts a running node with users of these levels. Their passwords are their names.
-async fn with_users(name: &str, levels: &[(&str, &str)]) -> (Pcsd, FakeCore) {
-    let pcsd = Pcsd::start(name);
+async fn with_users(levels: &[(&str, &str)]) -> (Pcsd, FakeCore) {
+    let pcsd = Pcsd::start();
     let core = FakeCore::start(&pcsd.root);
     let token = pcsd.token().await;
     // Remove the default permissions of haclient, which would give every user more.
@@ -27,7 +27,7 @@ const FENCE: &str = r#"<resources><primitive id="f" class="stonith" type="fence_
 
 #[tokio::test]
 async fn passwords_are_for_those_who_may_write() {
-    let (pcsd, core) = with_users("secrets", &[("ann", "write"), ("joe", "read")]).await;
+    let (pcsd, core) = with_users(&[("ann", "write"), ("joe", "read")]).await;
     {
         let mut state = core.state.lock().unwrap();
         let text = state.cib.to_xml().replace("<resources/>", FENCE);
@@ -85,7 +85,7 @@ async fn passwords_are_for_those_who_may_write() {
 
 #[tokio::test]
 async fn acls_decide_what_is_seen_and_done() {
-    let (pcsd, core) = with_users("acls", &[("ann", "write")]).await;
+    let (pcsd, core) = with_users(&[("ann", "write")]).await;
     let acls = r#"<constraints/><acls><acl_role id="r"><acl_permission id="p" kind="read" xpath="//nodes"/></acl_role>
         <acl_target id="ann"><role id="r"/></acl_target></acls>"#;
     let on = r#"<crm_config><cluster_property_set id="o"><nvpair id="o-a" name="enable-acl" value="true"/></cluster_property_set></crm_config>"#;
@@ -132,7 +132,7 @@ async fn acls_decide_what_is_seen_and_done() {
 
 #[tokio::test]
 async fn secrets_of_nodes_are_in_no_status_of_a_reader() {
-    let (pcsd, core) = with_users("node-secrets", &[("ann", "write"), ("joe", "read")]).await;
+    let (pcsd, core) = with_users(&[("ann", "write"), ("joe", "read")]).await;
     let node = r#"<node id="1" uname="n1"><instance_attributes id="nodes-1"><nvpair id="nodes-1-p"
         name="ipmi_password" value="open sesame"/></instance_attributes></node>"#;
     {
@@ -156,7 +156,7 @@ async fn secrets_of_nodes_are_in_no_status_of_a_reader() {
 
 #[tokio::test]
 async fn nothing_is_stopped_for_who_may_not_change_it() {
-    let (pcsd, core) = with_users("acls-delete", &[("ann", "write")]).await;
+    let (pcsd, core) = with_users(&[("ann", "write")]).await;
     let acls = r#"<constraints/><acls><acl_role id="r"><acl_permission id="p" kind="read" xpath="/cib"/></acl_role>
         <acl_target id="ann"><role id="r"/></acl_target></acls>"#;
     let on = r#"<crm_config><cluster_property_set id="o"><nvpair id="o-a" name="enable-acl" value="true"/></cluster_property_set></crm_config>"#;
@@ -182,7 +182,7 @@ async fn nothing_is_stopped_for_who_may_not_change_it() {
 
 #[tokio::test]
 async fn tokens_end_with_the_password() {
-    let (pcsd, _core) = with_users("tokens", &[("joe", "read")]).await;
+    let (pcsd, _core) = with_users(&[("joe", "read")]).await;
     let (joe, root) = (pcsd.login("joe", "joe").await, pcsd.token().await);
     let status = async |token: &str| pcsd.get(token, "/remote/check_auth").await.0;
     assert_eq!((status(&joe).await, status(&root).await), (200, 200));
@@ -192,7 +192,7 @@ async fn tokens_end_with_the_password() {
 
 #[tokio::test]
 async fn no_password_goes_to_another_certificate() {
-    let (one, two) = (Pcsd::start("pin-1"), Pcsd::start("pin-2"));
+    let (one, two) = (Pcsd::start(), Pcsd::start());
     let token = one.token().await;
     let auth = |flags: Value| {
         let dest = json!([{"addr": "127.0.0.1", "port": two.port}]);
@@ -230,7 +230,7 @@ fn peak(pcsd: &Pcsd) -> u64 {
 
 #[tokio::test]
 async fn no_request_fills_the_memory() {
-    let (pcsd, _core) = with_users("memory", &[("ann", "write"), ("joe", "read")]).await;
+    let (pcsd, _core) = with_users(&[("ann", "write"), ("joe", "read")]).await;
     let (ann, joe) = (pcsd.login("ann", "ann").await, pcsd.login("joe", "joe").await);
     let body = |params: String| {
         format!(
@@ -266,7 +266,7 @@ async fn no_request_fills_the_memory() {
 
 #[tokio::test]
 async fn a_host_that_is_named_again_and_again_is_asked_once() {
-    let (one, two) = (Pcsd::start("again-1"), Pcsd::start("again-2"));
+    let (one, two) = (Pcsd::start(), Pcsd::start());
     let token = one.token().await;
     let dest = json!([{"addr": "127.0.0.1", "port": two.port}]);
     let host = json!({"username": "hacluster", "password": PASSWORD, "dest_list": dest});
@@ -279,7 +279,7 @@ async fn a_host_that_is_named_again_and_again_is_asked_once() {
 
 #[tokio::test]
 async fn failed_tasks_make_room() {
-    let (pcsd, _core) = with_users("tasks", &[("joe", "read")]).await;
+    let (pcsd, _core) = with_users(&[("joe", "read")]).await;
     let joe = pcsd.login("joe", "joe").await;
     let body = json!({"command_name": "nothing", "params": {}, "options": {}}).to_string();
     for _ in 0..300 {

@@ -39,7 +39,7 @@ async fn state(from: &Pcsd, token: &str, node: &str) -> Value {
 
 #[tokio::test]
 async fn a_new_certificate_is_accepted_only_from_a_holder_of_the_cluster_key() {
-    let (mut hosts, token) = three("renewed").await;
+    let (mut hosts, token) = three().await;
     hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({}))).await;
     rhapsody_host::files::write_whole(&hosts[2].root.join("etc/corosync/authkey"), &[7; 256], 0o400).unwrap();
     for (at, name, expected) in [(1, "n2", "Online"), (2, "n3", "Unable to authenticate")] {
@@ -53,7 +53,7 @@ async fn a_new_certificate_is_accepted_only_from_a_holder_of_the_cluster_key() {
 
 #[tokio::test]
 async fn the_authority_replaces_pins() {
-    let (one, two, site) = (Pcsd::start("ca-1"), Pcsd::start("ca-2"), authority());
+    let (one, two, site) = (Pcsd::start(), Pcsd::start(), authority());
     let (token, file) = (one.token().await, one.root.join("etc/rhapsody/ca.pem"));
     let auth = async || {
         let dest = json!([{"addr": "127.0.0.1", "port": two.port}]);

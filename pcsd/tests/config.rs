@@ -39,7 +39,7 @@ fn messages(answer: &Value) -> String {
 
 #[tokio::test]
 async fn checkpoints_are_listed_and_read() {
-    let pcsd = Pcsd::start("checkpoints");
+    let pcsd = Pcsd::start();
     let token = pcsd.token().await;
     let empty = pcsd.run_command(&token, "rhapsody.config.checkpoints", json!({})).await;
     assert_eq!(empty["result"], json!({"checkpoints": []}));
@@ -63,7 +63,7 @@ async fn checkpoints_are_listed_and_read() {
 
 #[tokio::test]
 async fn a_backup_makes_another_host_the_same_node() {
-    let pcsd = Pcsd::start("backup");
+    let pcsd = Pcsd::start();
     let token = pcsd.token().await;
     let none = pcsd.run_command(&token, "rhapsody.config.backup", json!({})).await;
     assert_eq!(codes(&none), ["CONFIG_BACKUP_FAILED"]);
@@ -71,7 +71,7 @@ async fn a_backup_makes_another_host_the_same_node() {
     let backup = pcsd.run_command(&token, "rhapsody.config.backup", json!({})).await;
     let tarball = backup["result"].as_str().unwrap();
 
-    let other = Pcsd::start("restore");
+    let other = Pcsd::start();
     let token = other.token().await;
     let restore = |params: Value| other.run_command(&token, "rhapsody.config.restore", params);
     for (tarball, why) in [("aGVsbG8=", "not a tarball"), ("%", "base64"), ("", "empty")] {
@@ -111,7 +111,7 @@ async fn a_backup_makes_another_host_the_same_node() {
 
 #[tokio::test]
 async fn a_certificate_is_replaced_without_a_restart() {
-    let pcsd = Pcsd::start("certkey");
+    let pcsd = Pcsd::start();
     let token = pcsd.token().await;
     let key = rcgen::KeyPair::generate().unwrap();
     let certificate =
@@ -140,7 +140,7 @@ async fn a_certificate_is_replaced_without_a_restart() {
 
 #[tokio::test]
 async fn a_report_holds_what_is_known_and_no_key() {
-    let pcsd = Pcsd::start("report");
+    let pcsd = Pcsd::start();
     let token = pcsd.token().await;
     make_node(&pcsd.root);
     let asked = json!({"from": 0, "to": 4_000_000_000_u64, "folder": "trouble"});

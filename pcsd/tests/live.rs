@@ -5,8 +5,8 @@ use crate::fake_core::FakeCore;
 use rhapsody_api::core::Request;
 use serde_json::json;
 
-async fn with_core(name: &str) -> (Pcsd, FakeCore, String) {
-    let pcsd = Pcsd::start(name);
+async fn with_core() -> (Pcsd, FakeCore, String) {
+    let pcsd = Pcsd::start();
     let core = FakeCore::start(&pcsd.root);
     let token = pcsd.token().await;
     (pcsd, core, token)
@@ -21,7 +21,7 @@ fn with_stickiness(cib: &str) -> String {
 
 #[tokio::test]
 async fn the_cib_is_read_and_pushed() {
-    let (pcsd, core, token) = with_core("push").await;
+    let (pcsd, core, token) = with_core().await;
     let cib = pcsd.run_command(&token, "rhapsody.cluster.cib", json!({})).await;
     let text = cib["result"].as_str().unwrap();
     assert_eq!(text, core.cib());
@@ -77,7 +77,7 @@ async fn the_cib_is_read_and_pushed() {
 
 #[tokio::test]
 async fn a_change_during_which_the_core_dies_has_an_unknown_outcome() {
-    let (pcsd, core, token) = with_core("dies").await;
+    let (pcsd, core, token) = with_core().await;
     core.state.lock().unwrap().dies = true;
     let section = json!({"cib": "<tags/>", "scope": "tags"});
     let answer = pcsd.run_command(&token, "rhapsody.cluster.cib_push", section).await;
@@ -86,7 +86,7 @@ async fn a_change_during_which_the_core_dies_has_an_unknown_outcome() {
 
 #[tokio::test]
 async fn a_stale_change_is_retried_and_a_refusal_is_reported() {
-    let (pcsd, core, token) = with_core("race").await;
+    let (pcsd, core, token) = with_core().await;
     let push = |params: serde_json::Value| pcsd.run_command(&token, "rhapsody.cluster.cib_push", params);
     let section = json!({"cib": "<tags/>", "scope": "tags"});
     core.state.lock().unwrap().stale = 2;
@@ -124,7 +124,7 @@ async fn a_stale_change_is_retried_and_a_refusal_is_reported() {
 /// Concurrent changes wait for each other instead of failing.
 #[tokio::test]
 async fn changes_at_the_same_time_are_all_made() {
-    let (pcsd, core, token) = with_core("together").await;
+    let (pcsd, core, token) = with_core().await;
     let pcsd = std::sync::Arc::new(pcsd);
     let mut running = tokio::task::JoinSet::new();
     for n in 0..40 {
@@ -141,7 +141,7 @@ async fn changes_at_the_same_time_are_all_made() {
 
 #[tokio::test]
 async fn requests_reach_the_core() {
-    let (pcsd, core, token) = with_core("requests").await;
+    let (pcsd, core, token) = with_core().await;
     for (name, params, code) in [
         ("rhapsody.resource.cleanup", json!({"resource": "vip", "interval": "10s"}), "RESOURCE_CLEANUP_DONE"),
         ("rhapsody.resource.cleanup", json!({"resource": "nothing"}), "ID_NOT_FOUND"),
@@ -174,7 +174,7 @@ async fn requests_reach_the_core() {
 
 #[tokio::test]
 async fn operations_change_the_live_cib() {
-    let (pcsd, core, token) = with_core("operations").await;
+    let (pcsd, core, token) = with_core().await;
     let set = |more: serde_json::Value| {
         let mut params = json!({"cluster_properties": {"stonith-enabled": "false"}, "force_flags": []});
         params.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
@@ -213,7 +213,7 @@ async fn operations_change_the_live_cib() {
 
 #[tokio::test]
 async fn the_status_is_cached_until_the_cib_changes() {
-    let (pcsd, core, token) = with_core("status").await;
+    let (pcsd, core, token) = with_core().await;
     let status = || pcsd.run_command(&token, "rhapsody.status", json!({}));
     let first = status().await;
     let text = first["result"]["text"].as_str().unwrap();
@@ -244,7 +244,7 @@ async fn the_status_is_cached_until_the_cib_changes() {
 
 #[tokio::test]
 async fn who_was_started_since_is_not_stopped() {
-    let (pcsd, core, token) = with_core("stop").await;
+    let (pcsd, core, token) = with_core().await;
     let was_asked = || core.state.lock().unwrap().asked.iter().any(|asked| matches!(asked, Request::Stop));
     // Neither the second half of a stop nor a repetition of a request from before the core's start stops the core.
     for form in [&[("component", "corosync")][..], &[("component", "pacemaker"), ("first_asked", "90000")]] {
@@ -261,7 +261,7 @@ async fn who_was_started_since_is_not_stopped() {
 #[tokio::test]
 async fn a_start_does_not_overtake_a_stop() {
     // The fake core never exits, and does not show that it is stopping.
-    let (pcsd, core, token) = with_core("overtake").await;
+    let (pcsd, core, token) = with_core().await;
     let was_asked = || core.state.lock().unwrap().asked.iter().any(|asked| matches!(asked, Request::Stop));
     let starting = async {
         while !was_asked() {
@@ -280,7 +280,7 @@ async fn a_start_does_not_overtake_a_stop() {
 #[tokio::test]
 async fn fencing_history_is_read_and_forgotten_per_node() {
     use rhapsody_api::core::{FenceEvent, FenceState};
-    let (pcsd, core, token) = with_core("history-part").await;
+    let (pcsd, core, token) = with_core().await;
     let mut journal = String::new();
     for (number, target, at) in [(1, "n4", 500), (2, "n2", 1000), (3, "n3", 2000), (4, "n2", 3000)] {
         let event = json!({"number": number, "wall_ms": at * 1000, "mono_ms": 0, "code": "fenced", "text": "",
@@ -311,7 +311,7 @@ async fn fencing_history_is_read_and_forgotten_per_node() {
 
 #[tokio::test]
 async fn ticket_cleanup_keeps_the_tickets_of_all_booth_instances() {
-    let (pcsd, core, token) = with_core("tickets").await;
+    let (pcsd, core, token) = with_core().await;
     let states = ["a", "b", "old"].map(|id| format!("<ticket_state id='{id}' granted='true'/>")).concat();
     let cib = core.cib().replace("</status>", &format!("<tickets>{states}</tickets></status>"));
     core.state.lock().unwrap().cib = rhapsody_cib::Cib::parse(&cib).unwrap();
@@ -336,7 +336,7 @@ async fn ticket_cleanup_keeps_the_tickets_of_all_booth_instances() {
 
 #[tokio::test]
 async fn the_quorum_client_does_not_start_without_a_device() {
-    let (pcsd, _core, token) = with_core("no-device").await;
+    let (pcsd, _core, token) = with_core().await;
     let directory = pcsd.root.join("etc/corosync");
     std::fs::create_dir_all(&directory).unwrap();
     for (device, status) in [("", 400), ("device {\nmodel: net\nnet {\nhost: q1\n}\n}\n", 200)] {

@@ -18,7 +18,7 @@ async fn remote(pcsd: &Pcsd, token: &str, name: &str, form: &[(&str, &str)]) -> 
 
 #[tokio::test]
 async fn api_v1_runs_commands_and_status_shows_their_effect() {
-    let pcsd = Pcsd::start("api-v1");
+    let pcsd = Pcsd::start();
     let (core, token) = (FakeCore::start(&pcsd.root), pcsd.token().await);
     let device =
         json!({"stonith_id": "f", "stonith_agent_name": "none", "group_id": "g", "allow_absent_agent": true});
@@ -72,7 +72,7 @@ async fn api_v1_runs_commands_and_status_shows_their_effect() {
 
 #[tokio::test]
 async fn permissions_are_replaced_and_then_apply() {
-    let pcsd = Pcsd::start("pcs-permissions");
+    let pcsd = Pcsd::start();
     set_password(&pcsd.root, "joe", PASSWORD);
     let (token, joe) = (pcsd.token().await, pcsd.login("joe", PASSWORD).await);
     for (level, status) in [("full", 400), ("all", 400), ("read", 200), ("write", 403)] {
@@ -103,7 +103,7 @@ async fn permissions_are_replaced_and_then_apply() {
 
 #[tokio::test]
 async fn booth_files_are_replaced_only_on_request() {
-    let pcsd = Pcsd::start("pcs-booth");
+    let pcsd = Pcsd::start();
     let token = pcsd.token().await;
     let files =
         |name: &str, data: &str| json!([{"name": name, "data": data, "is_authfile": true}]).to_string();
@@ -123,7 +123,7 @@ async fn booth_files_are_replaced_only_on_request() {
 
 #[tokio::test]
 async fn missing_daemons_can_be_turned_off_but_not_on() {
-    let pcsd = Pcsd::start("pcs-daemons");
+    let pcsd = Pcsd::start();
     let token = pcsd.token().await;
     for (command, params, expected) in [
         ("rhapsody.qdevice.destroy", json!({}), &[][..]),

@@ -15,7 +15,7 @@ fn fails(root: &std::path::Path, words: &[&str]) -> String {
 
 #[tokio::test]
 async fn tokens_authenticate_and_survive_a_restart() {
-    let mut pcsd = Pcsd::start("tokens");
+    let mut pcsd = Pcsd::start();
     assert_eq!(pcsd.get("", "/remote/check_auth").await, (401, r#"{"notauthorized":"true"}"#.into()));
     assert_eq!(pcsd.get("wrong", "/remote/check_auth").await.0, 401);
     let token = pcsd.token().await;
@@ -24,15 +24,14 @@ async fn tokens_authenticate_and_survive_a_restart() {
     assert_eq!(pcsd.get(&token, "/remote/nothing").await.0, 404);
 
     assert!(pcsd.terminate() < Duration::from_secs(1));
-    let (root, port) = (pcsd.root.clone(), pcsd.port);
-    let again = Pcsd::run(root, port);
-    assert_eq!(again.get(&token, "/remote/check_auth").await.0, 200);
-    assert!(!again.log().contains(&token) && !again.log().contains(PASSWORD));
+    pcsd.start_again();
+    assert_eq!(pcsd.get(&token, "/remote/check_auth").await.0, 200);
+    assert!(!pcsd.log().contains(&token) && !pcsd.log().contains(PASSWORD));
 }
 
 #[tokio::test]
 async fn every_refused_login_looks_the_same() {
-    let pcsd = Pcsd::start("logins");
+    let pcsd = Pcsd::start();
     set_password(&pcsd.root, "ann", "her password");
     set_password(&pcsd.root, "bob", "his password");
     let locked = Command::new(PROGRAM)
@@ -56,25 +55,25 @@ async fn every_refused_login_looks_the_same() {
 
 #[tokio::test]
 async fn bad_settings_and_arguments_are_reported() {
-    let pcsd = Pcsd::start("surroundings");
-    let root = directory("second");
+    let pcsd = Pcsd::start();
+    let temp = new_root();
+    let root = temp.path();
     let settings = root.join("etc/rhapsody/pcsd.toml");
     std::fs::write(&settings, format!("port = {}\naddresses = ['127.0.0.1']", pcsd.port)).unwrap();
-    assert!(fails(&root, &[]).contains(&format!("port {} of 127.0.0.1 is in use", pcsd.port)));
+    assert!(fails(root, &[]).contains(&format!("port {} of 127.0.0.1 is in use", pcsd.port)));
     std::fs::write(&settings, "prot = 1").unwrap();
-    let text = fails(&root, &[]);
+    let text = fails(root, &[]);
     assert!(text.contains("pcsd.toml") && text.contains("prot"), "{text}");
     std::fs::write(&settings, "").unwrap();
     std::fs::write(root.join("var/lib/rhapsody/pcsd/pcsd.key"), "no key").unwrap();
-    assert!(fails(&root, &[]).contains("pcsd.key"));
-    assert!(fails(&root, &["start"]).contains("unknown arguments: start"));
-    assert!(fails(&root, &["passwd", "a:b"]).contains("not a user name"));
-    std::fs::remove_dir_all(root).unwrap();
+    assert!(fails(root, &[]).contains("pcsd.key"));
+    assert!(fails(root, &["start"]).contains("unknown arguments: start"));
+    assert!(fails(root, &["passwd", "a:b"]).contains("not a user name"));
 }
 
 #[tokio::test]
 async fn bodies_are_bounded_and_slow_clients_do_not_stop_others() {
-    let pcsd = Pcsd::start_with("limits", "[limits]\nbody_bytes = 1000\nheader_seconds = 1\n");
+    let pcsd = Pcsd::start_with("[limits]\nbody_bytes = 1000\nheader_seconds = 1\n");
     let token = pcsd.token().await;
     let long = "x".repeat(2000);
     assert_eq!(pcsd.post(&token, "/remote/check_auth", &[("a", &long)]).await.0, 413);
@@ -91,7 +90,7 @@ async fn bodies_are_bounded_and_slow_clients_do_not_stop_others() {
 
 #[tokio::test]
 async fn api_v2_responds_in_the_format_of_pcs() {
-    let pcsd = Pcsd::start("v2");
+    let pcsd = Pcsd::start();
     let token = pcsd.token().await;
     let run = "/api/v2/task/run";
     let error = |text: &str| json!({"http_code": 400, "http_error": "Bad Request", "error_message": text});
@@ -140,7 +139,7 @@ async fn api_v2_responds_in_the_format_of_pcs() {
 
 #[tokio::test]
 async fn hosts_are_authenticated_and_their_certificates_pinned() {
-    let (one, two) = (Pcsd::start("auth-one"), Pcsd::start("auth-two"));
+    let (one, mut two) = (Pcsd::start(), Pcsd::start());
     let token = one.token().await;
     let dest = json!([{"addr": "127.0.0.1", "port": two.port}]);
     let hosts = |password: &str| json!({"hosts": {"n2": {"username": "hacluster", "password": password, "dest_list": dest}}});
@@ -157,15 +156,10 @@ async fn hosts_are_authenticated_and_their_certificates_pinned() {
     assert_eq!(status["result"], json!({"n2": "Online", "n3": "Unable to authenticate"}));
 
     // Another host at the same address has another certificate.
-    let (root, port) = (two.root.clone(), two.port);
-    let kept = directory("kept");
-    std::fs::remove_dir_all(&kept).unwrap();
-    std::fs::rename(&root, &kept).unwrap();
-    drop(two);
-    std::fs::rename(&kept, &root).unwrap();
-    std::fs::remove_file(root.join("var/lib/rhapsody/pcsd/pcsd.key")).unwrap();
-    std::fs::remove_file(root.join("var/lib/rhapsody/pcsd/pcsd.crt")).unwrap();
-    let _impostor = Pcsd::run(root, port);
+    two.terminate();
+    std::fs::remove_file(two.root.join("var/lib/rhapsody/pcsd/pcsd.key")).unwrap();
+    std::fs::remove_file(two.root.join("var/lib/rhapsody/pcsd/pcsd.crt")).unwrap();
+    two.start_again();
     let status = one.run_command(&token, "rhapsody.pcsd.status", nodes.clone()).await;
     assert_eq!(status["result"]["n2"], "Unable to authenticate");
 
@@ -178,7 +172,7 @@ async fn hosts_are_authenticated_and_their_certificates_pinned() {
 
 #[tokio::test]
 async fn a_shutdown_does_not_wait_for_clients() {
-    let mut pcsd = Pcsd::start("ending");
+    let mut pcsd = Pcsd::start();
     let url = pcsd.url("/remote/auth");
     let mut slow = std::net::TcpStream::connect(("127.0.0.1", pcsd.port)).unwrap();
     std::io::Write::write_all(&mut slow, &[22, 3, 1]).unwrap();
@@ -197,7 +191,7 @@ async fn a_shutdown_does_not_wait_for_clients() {
 
 #[tokio::test]
 async fn a_hung_host_does_not_hold_up_the_others() {
-    let (one, two) = (Pcsd::start("hung-one"), Pcsd::start("hung-two"));
+    let (one, two) = (Pcsd::start(), Pcsd::start());
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let token = one.token().await;
     let made_elsewhere = "0123456789abcdef0123456789abcdef";
@@ -230,7 +224,7 @@ async fn a_hung_host_does_not_hold_up_the_others() {
 #[test]
 fn root_needs_no_token_on_the_local_socket() {
     use std::io::{Read, Write};
-    let pcsd = Pcsd::start("local");
+    let pcsd = Pcsd::start();
     let socket = pcsd.root.join("run/rhapsody/pcsd.sock");
     let mut stream = std::os::unix::net::UnixStream::connect(&socket).unwrap();
     let body = r#"{"command_name":"rhapsody.host.list","params":{},"options":{}}"#;

@@ -13,7 +13,7 @@ const KEYS: [&str; 2] = ["etc/corosync/authkey", "etc/pacemaker/authkey"];
 
 #[tokio::test]
 async fn three_hosts_become_a_cluster_once() {
-    let (hosts, token) = three("setup").await;
+    let (hosts, token) = three().await;
     let answer = hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({"enable": true}))).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
     let reported = codes(&answer);
@@ -79,7 +79,7 @@ async fn three_hosts_become_a_cluster_once() {
 
 #[tokio::test]
 async fn a_failed_setup_leaves_nothing_and_can_be_repeated() {
-    let (hosts, token) = three("rollback").await;
+    let (hosts, token) = three().await;
     // The third host cannot write its corosync.conf, because a directory has that path.
     let block = hosts[2].root.join(CONF);
     std::fs::create_dir_all(block.join("in-the-way")).unwrap();
@@ -97,7 +97,7 @@ async fn a_failed_setup_leaves_nothing_and_can_be_repeated() {
 
 #[tokio::test]
 async fn bad_requests_are_refused_before_anything_changes() {
-    let (mut hosts, token) = three("refused").await;
+    let (mut hosts, token) = three().await;
     for (more, code) in [
         (json!({"cluster_name": ""}), "INVALID_OPTION_VALUE"),
         (json!({"cluster_name": "with space"}), "COROSYNC_CLUSTER_NAME_INVALID_FOR_GFS2"),
@@ -134,7 +134,7 @@ async fn bad_requests_are_refused_before_anything_changes() {
 
 #[tokio::test]
 async fn a_node_without_a_cluster_reports_that() {
-    let host = Pcsd::start("alone");
+    let host = Pcsd::start();
     let token = host.token().await;
     for (name, params, code) in [
         ("rhapsody.cluster.start", json!({}), "CLUSTER_START_FAILED"),
@@ -166,7 +166,7 @@ async fn a_node_without_a_cluster_reports_that() {
 
 #[tokio::test]
 async fn files_are_written_and_removed_as_pcs_requests() {
-    let host = Pcsd::start("files");
+    let host = Pcsd::start();
     let token = host.token().await;
     let put = |data: Value| {
         let (host, token) = (&host, &token);

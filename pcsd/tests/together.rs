@@ -21,8 +21,8 @@ async fn both(hosts: &[Pcsd], tokens: &[String], one: (&str, Value), two: (&str,
     [one, two].map(|answer| answer["task_finish_type"] == "SUCCESS")
 }
 
-async fn cluster(name: &str) -> (Vec<Pcsd>, Vec<String>) {
-    let (hosts, token) = three(name).await;
+async fn cluster() -> (Vec<Pcsd>, Vec<String>) {
+    let (hosts, token) = three().await;
     let answer = hosts[0].run_command(&token, "cluster.setup", three_nodes(json!({}))).await;
     assert_eq!(answer["task_finish_type"], "SUCCESS", "{answer:#}");
     let mut tokens = vec![token];
@@ -34,7 +34,7 @@ async fn cluster(name: &str) -> (Vec<Pcsd>, Vec<String>) {
 
 #[tokio::test]
 async fn two_changes_of_corosync_conf_are_both_kept() {
-    let (hosts, tokens) = cluster("together-conf").await;
+    let (hosts, tokens) = cluster().await;
     for round in 0..10 {
         let (one, two) = (format!("{}", 10_000 + round), format!("{}", 20_000 + round));
         let done = both(
@@ -56,7 +56,7 @@ async fn two_changes_of_corosync_conf_are_both_kept() {
 
 #[tokio::test]
 async fn what_was_revoked_stays_revoked() {
-    let (hosts, tokens) = cluster("together-permissions").await;
+    let (hosts, tokens) = cluster().await;
     let set = |name: &str, allow: &[&str]| {
         ("rhapsody.permissions.set", json!({"type": "user", "name": name, "allow": allow}))
     };
@@ -73,7 +73,7 @@ async fn what_was_revoked_stays_revoked() {
 
 #[tokio::test]
 async fn concurrent_node_removals_leave_consistent_files() {
-    let (hosts, tokens) = cluster("together-remove").await;
+    let (hosts, tokens) = cluster().await;
     let remove = |name: &str| ("cluster.remove_nodes", json!({"node_list": [name]}));
     let done = both(&hosts, &tokens, remove("n3"), remove("n1")).await;
     // The second command sees the result of the first: either n1 is not a node any more, or only n2 is left.
@@ -89,7 +89,7 @@ async fn concurrent_node_removals_leave_consistent_files() {
 
 #[tokio::test]
 async fn a_lock_timeout_names_the_holder_and_changes_nothing() {
-    let (hosts, tokens) = cluster("together-wait").await;
+    let (hosts, tokens) = cluster().await;
     let lease = |what: Value| json!({"id": "0", "what": what});
     // A command on a host that only the third node can reach holds the lock.
     let other = "'cluster add nodes' of root on n9";
@@ -112,7 +112,7 @@ async fn a_lock_timeout_names_the_holder_and_changes_nothing() {
 
 #[tokio::test]
 async fn a_newer_or_another_file_is_not_overwritten() {
-    let (hosts, tokens) = cluster("together-differ").await;
+    let (hosts, tokens) = cluster().await;
     let update = ("rhapsody.quorum.update", json!({"quorum_options": {"wait_for_all": "1"}}));
     let conf = read(&hosts[0], CONF);
     // First a manual edit on one node, then a change that this node has missed.
@@ -144,7 +144,7 @@ async fn a_newer_or_another_file_is_not_overwritten() {
 
 #[tokio::test]
 async fn a_node_that_was_off_takes_over_the_permissions() {
-    let (mut hosts, tokens) = cluster("together-off").await;
+    let (mut hosts, tokens) = cluster().await;
     let set = |allow: &[&str]| json!({"type": "user", "name": "joe", "allow": allow});
     hosts[0].run_command(&tokens[0], "rhapsody.permissions.set", set(&["full"])).await;
     let mut off = hosts.pop().unwrap();
@@ -162,7 +162,7 @@ async fn a_node_that_was_off_takes_over_the_permissions() {
 
 #[tokio::test]
 async fn a_file_that_the_cluster_refuses_is_not_there_at_the_next_start() {
-    let (mut hosts, tokens) = cluster("together-refused").await;
+    let (mut hosts, tokens) = cluster().await;
     let core = FakeCore::start(&hosts[0].root);
     let answer = |error: CoreError| core.state.lock().unwrap().reload_fails = Some(error);
     answer(CoreError::Refused { text: "n3 was lost with resources and is not fenced".into() });
@@ -204,7 +204,7 @@ async fn a_file_that_the_cluster_refuses_is_not_there_at_the_next_start() {
 
 #[tokio::test]
 async fn one_of_three_changes_corosync_conf_only_with_quorum() {
-    let (mut hosts, tokens) = cluster("together-few").await;
+    let (mut hosts, tokens) = cluster().await;
     hosts.truncate(1);
     let conf = read(&hosts[0], CONF);
     let token = json!({"totem_options": {"token": "5000"}, "skip_offline": true});
@@ -219,7 +219,7 @@ async fn one_of_three_changes_corosync_conf_only_with_quorum() {
 
 #[tokio::test]
 async fn a_value_that_no_node_would_take_is_sent_to_none() {
-    let (hosts, tokens) = cluster("together-invalid").await;
+    let (hosts, tokens) = cluster().await;
     let conf = read(&hosts[0], CONF);
     for flags in [false, true] {
         let wrong = json!({"totem_options": {"token": "1"}, "skip_offline": flags});

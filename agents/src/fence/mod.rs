@@ -149,9 +149,9 @@ mod tests {
     }
 
     /// Starts a mock supervisor for node n2. With `ignores_switch`, it acknowledges `on` and `off` without acting.
-    fn supervisor(name: &str, ignores_switch: bool) -> (String, std::thread::JoinHandle<Vec<String>>) {
-        let path = std::env::temp_dir().join(format!("rhapsody-fence-{name}-{}", std::process::id()));
-        let _ = std::fs::remove_file(&path);
+    fn supervisor(ignores_switch: bool) -> (String, std::thread::JoinHandle<Vec<String>>) {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("socket");
         let listener = UnixListener::bind(&path).unwrap();
         let text = path.to_string_lossy().into_owned();
         let thread = std::thread::spawn(move || {
@@ -177,7 +177,7 @@ mod tests {
                 requests.push(line);
                 writeln!(stream, "{response}").unwrap();
             }
-            let _ = std::fs::remove_file(&path);
+            temp.close().unwrap();
             requests
         });
         (text, thread)
@@ -190,7 +190,7 @@ mod tests {
 
     #[test]
     fn a_reboot_confirms_off_before_switching_on() {
-        let (path, thread) = supervisor("reboot", false);
+        let (path, thread) = supervisor(false);
         let o = |w: &str| options(&format!("socket={path} {w}"));
         assert_eq!(run(&o("action=reboot port=n2")), Ok(OK));
         assert_eq!(run(&o("action=off plug=n2")), Ok(OK));
@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn a_switch_without_effect_fails() {
-        let (path, thread) = supervisor("liar", true);
+        let (path, thread) = supervisor(true);
         let text = run(&options(&format!("socket={path} action=off plug=n2"))).unwrap_err();
         assert!(text.contains("n2 is on after"), "{text}");
         end(&path, thread);

@@ -286,14 +286,13 @@ mod tests {
 
     #[test]
     fn stale_pid_file_kills_no_process() {
-        let dir = std::env::temp_dir().join(format!("rhapsody-announce-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
+        let temp = tempfile::tempdir().unwrap();
+        let dir = temp.path();
         let path = dir.join("x");
         // Our own pid with a wrong start time: if the start time were not checked, this test would be killed.
         fs::write(&path, format!("{} 1", std::process::id())).unwrap();
         end(&path);
         assert!(!path.exists());
         end(&path);
-        fs::remove_dir_all(&dir).unwrap();
     }
 }

@@ -226,7 +226,8 @@ fn a_conflicting_concurrent_change_fails_the_commit() {
 
 #[test]
 fn a_configuration_saved_as_xml_can_be_loaded() {
-    let file = std::env::temp_dir().join(format!("rhapsody-crm-{}.xml", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let file = temp.path().join("saved.xml");
     let mut cluster = Cluster::new();
     let save = format!("configure\nnode n1 attributes rack=7\ngroup g web\nsave xml {}\n", file.display());
     assert!(cluster.crm(true, &save));
@@ -242,18 +243,17 @@ fn a_configuration_saved_as_xml_can_be_loaded() {
         assert_eq!(configuration(&cluster), saved, "{way}");
     }
     assert!(cluster.stopped.is_empty());
-    std::fs::remove_file(&file).unwrap();
 }
 
 #[test]
 fn pushing_a_file_without_nodes_keeps_the_live_nodes() {
-    let file = std::env::temp_dir().join(format!("rhapsody-crm-{}.txt", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let file = temp.path().join("pushed.txt");
     std::fs::write(&file, "property stonith-enabled=false\n").unwrap();
     let mut cluster = Cluster::new();
     assert!(cluster.crm(true, &format!("configure load push {}", file.display())));
     assert!(cluster.has("1") && cluster.has("2") && !cluster.has("vip"));
     assert_eq!(cluster.stopped, ["vip", "web"]);
-    std::fs::remove_file(&file).unwrap();
 }
 
 #[test]
@@ -323,7 +323,8 @@ fn join_and_init_use_the_given_addresses_and_need_force_on_a_member() {
 
 #[test]
 fn a_reports_inputs_are_ordered_by_execution_date() {
-    let directory = std::env::temp_dir().join(format!("rhapsody-crm-report-{}", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     for (node, number, at) in [("n1", 1, 300), ("n2", 9, 200), ("n1", 2, 400)] {
         let inputs = directory.join(node).join("transitions");
         std::fs::create_dir_all(&inputs).unwrap();
@@ -332,7 +333,7 @@ fn a_reports_inputs_are_ordered_by_execution_date() {
     }
     let mut cluster = Cluster::new();
     let mut shell = Shell::new(&mut cluster, Settings::default());
-    shell.report = Some(directory.clone());
+    shell.report = Some(directory.to_owned());
     let found = crate::history::all(&mut shell).unwrap();
     let names: Vec<String> = found.iter().map(Input::path).collect();
     assert_eq!(names, ["n2/pe-input-9.bz2", "n1/pe-input-1.bz2", "n1/pe-input-2.bz2"]);
@@ -340,5 +341,4 @@ fn a_reports_inputs_are_ordered_by_execution_date() {
     assert_eq!(shell.script("history transition -2\nhistory show pe-input-9"), 0);
     // `transition log` needs the live cluster, so it is refused for a report.
     assert_eq!(shell.script("history transition log"), 1);
-    std::fs::remove_dir_all(&directory).unwrap();
 }

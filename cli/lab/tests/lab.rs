@@ -373,11 +373,11 @@ fn private_directories_are_isolated_and_persistent() {
 fn without_root() {
     let program = rhapsody_needs::PublicCopy::of(&program());
     let name = format!("u-{}", std::process::id());
-    let runtime = std::env::temp_dir().join(format!("rhapsody-lab-test-{name}"));
-    std::fs::create_dir_all(&runtime).unwrap();
+    let temp = tempfile::tempdir().unwrap();
+    let runtime = temp.path();
     let mut user = Command::new("unshare");
     if rustix::process::geteuid().is_root() {
-        std::os::unix::fs::chown(&runtime, Some(65534), Some(65534)).unwrap();
+        std::os::unix::fs::chown(runtime, Some(65534), Some(65534)).unwrap();
         user = Command::new("setpriv");
         user.args(["--reuid", "65534", "--regid", "65534", "--clear-groups", "unshare"]);
     }
@@ -405,7 +405,6 @@ fn without_root() {
     }
     let out = command.args(["-c", &script]).current_dir("/").output().unwrap();
     let output = String::from_utf8_lossy(&out.stdout).into_owned() + &String::from_utf8_lossy(&out.stderr);
-    std::fs::remove_dir_all(&runtime).unwrap();
     assert!(out.status.success(), "{output}");
     assert!(output.contains("without root only our own agents"), "{output}");
     assert!(output.contains("10 answers"), "{output}");

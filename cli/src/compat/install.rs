@@ -45,7 +45,8 @@ mod tests {
 
     #[test]
     fn links_are_created_and_repaired() {
-        let dir = std::env::temp_dir().join(format!("rhapsody-tools-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let dir = temp.path().join("tools");
         for _ in 0..2 {
             run(&dir, None, super::super::TOOLS).unwrap();
         }
@@ -58,6 +59,5 @@ mod tests {
         let staged = Path::new("/usr/bin/rhapsody");
         run(&dir, Some(staged), super::super::TOOLS).unwrap();
         assert_eq!(std::fs::read_link(dir.join("crm_node")).unwrap(), staged);
-        std::fs::remove_dir_all(&dir).unwrap();
     }
 }

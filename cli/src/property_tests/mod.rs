@@ -81,14 +81,10 @@ impl Runner {
 
 /// Validates the CIB's schema with Pacemaker's `crm_verify`. Returns `None` if that is not installed.
 fn crm_verify(cib: &Cib) -> Option<Result<(), String>> {
-    let file = std::env::temp_dir().join(format!(
-        "rhapsody-verify-{}-{:?}.xml",
-        std::process::id(),
-        std::thread::current().id()
-    ));
+    let temp = tempfile::tempdir().unwrap();
+    let file = temp.path().join("cib.xml");
     std::fs::write(&file, cib.to_xml()).unwrap();
     let out = std::process::Command::new("crm_verify").arg("-V").arg("-x").arg(&file).output();
-    std::fs::remove_file(&file).unwrap();
     let stderr = String::from_utf8_lossy(&out.ok()?.stderr).into_owned();
     // Its other messages concern the meaning of the configuration, not its schema.
     let bad = stderr.contains("schema validation")

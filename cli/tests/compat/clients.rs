@@ -1,7 +1,7 @@
 //! Tests the behaviour that pcs, crmsh and Ansible rely on, apart from the tools' output. `make clients` runs those
 //! programs themselves.
 
-use super::{CIBS, directory};
+use super::CIBS;
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
@@ -20,35 +20,35 @@ fn call(root: &Path, name: &str, arguments: &[&str]) -> String {
 
 #[test]
 fn a_change_is_seen_through_a_descriptor_that_was_open_before() {
-    let root = directory("descriptor");
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
     let path = root.join("cib.xml");
     fs::write(&path, CIBS[0].1).unwrap();
     for (change, is_there) in [("--update=1", true), ("--delete", false)] {
         let open = fs::File::open(&path).unwrap();
-        call(&root, "crm_attribute", &["--name=marker", change]);
+        call(root, "crm_attribute", &["--name=marker", change]);
         let text = std::io::read_to_string(open).unwrap();
         assert_eq!(text.contains("marker"), is_there);
         rhapsody_cib::Cib::parse(&text).unwrap();
     }
-    fs::remove_dir_all(root).unwrap();
 }
 
 #[test]
 fn an_upgrade_raises_the_schema_even_if_nothing_else_changes() {
-    let root = directory("upgrade");
-    let old = call(&root, "cibadmin", &["--empty"]).replace(rhapsody_cib::VALIDATE_WITH, "pacemaker-3.1");
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
+    let old = call(root, "cibadmin", &["--empty"]).replace(rhapsody_cib::VALIDATE_WITH, "pacemaker-3.1");
     fs::write(root.join("cib.xml"), old).unwrap();
-    call(&root, "cibadmin", &["--upgrade", "--force"]);
-    assert!(call(&root, "cibadmin", &["--query"]).contains(rhapsody_cib::VALIDATE_WITH));
-    fs::remove_dir_all(root).unwrap();
+    call(root, "cibadmin", &["--upgrade", "--force"]);
+    assert!(call(root, "cibadmin", &["--query"]).contains(rhapsody_cib::VALIDATE_WITH));
 }
 
 #[test]
 fn the_first_shadow_copy_creates_its_directory() {
-    let root = directory("shadow");
-    call(&root, "crm_shadow", &["--batch", "--create-empty", "draft"]);
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
+    call(root, "crm_shadow", &["--batch", "--create-empty", "draft"]);
     assert!(root.join(".cib/shadow.draft").is_file());
-    fs::remove_dir_all(root).unwrap();
 }
 
 #[test]
@@ -69,7 +69,8 @@ fn status_is_valid_by_the_installed_schema() {
     if !schemas.join("api").exists() || !Path::new("/usr/bin/xmllint").exists() {
         return rhapsody_needs::missing("Pacemaker's schemas or xmllint are not installed");
     }
-    let root = directory("schema");
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
     for (link, target) in
         [("usr/share/pacemaker", schemas), ("usr/sbin/crm_mon", Path::new("../bin/rhapsody"))]
     {
@@ -79,13 +80,12 @@ fn status_is_valid_by_the_installed_schema() {
     for (name, cib) in CIBS {
         fs::write(root.join("cib.xml"), cib.replace("<primitive ", "<primitive description='text' "))
             .unwrap();
-        let status = call(&root, "crm_mon", &["--output-as=xml", "--inactive", "--show-detail"]);
+        let status = call(root, "crm_mon", &["--output-as=xml", "--inactive", "--show-detail"]);
         fs::write(root.join("status.xml"), status).unwrap();
         let files = [schemas.join("api/api-result.rng"), root.join("status.xml")];
         let output = Command::new("xmllint").args(["--noout", "--relaxng"]).args(files).output().unwrap();
         assert!(output.status.success(), "{name}: {output:?}");
     }
-    fs::remove_dir_all(root).unwrap();
 }
 
 #[test]

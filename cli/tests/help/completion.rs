@@ -26,13 +26,13 @@ fn offered(directory: &Path, line: &str, words: &[&str]) -> Vec<String> {
 
 #[test]
 fn bash_completes_commands_names_agents_parameters_and_properties() {
-    let directory = std::env::temp_dir().join(format!("rhapsody-completion-{}", std::process::id()));
-    fs::create_dir_all(&directory).unwrap();
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     fs::write(directory.join("cib.xml"), CIB).unwrap();
     let after = |line: &str| {
         let split = line.replace(':', " : ").replace('=', " = ");
         let split = if line.ends_with(' ') { &split } else { split.trim_end() };
-        offered(&directory, line, &split.split(' ').collect::<Vec<_>>())
+        offered(directory, line, &split.split(' ').collect::<Vec<_>>())
     };
     assert_eq!(after("rhapsody quor"), ["quorum"]);
     assert_eq!(after("rhapsody host "), ["auth", "deauth"]);
@@ -70,5 +70,4 @@ fn bash_completes_commands_names_agents_parameters_and_properties() {
     // Names from a CIB are quoted, so that none is executed and none can forge a second candidate.
     assert_eq!(after("rhapsody -f cib.xml node standby "), [r"\$\(touch\$\{IFS\}ran\)", "n1"]);
     assert!(!directory.join("ran").exists());
-    fs::remove_dir_all(&directory).unwrap();
 }

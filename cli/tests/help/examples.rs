@@ -70,11 +70,11 @@ fn examples_that_work_on_a_file_succeed() {
             return rhapsody_needs::missing(agent);
         }
     }
-    let directory = std::env::temp_dir().join(format!("rhapsody-help-{}", std::process::id()));
-    fs::create_dir_all(&directory).unwrap();
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     fs::write(directory.join("cib.xml"), NODES).unwrap();
     fs::write(directory.join("site.txt"), SITE).unwrap();
-    let out = shell(&directory, "", SET_UP);
+    let out = shell(directory, "", SET_UP);
     assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
     let files = ["cib.xml", "corosync.conf"]
         .map(|name| (directory.join(name), fs::read(directory.join(name)).unwrap()));
@@ -89,14 +89,13 @@ fn examples_that_work_on_a_file_succeed() {
                 _ => continue,
             };
             files.iter().for_each(|(path, content)| fs::write(path, content).unwrap());
-            let out = shell(&directory, target, example);
+            let out = shell(directory, target, example);
             ran += 1;
             if !out.status.success() {
                 wrong.push(format!("{example}\n{}", String::from_utf8_lossy(&out.stderr)));
             }
         }
     }
-    fs::remove_dir_all(&directory).unwrap();
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     assert!(ran > 150, "only {ran} examples ran");
 }

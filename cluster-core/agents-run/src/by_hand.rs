@@ -86,8 +86,9 @@ mod tests {
 
     #[test]
     fn a_stopped_init_script_is_reported_as_not_running() {
-        let root = std::env::temp_dir().join(format!("rhapsody-by-hand-{}", std::process::id()));
-        let surroundings = &Surroundings::find(&root, &root, root.join("tmp"), Some(&root));
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let surroundings = &Surroundings::find(root, root, root.join("tmp"), Some(root));
         // Existing programs serve as scripts, because a newly written one could still be open in a child of another
         // test.
         for (script, action, rc) in
@@ -107,6 +108,5 @@ mod tests {
                 assert_eq!(Installed::system().call(&call).unwrap().end, End::Exited(rc), "{agent} {action}");
             }
         }
-        std::fs::remove_dir_all(root).unwrap();
     }
 }

@@ -118,9 +118,9 @@ fn a_program_that_cannot_be_run_has_a_reason() {
         matches!(run(&Command::new("/no/such/agent")).end, End::Missing(t) if t.contains("/no/such/agent"))
     );
     assert!(matches!(run(&Command::new("/etc/passwd")).end, End::Denied(_)));
-    let path = std::env::temp_dir().join(format!("rhapsody-exec-{}", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let path = temp.path().join("agent");
     std::fs::write(&path, "#!/no/such/interpreter\n").unwrap();
     std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
     assert!(matches!(run(&Command::new(&path)).end, End::Missing(t) if t.contains("interpreter")));
-    std::fs::remove_file(path).unwrap();
 }

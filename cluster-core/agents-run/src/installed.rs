@@ -463,8 +463,8 @@ mod tests {
 
     #[test]
     fn only_fence_agents_are_run_as_such() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-fence-agents-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let put = |name: &str, mode: u32| {
             let path = directory.join(name);
             std::fs::write(&path, "#!/bin/sh\necho '<resource-agent name=\"x\"/>'\n").unwrap();
@@ -482,7 +482,7 @@ mod tests {
         let agents = Installed {
             cache: Cache::none(),
             own: None,
-            fence_directory: directory.clone(),
+            fence_directory: directory.to_owned(),
             ..Installed::system()
         };
         let found: Vec<String> =
@@ -493,7 +493,6 @@ mod tests {
             let name = AgentName::parse(&format!("stonith:{name}")).unwrap();
             assert!(agents.metadata(&name).is_err() && agents.program(&name).is_none(), "{name}");
         }
-        std::fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
@@ -506,7 +505,8 @@ mod tests {
 
     #[test]
     fn generated_units_and_scripts_by_path_are_found() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-units-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let below = |path: &PathBuf| directory.join(path.strip_prefix("/").unwrap());
         let system = Installed::system();
         let unit_directories = system.unit_directories.iter().map(below).collect();
@@ -523,13 +523,11 @@ mod tests {
             rhapsody_host::files::write_volatile(&directory.join(file), b"", 0o755).unwrap();
             assert!(agents.metadata(&name).is_ok(), "{name}");
         }
-        assert_eq!(init_script(&directory, "../control"), None);
-        std::fs::remove_dir_all(directory).unwrap();
+        assert_eq!(init_script(directory, "../control"), None);
     }
 
     #[test]
     fn a_service_is_its_script_unless_systemd_has_it_anyway() {
-        let root = std::env::temp_dir().join(format!("rhapsody-service-{}", std::process::id()));
         let packaged = ". /lib/lsb/init-functions";
         for (text, file, is_script) in [
             ("", "lib/systemd/system/app.service", true),
@@ -537,15 +535,16 @@ mod tests {
             (packaged, "lib/systemd/system/app.service", false),
             ("", "run/systemd/system/app.service.d/zz-rhapsody.conf", false),
         ] {
+            let temp = tempfile::tempdir().unwrap();
+            let root = temp.path();
             for (file, text) in [("app", text), (file, "")] {
                 rhapsody_host::files::write_volatile(&root.join(file), text.as_bytes(), 0o755).unwrap();
             }
             assert_eq!(
-                script_before_unit(root.join("app"), "app", &root).is_some(),
+                script_before_unit(root.join("app"), "app", root).is_some(),
                 is_script,
                 "{text} {file}"
             );
-            std::fs::remove_dir_all(&root).unwrap();
         }
     }
 
@@ -565,13 +564,13 @@ mod tests {
 
     #[test]
     fn plugins_of_cluster_glue_are_found_in_their_directory() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-glue-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         for file in ["external/ssh", "stonith2/null.so", "other"] {
             rhapsody_host::files::write_volatile(&directory.join(file), b"", 0o755).unwrap();
         }
         let found =
-            ["external/ssh", "null", "ssh", "external/../other"].map(|name| is_glue_plugin(&directory, name));
+            ["external/ssh", "null", "ssh", "external/../other"].map(|name| is_glue_plugin(directory, name));
         assert_eq!(found, [true, true, false, false]);
-        std::fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -59,19 +59,19 @@ mod tests {
 
     #[test]
     fn a_placeholder_is_replaced_or_reported() {
-        let root = std::env::temp_dir().join(format!("rhapsody-local-secrets-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
         fs::create_dir_all(root.join("db")).unwrap();
         fs::write(root.join("db/password"), "tiger\n").unwrap();
         let resolved = |name: &str| {
             let mut params = BTreeMap::from([(name.to_owned(), PLACEHOLDER.to_owned())]);
-            (resolve(&root, "db:1", &mut params), params.into_values().collect::<Vec<_>>())
+            (resolve(root, "db:1", &mut params), params.into_values().collect::<Vec<_>>())
         };
         assert_eq!(resolved("password"), (Ok(()), vec!["tiger".to_owned()]));
         for name in ["key", "../db/password"] {
             let (result, left) = resolved(name);
             assert!(result.unwrap_err().contains(name) && left.is_empty());
         }
-        assert_eq!(values(&root, "db").collect::<Vec<_>>(), ["tiger"]);
-        fs::remove_dir_all(root).unwrap();
+        assert_eq!(values(root, "db").collect::<Vec<_>>(), ["tiger"]);
     }
 }

@@ -91,17 +91,16 @@ mod tests {
 
     #[test]
     fn a_changed_agent_invalidates_its_entry() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-cache-{}", std::process::id()));
-        fs::create_dir_all(&directory).unwrap();
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let agent = directory.join("agent");
         fs::write(&agent, "one").unwrap();
-        let cache = Cache::at(&directory);
+        let cache = Cache::at(directory);
         let metadata = Metadata::parse_any("<resource-agent name='x'/>").unwrap();
         assert_eq!(cache.get("ocf:a:b", &agent), None);
         cache.put("ocf:a:b", &agent, &metadata);
         assert_eq!(cache.get("ocf:a:b", &agent), Some(metadata));
         fs::write(&agent, "longer").unwrap();
         assert_eq!(cache.get("ocf:a:b", &agent), None);
-        fs::remove_dir_all(&directory).unwrap();
     }
 }

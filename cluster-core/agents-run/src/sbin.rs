@@ -51,7 +51,8 @@ mod tests {
 
     #[test]
     fn our_tools_take_precedence_and_new_programs_appear() {
-        let root = std::env::temp_dir().join(format!("rhapsody-sbin-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
         let [system, tools, merged] = ["system", "tools", "merged"].map(|name| root.join(name));
         let install = |directory: &Path, name: &str, text: &str, second: u64| {
             fs::create_dir_all(directory).unwrap();
@@ -66,6 +67,5 @@ mod tests {
         install(&tools, "crm_mon", "ours", 2);
         install(&system, "sm-notify", "system", 3);
         assert_eq!([read("crm_mon"), read("sm-notify")], ["ours", "system"]);
-        fs::remove_dir_all(root).unwrap();
     }
 }

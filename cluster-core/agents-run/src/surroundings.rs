@@ -145,8 +145,9 @@ mod tests {
 
     #[test]
     fn agents_get_the_administrators_variables_and_the_systems_programs() {
-        let root = std::env::temp_dir().join(format!("rhapsody-surroundings-{}", std::process::id()));
-        let paths = Paths::below(&root);
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let paths = Paths::below(root);
         let texts = ["no_proxy=local\n", "https_proxy=p\nPATH=/opt/bin\nHA_debug=1\nHA_SBIN_DIR=/x\n"];
         for (file, text) in paths.agent_environment().iter().zip(texts) {
             rhapsody_host::files::write_volatile(file, text.as_bytes(), 0o644).unwrap();
@@ -162,6 +163,5 @@ mod tests {
         let search = format!("{}:/opt/bin:/usr/local/sbin:", surroundings.tools.display());
         assert!(command.env["PATH"].starts_with(&search), "{}", command.env["PATH"]);
         assert!(is_program(&Path::new(&command.env["HA_SBIN_DIR"]).join("ldconfig")));
-        std::fs::remove_dir_all(root).unwrap();
     }
 }

@@ -4,6 +4,7 @@
 use rhapsody_cib::{Cib, Document, Version, digest, patch};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use tempfile::TempDir;
 
 fn run(program: &str, args: &[&str]) -> Option<String> {
     match Command::new(program).args(args).output() {
@@ -15,25 +16,17 @@ fn run(program: &str, args: &[&str]) -> Option<String> {
     }
 }
 
-struct Dir(PathBuf);
+struct Dir(TempDir);
 
 impl Dir {
-    fn new(name: &str) -> Dir {
-        let dir = std::env::temp_dir().join(format!("rhapsody-cib-{}-{name}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
-        Dir(dir)
+    fn new() -> Dir {
+        Dir(TempDir::new().unwrap())
     }
 
     fn write(&self, name: &str, text: &str) -> String {
-        let path = self.0.join(name);
+        let path = self.0.path().join(name);
         std::fs::write(&path, text).unwrap();
         path.display().to_string()
-    }
-}
-
-impl Drop for Dir {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
@@ -124,7 +117,7 @@ fn compare(dir: &Dir, old: &Cib, new: &Cib, what: &str) -> bool {
 
 #[test]
 fn patches_are_understood_in_both_directions() {
-    let dir = Dir::new("patch");
+    let dir = Dir::new();
     let mut random = Random(fastrand::Rng::with_seed(20261120));
     let mut counter = 0;
     let mut cib = Cib::parse(START).unwrap();
@@ -140,7 +133,7 @@ fn patches_are_understood_in_both_directions() {
 
 #[test]
 fn digests_are_the_same() {
-    let dir = Dir::new("digest");
+    let dir = Dir::new();
     let mut random = Random(fastrand::Rng::with_seed(7));
     let mut counter = 0;
     let mut cib = Cib::parse(START).unwrap();
@@ -164,7 +157,7 @@ fn same_digests(dir: &Dir, cib: &Cib, what: &str) -> bool {
 #[test]
 fn all_of_a_corpus() {
     let Some(corpus) = std::env::var_os("RHAPSODY_CORPUS") else { return };
-    let dir = Dir::new("corpus");
+    let dir = Dir::new();
     let mut files: Vec<PathBuf> =
         std::fs::read_dir(Path::new(&corpus)).unwrap().map(|f| f.unwrap().path()).collect();
     files.sort();

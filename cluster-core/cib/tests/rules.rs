@@ -176,27 +176,11 @@ fn pacemaker() -> Option<u32> {
     version
 }
 
-struct Dir(std::path::PathBuf);
-
-impl Dir {
-    fn new() -> Dir {
-        let dir = std::env::temp_dir().join(format!("rhapsody-rules-{}", std::process::id()));
-        std::fs::create_dir_all(&dir).unwrap();
-        Dir(dir)
-    }
-}
-
-impl Drop for Dir {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
-
 #[test]
 fn pacemaker_agrees_with_the_table() {
     let Some(version) = pacemaker() else { return };
-    let dir = Dir::new();
-    let (table, input, graph) = (table(), dir.0.join("cib.xml"), dir.0.join("graph.xml"));
+    let dir = tempfile::tempdir().unwrap();
+    let (table, input, graph) = (table(), dir.path().join("cib.xml"), dir.path().join("graph.xml"));
     std::fs::write(&input, cib(&table)).unwrap();
     let simulate = Command::new("timeout")
         .args(["20", "crm_simulate", "--simulate", "--set-datetime", NOW, "--xml-file"])

@@ -30,7 +30,8 @@ fn cib(configuration: &str) -> Cib {
 
 #[test]
 fn verdicts_agree() {
-    let file = std::env::temp_dir().join(format!("rhapsody-schema-{}.xml", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let file = temp.path().join("cib.xml");
     let a = "<primitive id='a' class='ocf' provider='p' type='t'/>";
     let resources = |r: &str| format!("<resources>{r}</resources>");
     let constraints = |c: &str| format!("<resources>{a}</resources><constraints>{c}</constraints>");
@@ -128,13 +129,13 @@ fn verdicts_agree() {
         let errors = cib.errors();
         assert_eq!(errors.is_empty(), theirs, "{case}: {errors:?}");
     }
-    let _ = std::fs::remove_file(&file);
 }
 
 #[test]
 fn all_of_a_corpus() {
     let Some(corpus) = std::env::var_os("RHAPSODY_CORPUS") else { return };
-    let scratch = std::env::temp_dir().join(format!("rhapsody-corpus-{}.xml", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let scratch = temp.path().join("cib.xml");
     let mut files: Vec<PathBuf> =
         std::fs::read_dir(Path::new(&corpus)).unwrap().map(|f| f.unwrap().path()).collect();
     files.sort();
@@ -149,7 +150,6 @@ fn all_of_a_corpus() {
             different.push(format!("{} theirs={theirs} {:?}", file.display(), errors.first()));
         }
     }
-    let _ = std::fs::remove_file(&scratch);
     eprintln!("{agree} agree");
     assert!(different.is_empty(), "{}", different.join("\n"));
 }

@@ -5,18 +5,13 @@ use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
 use std::thread;
 
-fn socket(name: &str) -> PathBuf {
-    let directory = std::env::temp_dir().join(format!("rhapsody-client-{}", std::process::id()));
-    std::fs::create_dir_all(&directory).unwrap();
-    let path = directory.join(name);
-    let _ = std::fs::remove_file(&path);
-    path
-}
-
-fn serve(name: &str, protocol: u32, responses: Vec<Response>) -> (PathBuf, thread::JoinHandle<Vec<Request>>) {
-    let path = socket(name);
+fn serve(protocol: u32, responses: Vec<Response>) -> (PathBuf, thread::JoinHandle<Vec<Request>>) {
+    let temp = tempfile::tempdir().unwrap();
+    let path = temp.path().join("socket");
     let listener = UnixListener::bind(&path).unwrap();
     let server = thread::spawn(move || {
+        // The socket lives as long as the server.
+        let _temp = temp;
         let (stream, _) = listener.accept().unwrap();
         let hello = Hello { protocol, build: "0".into(), name: "n1".into() };
         frame::write(&mut &stream, &hello).unwrap();
@@ -41,8 +36,7 @@ fn serve(name: &str, protocol: u32, responses: Vec<Response>) -> (PathBuf, threa
 #[test]
 fn responses_are_matched_to_their_requests() {
     let now = rhapsody_protocol::ConfigVersion { admin_epoch: 1, epoch: 9 };
-    let (path, server) =
-        serve("ask", PROTOCOL, vec![Response::Done, Response::Error(CoreError::Stale { now })]);
+    let (path, server) = serve(PROTOCOL, vec![Response::Done, Response::Error(CoreError::Stale { now })]);
     let mut client = Client::connect_to(&path, "test").unwrap();
     assert_eq!(client.hello().name, "n1");
     assert_eq!(client.request(Request::Wait { timeout_ms: 5 }).unwrap(), Response::Done);
@@ -63,7 +57,7 @@ fn events_are_streamed() {
             fields: serde_json::Value::Null,
         })
     };
-    let (path, server) = serve("events", PROTOCOL, vec![event(4), event(5)]);
+    let (path, server) = serve(PROTOCOL, vec![event(4), event(5)]);
     let mut events = Client::connect_to(&path, "test").unwrap().events(3).unwrap();
     let wait = Duration::from_secs(5);
     assert_eq!(events.next(wait).unwrap().unwrap().number, 4);
@@ -73,13 +67,14 @@ fn events_are_streamed() {
 
 #[test]
 fn a_missing_socket_means_not_running() {
-    let error = Client::connect_to(&socket("nobody"), "test").unwrap_err();
+    let temp = tempfile::tempdir().unwrap();
+    let error = Client::connect_to(&temp.path().join("socket"), "test").unwrap_err();
     assert!(matches!(error, ClientError::NotRunning { .. }), "{error}");
 }
 
 #[test]
 fn an_incompatible_protocol_is_refused_with_its_version() {
-    let (path, server) = serve("far", PROTOCOL + 2, vec![]);
+    let (path, server) = serve(PROTOCOL + 2, vec![]);
     let error = Client::connect_to(&path, "test").unwrap_err();
     assert!(matches!(error, ClientError::Version { theirs } if theirs == PROTOCOL + 2), "{error}");
     server.join().unwrap();

@@ -2,19 +2,16 @@
 //! refuse.
 
 use rhapsody_conf::{Conf, Found, Node, Setup, SetupNode, Severity};
-use std::path::PathBuf;
 use std::process::Command;
 
 /// Returns `None` if Corosync is not installed.
-fn corosync_accepts(name: &str, text: &str) -> Option<bool> {
-    let dir = std::env::temp_dir().join(format!("rhapsody-conf-{}-{name}", std::process::id()));
-    std::fs::create_dir_all(&dir).ok()?;
-    let (file, key): (PathBuf, PathBuf) = (dir.join("corosync.conf"), dir.join("authkey"));
+fn corosync_accepts(text: &str) -> Option<bool> {
+    let dir = tempfile::tempdir().ok()?;
+    let (file, key) = (dir.path().join("corosync.conf"), dir.path().join("authkey"));
     std::fs::write(&key, [7u8; 256]).ok()?;
     let text = text.replace("version: 2\n", &format!("version: 2\nkeyfile: {}\n", key.display()));
     std::fs::write(&file, text).ok()?;
     let output = Command::new("corosync").arg("-t").arg("-c").arg(&file).output();
-    let _ = std::fs::remove_dir_all(&dir);
     match output {
         Ok(output) => Some(output.status.success()),
         Err(_) => {
@@ -41,7 +38,7 @@ fn setup(nodes: usize) -> Setup {
 fn corosync_accepts_what_setup_builds() {
     for nodes in [1, 2, 3] {
         let text = setup(nodes).build().to_text();
-        if let Some(accepted) = corosync_accepts(&format!("setup{nodes}"), &text) {
+        if let Some(accepted) = corosync_accepts(&text) {
             assert!(accepted, "{text}");
         }
     }
@@ -58,7 +55,7 @@ fn corosync_accepts_a_discovered_nodelist() {
     }
     let mut conf = Conf::parse(old).unwrap().with_found(&found);
     conf.succeed(conf.config_version());
-    if let Some(accepted) = corosync_accepts("found", &conf.to_text()) {
+    if let Some(accepted) = corosync_accepts(&conf.to_text()) {
         assert!(accepted, "{}", conf.to_text());
     }
 }
@@ -66,7 +63,7 @@ fn corosync_accepts_a_discovered_nodelist() {
 #[test]
 fn corosync_refuses_what_check_refuses() {
     let good = setup(2).build().to_text();
-    for (i, (from, to)) in [
+    for (from, to) in [
         ("nodeid: 2", "nodeid: 1"),
         ("token: 2150", "token: abc"),
         ("token: 2150", "token: 5"),
@@ -75,17 +72,14 @@ fn corosync_refuses_what_check_refuses() {
         ("version: 2", "version: 3"),
         ("}\n\nquorum", "\n\nquorum"),
         ("totem {", "totem { x"),
-    ]
-    .iter()
-    .enumerate()
-    {
+    ] {
         let bad = good.replace(from, to);
         let refused = match Conf::parse(&bad) {
             Err(_) => true,
             Ok(conf) => conf.check().iter().any(|p| p.severity == Severity::Error),
         };
         assert!(refused, "we accept {to:?}");
-        if let Some(accepted) = corosync_accepts(&format!("bad{i}"), &bad) {
+        if let Some(accepted) = corosync_accepts(&bad) {
             assert!(!accepted, "corosync accepts {to:?}");
         }
     }

@@ -8,29 +8,29 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+use tempfile::TempDir;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
 struct Fixture {
-    root: PathBuf,
+    root: TempDir,
     node: Child,
     executors: Vec<Child>,
 }
 
 impl Fixture {
-    fn new(name: &str) -> Fixture {
-        let root = std::env::temp_dir().join(format!("rhapsody-executor-{name}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&root);
-        fs::create_dir_all(root.join("run/rhapsody")).unwrap();
+    fn new() -> Fixture {
+        let root = TempDir::new().unwrap();
+        fs::create_dir_all(root.path().join("run/rhapsody")).unwrap();
         let node = Command::new("sleep").arg("120").spawn().unwrap();
         let started = start_time(node.id()).unwrap();
-        fs::write(root.join("run/rhapsody/node.pid"), format!("{} {started}\n", node.id())).unwrap();
+        fs::write(root.path().join("run/rhapsody/node.pid"), format!("{} {started}\n", node.id())).unwrap();
         Fixture { root, node, executors: Vec::new() }
     }
 
     fn start_executor(&mut self) -> Connection {
         let executor = Command::new(env!("CARGO_BIN_EXE_rhapsody-core"))
-            .env("RHAPSODY_ROOT", &self.root)
+            .env("RHAPSODY_ROOT", self.root.path())
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
@@ -39,7 +39,7 @@ impl Fixture {
     }
 
     fn connect(&self) -> Connection {
-        let socket = self.root.join("run/rhapsody/executor.sock");
+        let socket = self.root.path().join("run/rhapsody/executor.sock");
         let stream = until(|| UnixStream::connect(&socket).ok());
         stream.set_read_timeout(Some(TIMEOUT)).unwrap();
         let mut connection = Connection { stream, greeting: Value::Null };
@@ -56,7 +56,7 @@ impl Fixture {
     }
 
     fn operation_file(&self, name: &str) -> PathBuf {
-        self.root.join("run/rhapsody/executor").join(name)
+        self.root.path().join("run/rhapsody/executor").join(name)
     }
 }
 
@@ -66,7 +66,6 @@ impl Drop for Fixture {
             let _ = child.kill();
             let _ = child.wait();
         }
-        let _ = fs::remove_dir_all(&self.root);
     }
 }
 
@@ -131,14 +130,14 @@ fn pid_in(path: &Path, line: usize) -> u32 {
 
 #[test]
 fn results_are_kept_until_they_are_acknowledged() {
-    let mut fixture = Fixture::new("run");
+    let mut fixture = Fixture::new();
     let mut node = fixture.start_executor();
     node.run(1, "echo hello; echo ocf-exit-reason:why >&2; exit 7", 5_000);
     let result = node.finished(1);
     assert_eq!(result["finished"]["end"], json!({"exited": 7}));
     assert_eq!(result["finished"]["stdout"], "hello\n");
     // The deadline for the start has passed.
-    let touched = fixture.root.join("touched");
+    let touched = fixture.root.path().join("touched");
     node.run_before(2, &format!("touch {}", touched.display()), 5_000, Some(1));
     assert!(node.finished(2)["finished"]["end"]["not_started"].is_string());
     assert!(!touched.exists());
@@ -160,9 +159,9 @@ fn results_are_kept_until_they_are_acknowledged() {
 /// delivers its result.
 #[test]
 fn an_operation_survives_the_executor() {
-    let mut fixture = Fixture::new("survive");
+    let mut fixture = Fixture::new();
     let mut node = fixture.start_executor();
-    let count = fixture.root.join("count");
+    let count = fixture.root.path().join("count");
     node.run(9, &format!("echo x >> {}; sleep 1; echo done", count.display()), 20_000);
     node.run(10, "sleep 30", 1_500);
     until(|| count.exists().then_some(()));
@@ -191,7 +190,7 @@ fn an_operation_survives_the_executor() {
 
 #[test]
 fn an_operation_whose_supervisor_is_killed_is_killed_and_lost() {
-    let mut fixture = Fixture::new("lost");
+    let mut fixture = Fixture::new();
     let mut node = fixture.start_executor();
     node.run(5, "sleep 60 & wait", 60_000);
     let agent = pid_in(&fixture.operation_file("5.pid"), 1);
@@ -214,7 +213,7 @@ fn an_operation_whose_supervisor_is_killed_is_killed_and_lost() {
 
 #[test]
 fn cancelling_ends_the_process_group() {
-    let mut fixture = Fixture::new("cancel");
+    let mut fixture = Fixture::new();
     let mut node = fixture.start_executor();
     node.run(5, "sleep 60 & wait", 60_000);
     let agent = pid_in(&fixture.operation_file("5.pid"), 1);
@@ -225,11 +224,11 @@ fn cancelling_ends_the_process_group() {
 
 #[test]
 fn a_second_core_is_refused_and_sigterm_is_forwarded() {
-    let mut fixture = Fixture::new("second");
+    let mut fixture = Fixture::new();
     let mut node = fixture.start_executor();
     let pid = fixture.executors[0].id();
     let second = Command::new(env!("CARGO_BIN_EXE_rhapsody-core"))
-        .env("RHAPSODY_ROOT", &fixture.root)
+        .env("RHAPSODY_ROOT", fixture.root.path())
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&second.stderr).into_owned();
@@ -257,12 +256,12 @@ fn a_second_core_is_refused_and_sigterm_is_forwarded() {
 /// A service manager restarts a killed executor with `--follow`. Stopping that process stops the core.
 #[test]
 fn a_follower_forwards_signals_and_ends_with_the_core() {
-    let mut fixture = Fixture::new("follow");
+    let mut fixture = Fixture::new();
     let mut node = fixture.start_executor();
     let core = fixture.executors[0].id();
     let follower = Command::new(env!("CARGO_BIN_EXE_rhapsody-core"))
         .arg("--follow")
-        .env("RHAPSODY_ROOT", &fixture.root)
+        .env("RHAPSODY_ROOT", fixture.root.path())
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
@@ -284,20 +283,19 @@ fn a_follower_forwards_signals_and_ends_with_the_core() {
 
 #[test]
 fn without_a_configuration_the_error_names_the_setup_command() {
-    let root = std::env::temp_dir().join(format!("rhapsody-executor-none-{}", std::process::id()));
-    let core =
-        Command::new(env!("CARGO_BIN_EXE_rhapsody-core")).env("RHAPSODY_ROOT", &root).output().unwrap();
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
+    let core = Command::new(env!("CARGO_BIN_EXE_rhapsody-core")).env("RHAPSODY_ROOT", root).output().unwrap();
     let text = String::from_utf8_lossy(&core.stderr).into_owned();
     assert_eq!(core.status.code(), Some(1), "{text}");
     assert!(text.contains("rhapsody cluster setup"), "{text}");
-    fs::remove_dir_all(root).unwrap();
 }
 
 /// A full /run must not make the node's resources fail.
 #[test]
 fn operations_run_also_where_run_is_full() {
-    let mut fixture = Fixture::new("full");
-    let directory = fixture.root.join("run/rhapsody/executor");
+    let mut fixture = Fixture::new();
+    let directory = fixture.root.path().join("run/rhapsody/executor");
     fs::create_dir_all(&directory).unwrap();
     let mounted =
         Command::new("mount").args(["-t", "tmpfs", "-o", "size=64k", "none"]).arg(&directory).status();
@@ -309,9 +307,8 @@ fn operations_run_also_where_run_is_full() {
     node.run(1, "echo hello; exit 7", 5_000);
     let result = node.finished(1);
     node.send(json!({"do": "acknowledge", "id": 1}));
-    drop(fixture);
+    fixture.kill_executor();
     let _ = Command::new("umount").arg("-l").arg(&directory).status();
-    let _ = fs::remove_dir_all(directory.parent().unwrap().parent().unwrap().parent().unwrap());
     assert!(full.is_err());
     assert_eq!(result["finished"]["end"], json!({"exited": 7}), "{result}");
     assert_eq!(result["finished"]["stdout"], "hello\n");

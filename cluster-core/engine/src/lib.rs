@@ -20,8 +20,6 @@ pub mod protocol;
 mod selection;
 pub mod session;
 pub mod systemd;
-#[cfg(test)]
-mod testing;
 mod timeout;
 pub mod tool;
 mod types;

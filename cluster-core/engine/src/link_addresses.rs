@@ -113,7 +113,8 @@ mod tests {
 
     #[test]
     fn a_new_resource_with_a_links_address_is_found() {
-        let paths = Paths::below(crate::testing::directory("link-addresses"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let conf = "nodelist {\n node {\n name: n2\n nodeid: 2\n ring0_addr: 192.0.2.2\n ring1_addr: localhost\n }\n}\n";
         rhapsody_host::files::write_volatile(&paths.corosync_conf(), conf.as_bytes(), 0o600).unwrap();
         for (address, expected) in [("192.0.2.2", (1, 1)), ("127.0.0.1", (1, 0)), ("192.0.2.3", (0, 0))] {

@@ -99,7 +99,8 @@ mod tests {
 
     #[test]
     fn a_stopped_pacemaker_cluster_is_known_by_its_files() {
-        let paths = Paths::below(crate::testing::directory("foreign"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         for (path, expected) in [
             (paths.corosync_conf(), false),
             (pacemaker::cib_path(&paths), true),
@@ -112,7 +113,8 @@ mod tests {
 
     #[test]
     fn an_unknown_engine_is_refused_by_name() {
-        let paths = Paths::below(crate::testing::directory("unknown"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         files::write_volatile(&record_path(&paths), b"steam\n", 0o600).unwrap();
         assert!(
             Engines::new(&paths).is_err_and(|error| error.to_string().contains("'steam' is not an engine"))

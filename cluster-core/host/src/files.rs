@@ -123,7 +123,8 @@ mod tests {
 
     #[test]
     fn a_file_is_replaced_whole_with_its_mode_or_stays() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-files-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("private");
         private_folder(&directory).unwrap();
         let path = directory.join("deep/file");
         write_whole(&path, b"one", 0o600).unwrap();
@@ -137,6 +138,5 @@ mod tests {
         assert!(remove(&path).unwrap());
         assert!(!remove(&path).unwrap());
         assert_eq!(read_optional(&path).unwrap(), None);
-        fs::remove_dir_all(directory).unwrap();
     }
 }

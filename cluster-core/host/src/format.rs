@@ -80,8 +80,9 @@ mod tests {
 
     #[test]
     fn directory_marker_is_written_and_never_lowered() {
-        let root = std::env::temp_dir().join(format!("rhapsody-format-{}", std::process::id()));
-        let paths = Paths::below(&root);
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let paths = Paths::below(root);
         files::private_folder(&paths.log()).unwrap();
         check_directories(&paths).unwrap();
         mark_directories(&paths);
@@ -90,6 +91,5 @@ mod tests {
         mark_directories(&paths);
         let error = check_directories(&paths).unwrap_err().to_string();
         assert!(error.contains("var/log/rhapsody: it has format 7"), "{error}");
-        std::fs::remove_dir_all(root).unwrap();
     }
 }

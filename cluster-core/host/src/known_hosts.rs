@@ -145,7 +145,8 @@ mod tests {
 
     #[test]
     fn a_host_is_found_by_name_and_by_address_and_survives_a_round_trip() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-known-hosts-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("pcsd");
         let path = directory.join("known-hosts");
         let mut file = HostsFile::read(&path).unwrap();
         let n1 = Host {
@@ -163,6 +164,5 @@ mod tests {
         assert_eq!(again.find("n2"), None);
         std::fs::write(&path, "garbage").unwrap();
         assert_eq!(HostsFile::read(&path).unwrap_err().kind(), ErrorKind::InvalidData);
-        std::fs::remove_dir_all(&directory).unwrap();
     }
 }

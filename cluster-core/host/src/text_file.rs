@@ -90,16 +90,10 @@ mod tests {
     use super::*;
     use std::os::unix::fs::{PermissionsExt, symlink};
 
-    fn directory(name: &str) -> PathBuf {
-        let directory =
-            std::env::temp_dir().join(format!("rhapsody-text-file-{}-{name}", std::process::id()));
-        fs::create_dir_all(&directory).unwrap();
-        directory
-    }
-
     #[test]
     fn a_replaced_file_keeps_its_mode_its_links_and_its_names() {
-        let directory = directory("keeps");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let file = directory.join("a");
         fs::write(&file, "old").unwrap();
         fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).unwrap();
@@ -112,19 +106,18 @@ mod tests {
         fs::hard_link(&file, &other).unwrap();
         replace(&file, "newer").unwrap();
         assert_eq!(fs::read_to_string(&other).unwrap(), "newer");
-        assert_eq!(fs::read_dir(&directory).unwrap().count(), 3, "nothing is left over");
-        fs::remove_dir_all(&directory).unwrap();
+        assert_eq!(fs::read_dir(directory).unwrap().count(), 3, "nothing is left over");
     }
 
     #[test]
     fn binary_input_is_refused_without_filling_the_memory() {
         assert_eq!(read(Path::new("/dev/zero")).unwrap_err().to_string(), "it is no text");
-        let directory = directory("no-text");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let file = directory.join("a");
         fs::write(&file, b"a\xff").unwrap();
         assert!(read(&file).unwrap_err().to_string().starts_with("it is not UTF-8"));
-        assert!(read(&directory).is_err() && read(&directory.join("none")).is_err());
+        assert!(read(directory).is_err() && read(&directory.join("none")).is_err());
         assert_eq!(read(Path::new("/dev/null")).unwrap(), "");
-        fs::remove_dir_all(&directory).unwrap();
     }
 }

@@ -114,8 +114,8 @@ mod tests {
 
     /// Lets OpenSSL make a CA with this key, and a certificate with these options and extensions.
     fn verify(key: &str, signing: &str, extensions: &str) -> Option<Result<(), String>> {
-        let directory = std::env::temp_dir().join(format!("rhapsody-tls-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         std::fs::write(directory.join("ext"), format!("subjectAltName=DNS:n1\n{extensions}")).unwrap();
         for words in [
             format!("req -x509 -nodes -newkey {key} -keyout ca.key -subj /CN=ca -out ca.pem"),
@@ -126,7 +126,7 @@ mod tests {
         ] {
             let made = Command::new("openssl")
                 .args(words.split_whitespace())
-                .current_dir(&directory)
+                .current_dir(directory)
                 .output()
                 .ok()?;
             assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
@@ -135,7 +135,6 @@ mod tests {
         let mut der = CertificateDer::from_pem_slice(&std::fs::read(directory.join("n1.pem")).unwrap())
             .unwrap()
             .to_vec();
-        std::fs::remove_dir_all(directory).unwrap();
         let check = |der: &[u8]| authority.verify(&der.into(), &[], &["n1".to_owned()], UnixTime::now());
         let outcome = check(&der);
         *der.last_mut().unwrap() ^= 1;

@@ -118,9 +118,9 @@ impl Device {
 
 #[test]
 fn another_file_is_refused_unchanged() {
-    let path = std::env::temp_dir().join(format!("rhapsody-no-watchdog-{}", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let path = temp.path().join("file");
     std::fs::write(&path, "data").unwrap();
     assert_eq!(Device::open(&path).err().unwrap().to_string(), "it is not a watchdog");
     assert_eq!(std::fs::read(&path).unwrap(), b"data");
-    std::fs::remove_file(path).unwrap();
 }

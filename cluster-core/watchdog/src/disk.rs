@@ -135,12 +135,12 @@ mod tests {
 
     #[test]
     fn a_message_reaches_only_its_slot() {
-        let path = std::env::temp_dir().join(format!("rhapsody-sbd-disk-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("disk");
         let (image, path) = (File::create(&path).unwrap(), path.to_str().unwrap());
         assert!(Disk::open_unused(path).err().unwrap().to_string().contains("smaller"));
         image.set_len(1 << 20).unwrap();
         let disk = Disk::open_unused(path).unwrap();
-        std::fs::remove_file(path).unwrap();
         assert!(disk.allocate("n1", 0).unwrap_err().to_string().contains("not an sbd disk"));
         disk.format(Timeouts { watchdog_s: 5, allocate_s: 2, loop_s: 1, msgwait_s: 10 }, [1; 16]).unwrap();
         assert_eq!(["n1", "n2", "N1"].map(|node| disk.allocate(node, 254).unwrap()), [254, 0, 254]);

@@ -85,7 +85,8 @@ mod tests {
 
     #[test]
     fn an_emulated_or_missing_watchdog_is_not_the_kernels() {
-        let path = std::env::temp_dir().join(format!("rhapsody-emulated-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("watchdog");
         std::fs::write(&path, "").unwrap();
         assert!(!is_of_the_kernel(&path));
         std::fs::remove_file(&path).unwrap();

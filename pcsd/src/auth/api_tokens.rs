@@ -153,7 +153,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_stale_list_restores_a_damaged_file_but_not_a_revoked_token() {
-        let tokens = ApiTokens::new(&Paths::below(crate::testing::directory("api-tokens")));
+        let temp = tempfile::tempdir().unwrap();
+        let tokens = ApiTokens::new(&Paths::below(temp.path()));
         tokens.synchronized.send_replace(true);
         let token = Token {
             name: "ci".into(),

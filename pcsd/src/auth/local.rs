@@ -137,7 +137,8 @@ mod tests {
 
     #[test]
     fn passwords_are_hashed_checked_and_locked() {
-        let paths = Paths::below(crate::testing::directory("local-users"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         assert!(!check(&paths, "joe", "secret"));
         set_password(&paths, "joe", "secret").unwrap();
         assert!(check(&paths, "joe", "secret"));
@@ -155,7 +156,8 @@ mod tests {
 
     #[test]
     fn a_damaged_file_refuses_all_logins() {
-        let paths = Paths::below(crate::testing::directory("damaged-users"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         set_password(&paths, "joe", "secret").unwrap();
         std::fs::write(paths.pcsd("users.json"), "{").unwrap();
         assert!(!check(&paths, "joe", "secret"));

@@ -67,7 +67,8 @@ mod tests {
 
     #[test]
     fn a_token_counts_while_a_protected_file_lists_it_for_a_valid_account() {
-        let app = App::new(Paths::below(crate::testing::directory("pcs-users")), Default::default()).unwrap();
+        let temp = tempfile::tempdir().unwrap();
+        let app = App::new(Paths::below(temp.path()), Default::default()).unwrap();
         let (own, other) = ("a".repeat(36), "b".repeat(36));
         let listed = serde_json::json!([{"username": "hacluster", "token": own}, {"username": "gone", "token": other}]);
         files::write_volatile(&path(&app), listed.to_string().as_bytes(), 0o600).unwrap();

@@ -300,7 +300,8 @@ mod tests {
 
     #[test]
     fn tokens_survive_a_restart_and_are_not_stored() {
-        let paths = Paths::below(crate::testing::directory("tokens"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         local::set_password(&paths, "joe", "secret").unwrap();
         let tokens = with(&paths, 1, 1);
         let token = tokens.create("joe", &paths).unwrap();
@@ -324,7 +325,8 @@ mod tests {
 
     #[test]
     fn a_person_s_token_ends_with_the_password_and_the_account() {
-        let paths = Paths::below(crate::testing::directory("tokens-end"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let tokens = with(&paths, 1, 1);
         assert!(tokens.create("nobody-here", &paths).is_err());
         for end in [
@@ -341,7 +343,8 @@ mod tests {
 
     #[test]
     fn time_ends_tokens_and_hosts_renew_theirs() {
-        let paths = Paths::below(crate::testing::directory("tokens-time"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         local::set_password(&paths, "joe", "secret").unwrap();
         let tokens = with(&paths, 10, 10);
         let (person, host) = (tokens.create("joe", &paths).unwrap(), tokens.create_for_host().unwrap());
@@ -362,7 +365,8 @@ mod tests {
 
     #[test]
     fn a_damaged_file_is_set_aside() {
-        let paths = Paths::below(crate::testing::directory("tokens-damaged"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let token = with(&paths, 1, 1).create_for_host().unwrap();
         let path = paths.pcsd("tokens.json");
         let text = std::fs::read_to_string(&path).unwrap().replace("hacluster", "somebody");

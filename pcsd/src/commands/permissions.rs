@@ -196,7 +196,8 @@ mod tests {
 
     #[test]
     fn permissions_without_effect_get_a_warning() {
-        let paths = Paths::below(crate::testing::directory("permissions-nobody"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         local::set_password(&paths, "joe", "secret").unwrap();
         let warning = |kind: &str, name: &str, allow: &[&str]| {
             let allow = allow.iter().map(|level| (*level).to_owned()).collect();

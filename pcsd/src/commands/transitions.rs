@@ -95,11 +95,12 @@ mod tests {
 
     #[test]
     fn inputs_are_recognized_by_their_names() {
-        let directory = crate::testing::directory("transitions");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         for name in ["pe-input-3.bz2", "pe-input-4.bz2.tmp", "notes"] {
             std::fs::write(directory.join(name), "").unwrap();
         }
-        assert_eq!(stored_inputs(&directory).keys().collect::<Vec<_>>(), ["pe-input-3.bz2"]);
+        assert_eq!(stored_inputs(directory).keys().collect::<Vec<_>>(), ["pe-input-3.bz2"]);
         assert!(stored_inputs(&directory.join("nowhere")).is_empty());
         assert!(!is_input("pe-/../../secret.bz2"));
     }

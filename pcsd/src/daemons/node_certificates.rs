@@ -86,7 +86,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_enrolls_and_bad_input_changes_nothing() {
-        let paths = Paths::below(crate::testing::directory("node-certificates"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         authority::create(&paths).unwrap();
         let ca = std::fs::read(paths.witness_ca()).unwrap();
         let (key, asked) = request("another-name").unwrap();

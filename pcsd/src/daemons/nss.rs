@@ -105,7 +105,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_failed_creation_keeps_the_old_database() {
-        let paths = Paths::below(crate::testing::directory("nss"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let database = Database { directory: "/nssdb", script: "missing" };
         files::write_volatile(&paths.at("/nssdb/cert9.db"), b"old", 0o600).unwrap();
         let error = database.lock(&paths).await.create(&["-i"], Some(b"key")).await.unwrap_err();

@@ -78,7 +78,8 @@ mod tests {
 
     #[test]
     fn the_existing_file_is_read_and_written() {
-        let paths = Paths::below(crate::testing::directory("sbd"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         assert_eq!(config(&paths).unwrap(), None);
         let [sysconfig, default] = paths.sbd();
         for (path, text) in [(default, "SBD_OPTS=debian"), (sysconfig, "SBD_OPTS=redhat")] {

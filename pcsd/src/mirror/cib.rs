@@ -89,7 +89,8 @@ mod tests {
 
     #[tokio::test]
     async fn checkpoints_are_copied_only_in_place_of_pacemaker_and_its_files_are_kept() {
-        let paths = Paths::below(crate::testing::directory("mirror-cib"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let engines = rhapsody_engine::Engines::new(&paths).unwrap();
         engines.record_current().unwrap();
         let (directory, daemon) = (paths.at(DIRECTORY), paths.at("/usr/sbin/pacemakerd"));

@@ -175,10 +175,11 @@ mod tests {
     const READ_ONLY: &str = r#"{"format_version": 2, "data_version": 1, "clusters": [], "permissions":
         {"local_cluster": [{"type": "group", "name": "haclient", "allow": ["read"]}]}}"#;
 
-    fn host(name: &str) -> Paths {
-        let paths = Paths::below(crate::testing::directory(name));
+    fn host() -> (tempfile::TempDir, Paths) {
+        let root = tempfile::tempdir().unwrap();
+        let paths = Paths::below(root.path());
         fs::create_dir_all(paths.at(DIRECTORY)).unwrap();
-        paths
+        (root, paths)
     }
 
     fn start(paths: &Paths) -> (PcsFiles, Arc<App>) {
@@ -194,7 +195,7 @@ mod tests {
 
     #[tokio::test]
     async fn written_permissions_apply_and_outrank_those_of_other_nodes() {
-        let paths = host("mirror-permissions");
+        let (_root, paths) = host();
         let file = paths.at(DIRECTORY).join("pcs_settings.conf");
         let before = permissions::List { data_version: 7, ..permissions::list(&paths).unwrap() };
         permissions::write(&paths, &before).unwrap();
@@ -217,7 +218,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_truncated_file_is_reported_and_changes_nothing() {
-        let paths = host("mirror-truncated");
+        let (_root, paths) = host();
         let file = paths.at(DIRECTORY).join("pcs_settings.conf");
         fs::write(&file, READ_ONLY).unwrap();
         let (mut mirror, app) = start(&paths);
@@ -230,7 +231,7 @@ mod tests {
 
     #[tokio::test]
     async fn known_hosts_are_copied_both_ways() {
-        let paths = host("mirror-hosts");
+        let (_root, paths) = host();
         let file = paths.at(DIRECTORY).join("known-hosts");
         fs::write(&file, r#"{"format_version":1,"known_hosts":{"a":{"token":"t"},"b":{"token":"u"}}}"#)
             .unwrap();
@@ -246,7 +247,7 @@ mod tests {
         let (certificate, key) =
             (include_str!("../../testdata/v1.crt"), include_str!("../../testdata/v1.key"));
         for is_first in [true, false] {
-            let paths = host(&format!("mirror-certificate-{is_first}"));
+            let (_root, paths) = host();
             for (name, text) in [(CERTIFICATE, certificate), ("pcsd.key", key)] {
                 let path = paths.at(DIRECTORY).join(name);
                 fs::write(&path, text).unwrap();

@@ -218,7 +218,8 @@ mod tests {
 
     #[test]
     fn a_secret_from_a_backup_yields_to_any_other_value() {
-        let mut store = Store::new(&Paths::below(crate::testing::directory("secrets-old")));
+        let temp = tempfile::tempdir().unwrap();
+        let mut store = Store::new(&Paths::below(temp.path()));
         let password = name("db", "password");
         store.put(&password, Some("autumn".into())).unwrap();
         let of_others = store.records().unwrap();
@@ -230,7 +231,8 @@ mod tests {
 
     #[test]
     fn a_stale_node_restores_a_lost_file_but_not_a_deleted_secret() {
-        let mut store = Store::new(&Paths::below(crate::testing::directory("secrets")));
+        let temp = tempfile::tempdir().unwrap();
+        let mut store = Store::new(&Paths::below(temp.path()));
         let password = name("db", "password");
         store.put(&password, Some("pä ss".into())).unwrap();
         let stale = store.records().unwrap();
@@ -245,8 +247,8 @@ mod tests {
 
     #[test]
     fn a_node_without_quorum_replaces_no_value_of_the_others() {
-        let [mut quorate, mut alone] = ["secrets-quorate", "secrets-alone"]
-            .map(|name| Store::new(&Paths::below(crate::testing::directory(name))));
+        let roots = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+        let [mut quorate, mut alone] = roots.each_ref().map(|root| Store::new(&Paths::below(root.path())));
         let password = name("db", "password");
         quorate.put(&password, Some("real".into())).unwrap();
         alone.put_without_quorum(&password, Some("typo".into())).unwrap();

@@ -4,10 +4,11 @@
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
+use tempfile::TempDir;
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_rhapsody-pcsd");
 pub const PASSWORD: &str = "correct horse";
@@ -17,13 +18,14 @@ pub struct Pcsd {
     pub port: u16,
     child: Child,
     log: Arc<Mutex<String>>,
+    directory: TempDir,
 }
 
-pub fn directory(name: &str) -> PathBuf {
-    let directory = std::env::temp_dir().join(format!("rhapsody-pcsd-it-{}-{name}", std::process::id()));
-    let _ = std::fs::remove_dir_all(&directory);
-    std::fs::create_dir_all(directory.join("etc/rhapsody")).unwrap();
-    directory
+/// Creates a root directory that is ready for a settings file.
+pub fn new_root() -> TempDir {
+    let root = TempDir::new().unwrap();
+    std::fs::create_dir_all(root.path().join("etc/rhapsody")).unwrap();
+    root
 }
 
 pub fn free_port() -> u16 {
@@ -31,7 +33,7 @@ pub fn free_port() -> u16 {
 }
 
 /// Sets a password as an administrator's script would.
-pub fn set_password(root: &std::path::Path, user: &str, password: &str) {
+pub fn set_password(root: &Path, user: &str, password: &str) {
     let mut child = Command::new(PROGRAM)
         .args(["passwd", user])
         .env("RHAPSODY_ROOT", root)
@@ -44,25 +46,32 @@ pub fn set_password(root: &std::path::Path, user: &str, password: &str) {
 
 impl Pcsd {
     /// Starts a daemon with the password of hacluster set, and returns when it listens.
-    pub fn start(name: &str) -> Pcsd {
-        Self::start_with(name, "")
+    pub fn start() -> Pcsd {
+        Self::start_with("")
     }
 
-    pub fn start_with(name: &str, more_settings: &str) -> Pcsd {
-        let root = directory(name);
+    pub fn start_with(more_settings: &str) -> Pcsd {
+        let root = new_root();
         let port = free_port();
         std::fs::write(
-            root.join("etc/rhapsody/pcsd.toml"),
+            root.path().join("etc/rhapsody/pcsd.toml"),
             format!("port = {port}\naddresses = ['127.0.0.1']\n{more_settings}"),
         )
         .unwrap();
-        set_password(&root, "hacluster", PASSWORD);
+        set_password(root.path(), "hacluster", PASSWORD);
         Self::run(root, port)
     }
 
-    pub fn run(root: PathBuf, port: u16) -> Pcsd {
+    pub fn run(directory: TempDir, port: u16) -> Pcsd {
+        let root = directory.path().to_owned();
+        let (child, log) = Self::spawn(&root);
+        Pcsd { root, port, child, log, directory }
+    }
+
+    /// Starts the process, and returns it and its log when it listens.
+    fn spawn(root: &Path) -> (Child, Arc<Mutex<String>>) {
         let mut child =
-            Command::new(PROGRAM).env("RHAPSODY_ROOT", &root).stderr(Stdio::piped()).spawn().unwrap();
+            Command::new(PROGRAM).env("RHAPSODY_ROOT", root).stderr(Stdio::piped()).spawn().unwrap();
         let mut lines = BufReader::new(child.stderr.take().unwrap());
         let log = Arc::new(Mutex::new(String::new()));
         let mut line = String::new();
@@ -78,15 +87,12 @@ impl Pcsd {
                 rest.lock().unwrap().push_str(&String::from_utf8_lossy(&buffer[..count]));
             }
         });
-        Pcsd { root, port, child, log }
+        (child, log)
     }
 
     /// Restarts the daemon with its files after [`Pcsd::terminate`].
     pub fn start_again(&mut self) {
-        let Pcsd { child, log, .. } =
-            &mut *std::mem::ManuallyDrop::new(Self::run(self.root.clone(), self.port));
-        std::mem::swap(&mut self.child, child);
-        std::mem::swap(&mut self.log, log);
+        (self.child, self.log) = Self::spawn(&self.root);
     }
 
     pub fn pid(&self) -> u32 {
@@ -166,9 +172,8 @@ impl Drop for Pcsd {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
-        if !std::thread::panicking() {
-            let _ = std::fs::remove_dir_all(&self.root);
-        }
+        // The files of a failed test are kept for inspection.
+        self.directory.disable_cleanup(std::thread::panicking());
     }
 }
 
@@ -187,8 +192,8 @@ pub fn client() -> reqwest::Client {
 }
 
 /// Three hosts that the first one is authenticated to.
-pub async fn three(name: &str) -> (Vec<Pcsd>, String) {
-    let hosts: Vec<Pcsd> = (1..=3).map(|n| Pcsd::start(&format!("{name}-{n}"))).collect();
+pub async fn three() -> (Vec<Pcsd>, String) {
+    let hosts: Vec<Pcsd> = (1..=3).map(|_| Pcsd::start()).collect();
     let token = hosts[0].token().await;
     let entries: serde_json::Map<String, Value> = (1..)
         .zip(&hosts)

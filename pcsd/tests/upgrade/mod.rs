@@ -8,21 +8,28 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use tempfile::TempDir;
 
 fn fixture(format: u32) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../tests/fixtures/format-{format}"))
 }
 
 /// Creates a root directory with the files of `format`. Returns it and the port that its settings name.
-fn install(name: &str, format: u32) -> (PathBuf, u16) {
-    let (root, port) = (directory(name), free_port());
+fn install(format: u32) -> (TempDir, u16) {
+    let (root, port) = (new_root(), free_port());
     assert!(
-        Command::new("cp").arg("-r").args([&fixture(format).join("var"), &root]).status().unwrap().success()
+        Command::new("cp")
+            .arg("-r")
+            .arg(fixture(format).join("var"))
+            .arg(root.path())
+            .status()
+            .unwrap()
+            .success()
     );
     // The tokens of format 1 would expire as the fixture ages.
     let lifetimes = if format == 0 { "" } else { "[tokens]\nuser_hours = 0\nhost_hours = 1000000\n" };
     let settings = format!("port = {port}\naddresses = ['127.0.0.1']\n{lifetimes}");
-    fs::write(root.join("etc/rhapsody/pcsd.toml"), settings).unwrap();
+    fs::write(root.path().join("etc/rhapsody/pcsd.toml"), settings).unwrap();
     (root, port)
 }
 
@@ -44,8 +51,8 @@ fn age_tokens(path: PathBuf) {
 #[tokio::test]
 async fn files_of_every_release_are_opened() {
     for format in [0, 1] {
-        let (root, port) = install(&format!("format-{format}"), format);
-        let own = root.join("var/lib/rhapsody/pcsd");
+        let (root, port) = install(format);
+        let own = root.path().join("var/lib/rhapsody/pcsd");
         if format == 0 {
             age_tokens(own.join("tokens.json"));
         }
@@ -82,13 +89,13 @@ async fn files_of_every_release_are_opened() {
 #[tokio::test]
 async fn api_tokens_of_c8ab2d3_stay_valid_or_revoked() {
     let fixture = fixture(1).with_file_name("c8ab2d3");
-    let (root, port) = install("api-tokens", 1);
+    let (root, port) = install(1);
     let mut tokens = read_json(fixture.join("var/lib/rhapsody/api-tokens.json"));
     // They would expire as the fixture ages.
     for record in tokens["records"].as_array_mut().unwrap() {
         record["token"]["expires_at"] = json!(rhapsody_host::unix_seconds() + 3600);
     }
-    fs::write(root.join("var/lib/rhapsody/api-tokens.json"), tokens.to_string()).unwrap();
+    fs::write(root.path().join("var/lib/rhapsody/api-tokens.json"), tokens.to_string()).unwrap();
     let pcsd = Pcsd::run(root, port);
     for (name, status) in [("valid", 200), ("revoked", 401)] {
         let token = fs::read_to_string(fixture.join(format!("{name}.token"))).unwrap();
@@ -100,8 +107,8 @@ async fn api_tokens_of_c8ab2d3_stay_valid_or_revoked() {
 #[tokio::test]
 async fn newer_formats_are_refused_and_left_untouched() {
     const NEWER: &str = r#"{"format_version":9}"#;
-    let (root, port) = install("newer", 1);
-    let state = root.join("var/lib/rhapsody");
+    let (root, port) = install(1);
+    let state = root.path().join("var/lib/rhapsody");
     for (name, text, args) in [
         ("format", "9", &[][..]),
         ("pcsd/tokens.json", NEWER, &[]),
@@ -109,14 +116,17 @@ async fn newer_formats_are_refused_and_left_untouched() {
     ] {
         let original = fs::read(state.join(name)).unwrap_or_default();
         fs::write(state.join(name), text).unwrap();
-        let output =
-            Command::new("timeout").args(["20", PROGRAM]).args(args).env("RHAPSODY_ROOT", &root).output();
+        let output = Command::new("timeout")
+            .args(["20", PROGRAM])
+            .args(args)
+            .env("RHAPSODY_ROOT", root.path())
+            .output();
         let error = String::from_utf8(output.unwrap().stderr).unwrap();
         assert!(error.contains("has format 9"), "{name}: {error}");
         assert_eq!(fs::read_to_string(state.join(name)).unwrap(), text);
         fs::write(state.join(name), original).unwrap();
     }
-    set_password(&root, "hacluster", PASSWORD);
+    set_password(root.path(), "hacluster", PASSWORD);
     let pcsd = Pcsd::run(root, port);
     let token = pcsd.token().await;
     let cib = format!("<!-- rhapsody {NEWER} -->\n<cib/>");

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 #[tokio::test]
 async fn every_route_refuses_expired_revoked_and_under_scoped_tokens() {
-    let pcsd = Pcsd::start("v1-routes");
+    let pcsd = Pcsd::start();
     let admin = Api::superuser(&pcsd).await;
     let expired = admin.new_token("expired", "full", "1s").await;
     let revoked = admin.new_token("revoked", "full", "1h").await;
@@ -58,7 +58,7 @@ async fn every_route_refuses_expired_revoked_and_under_scoped_tokens() {
 
 #[tokio::test]
 async fn tokens_outlive_their_node_and_a_node_that_was_off_learns_of_revocations() {
-    let (mut hosts, login) = three("v1-tokens").await;
+    let (mut hosts, login) = three().await;
     let set_up = hosts[0].run_command(&login, "cluster.setup", three_nodes(json!({}))).await;
     assert_eq!(set_up["task_finish_type"], "SUCCESS", "{set_up}");
     let admin = Api::superuser(&hosts[0]).await;
@@ -79,8 +79,7 @@ async fn tokens_outlive_their_node_and_a_node_that_was_off_learns_of_revocations
 
 #[tokio::test]
 async fn oversized_and_slow_requests_change_nothing() {
-    let pcsd =
-        Pcsd::start_with("v1-limits", "[limits]\nbody_bytes = 1000\nbody_seconds = 1\nheader_seconds = 2\n");
+    let pcsd = Pcsd::start_with("[limits]\nbody_bytes = 1000\nbody_seconds = 1\nheader_seconds = 2\n");
     let core = FakeCore::start(&pcsd.root);
     let (before, token) = (core.cib(), pcsd.token().await);
     let tls = Arc::new(rhapsody_tls::tls_config(None).unwrap().0);
@@ -108,7 +107,7 @@ async fn oversized_and_slow_requests_change_nothing() {
 
 #[tokio::test]
 async fn listeners_leave_room_for_requests_and_monitoring_answers_without_a_cluster() {
-    let pcsd = Pcsd::start_with("v1-down", "[limits]\nconnections_per_address = 4\n");
+    let pcsd = Pcsd::start_with("[limits]\nconnections_per_address = 4\n");
     let admin = Api::superuser(&pcsd).await;
     let mut listeners = Vec::new();
     for _ in 0..10 {

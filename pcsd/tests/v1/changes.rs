@@ -3,8 +3,8 @@
 use super::*;
 use crate::fake_core::FakeCore;
 
-async fn start(name: &str) -> (Pcsd, FakeCore, Api) {
-    let pcsd = Pcsd::start(name);
+async fn start() -> (Pcsd, FakeCore, Api) {
+    let pcsd = Pcsd::start();
     let core = FakeCore::start(&pcsd.root);
     let api = Api::superuser(&pcsd).await.new_token("ci", "full", "1h").await;
     (pcsd, core, api)
@@ -12,7 +12,7 @@ async fn start(name: &str) -> (Pcsd, FakeCore, Api) {
 
 #[tokio::test]
 async fn a_resource_is_previewed_created_hidden_from_readers_and_deleted() {
-    let (pcsd, core, api) = start("v1-resource").await;
+    let (pcsd, core, api) = start().await;
     api.send("PATCH /v1/properties", json!({"stonith-enabled": "false"})).await;
     let spec = json!({"agent": "ocf:absent:Db", "parameters": {"password": "swordfish"}});
     let (status, dry) = api.send("PUT /v1/resources/db?force=true&dry_run=true", spec.clone()).await;
@@ -35,7 +35,7 @@ async fn a_resource_is_previewed_created_hidden_from_readers_and_deleted() {
 
 #[tokio::test]
 async fn if_match_also_catches_a_change_that_races_with_the_request() {
-    let (_pcsd, core, api) = start("v1-etag").await;
+    let (_pcsd, core, api) = start().await;
     assert_eq!(api.request("GET /v1/properties").send().await.unwrap().headers()["etag"], "\"0.5\"");
     let limit = std::cell::Cell::new(0);
     let put = |etag: &str| {
@@ -58,7 +58,7 @@ async fn if_match_also_catches_a_change_that_races_with_the_request() {
 
 #[tokio::test]
 async fn bad_requests_name_their_fault_and_change_nothing() {
-    let (_pcsd, core, api) = start("v1-bad").await;
+    let (_pcsd, core, api) = start().await;
     let before = core.cib();
     for (line, body, status, named) in [
         ("PUT /v1/nodes/n1", r#"{"standby": true, "stanby": true}"#, 422, "/stanby"),
@@ -86,7 +86,7 @@ async fn bad_requests_name_their_fault_and_change_nothing() {
 
 #[tokio::test]
 async fn a_whole_number_is_stored_as_text() {
-    let (_pcsd, _core, api) = start("v1-number").await;
+    let (_pcsd, _core, api) = start().await;
     assert_eq!(
         answer(api.request("PATCH /v1/nodes/n1").json(&json!({"attributes": {"rack": 3}}))).await.0,
         200
@@ -97,7 +97,7 @@ async fn a_whole_number_is_stored_as_text() {
 
 #[tokio::test]
 async fn a_task_keeps_its_outcome_for_its_owner() {
-    let (_pcsd, core, api) = start("v1-tasks").await;
+    let (_pcsd, core, api) = start().await;
     let other = api.new_token("other", "full", "1h").await;
     for (verb, state, field) in [("standby", "succeeded", "outcome"), ("unstandby", "failed", "problem")] {
         let started =

@@ -5,7 +5,7 @@ use crate::fake_core::FakeCore;
 
 #[tokio::test]
 async fn a_cluster_file_is_validated_previewed_and_applied() {
-    let pcsd = Pcsd::start("v1-cluster-file");
+    let pcsd = Pcsd::start();
     let core = FakeCore::start(&pcsd.root);
     let api = Api::superuser(&pcsd).await.new_token("ci", "full", "1h").await;
     let put = |query: &str, password: &str| {

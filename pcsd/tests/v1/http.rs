@@ -5,8 +5,8 @@ use crate::fake_core::{CIB, FakeCore};
 use rhapsody_cib::Cib;
 
 /// A node on which `db` runs, and has failed once.
-async fn start(name: &str) -> (Pcsd, FakeCore, Api) {
-    let pcsd = Pcsd::start(name);
+async fn start() -> (Pcsd, FakeCore, Api) {
+    let pcsd = Pcsd::start();
     let core = FakeCore::start(&pcsd.root);
     let primitive = r#"<resources><primitive id="db" class="ocf" provider="absent" type="Db">
         <instance_attributes id="i"><nvpair id="p" name="password" value="swordfish"/></instance_attributes>
@@ -38,7 +38,7 @@ impl Api {
 
 #[tokio::test]
 async fn a_read_is_not_modified_until_its_status_changes() {
-    let (_pcsd, core, api) = start("v1-304").await;
+    let (_pcsd, core, api) = start().await;
     let get = async |path: &str, headers: &[(&str, &str)]| {
         api.conditional(&format!("GET /v1/{path}"), headers, Value::Null).await
     };
@@ -70,7 +70,7 @@ async fn a_read_is_not_modified_until_its_status_changes() {
 
 #[tokio::test]
 async fn of_concurrent_creations_only_one_succeeds() {
-    let (_pcsd, core, api) = start("v1-create-only").await;
+    let (_pcsd, core, api) = start().await;
     let path = "/v1/properties/batch-limit";
     let create = |value: u8| {
         answer(
@@ -96,7 +96,7 @@ async fn of_concurrent_creations_only_one_succeeds() {
 
 #[tokio::test]
 async fn without_quorum_nothing_is_healthy_and_reads_are_stale() {
-    let (_pcsd, core, api) = start("v1-quorum").await;
+    let (_pcsd, core, api) = start().await;
     for (no_quorum, status) in [(false, 200), (true, 503)] {
         {
             let mut state = core.state.lock().unwrap();
@@ -115,7 +115,7 @@ async fn without_quorum_nothing_is_healthy_and_reads_are_stale() {
 
 #[tokio::test]
 async fn a_failure_has_its_reason_without_secrets() {
-    let (_pcsd, _core, api) = start("v1-why").await;
+    let (_pcsd, _core, api) = start().await;
     let reader = api.new_token("reader", "read", "1h").await;
     let resource = reader.call("GET /v1/resources/db").await.1;
     assert_eq!(resource["status"]["failures"][0]["exit_reason"], "no disk", "{resource}");
@@ -130,7 +130,7 @@ async fn a_failure_has_its_reason_without_secrets() {
 
 #[tokio::test]
 async fn events_and_metrics_suit_nginx_and_promtool() {
-    let (_pcsd, _core, api) = start("v1-tools").await;
+    let (_pcsd, _core, api) = start().await;
     assert_eq!(api.header("GET /v1/events", "x-accel-buffering").await.as_deref(), Some("no"));
     for (accept, family) in [("*/*", "responses_total"), ("application/openmetrics-text", "responses")] {
         let text = answer(api.request("GET /metrics").header("accept", accept)).await.1.to_string();
@@ -144,7 +144,7 @@ async fn events_and_metrics_suit_nginx_and_promtool() {
 
 #[tokio::test]
 async fn a_task_is_read_and_cancelled_on_any_node() {
-    let (mut hosts, login) = three("v1-far-task").await;
+    let (mut hosts, login) = three().await;
     let set_up = hosts[0].run_command(&login, "cluster.setup", three_nodes(json!({}))).await;
     assert_eq!(set_up["task_finish_type"], "SUCCESS", "{set_up}");
     let admin = Api::superuser(&hosts[0]).await;
@@ -166,7 +166,7 @@ async fn a_task_is_read_and_cancelled_on_any_node() {
 
 #[tokio::test]
 async fn a_refusal_that_leaves_a_body_unread_announces_the_end_of_the_connection() {
-    let pcsd = Pcsd::start("v1-unread");
+    let pcsd = Pcsd::start();
     let client = crate::common::client();
     for path in ["/v1/commands/resource.create", "/api/v2/task/run"] {
         let response = client.post(pcsd.url(path)).body("{}").send().await.unwrap();

@@ -5,7 +5,7 @@ use crate::fake_core::FakeCore;
 
 #[tokio::test]
 async fn alerts_and_fencing_levels_match_their_specs() {
-    let pcsd = Pcsd::start("v1-items");
+    let pcsd = Pcsd::start();
     let core = FakeCore::start(&pcsd.root);
     let api = Api::superuser(&pcsd).await;
     assert_eq!(

@@ -5,7 +5,7 @@ use crate::fake_core::FakeCore;
 
 #[tokio::test]
 async fn a_revocation_reaches_a_node_without_tokens_and_the_status_names_one_that_missed_it() {
-    let (mut hosts, login) = three("v1-revoke").await;
+    let (mut hosts, login) = three().await;
     hosts[0].run_command(&login, "cluster.setup", three_nodes(json!({}))).await;
     let admin = Api::superuser(&hosts[0]).await;
     let on_n2 = Api { base: hosts[1].url(""), ..admin.new_token("first", "write", "1h").await };
@@ -31,7 +31,7 @@ async fn a_revocation_reaches_a_node_without_tokens_and_the_status_names_one_tha
 
 #[tokio::test]
 async fn a_write_token_changes_neither_acls_nor_sbd_by_any_route() {
-    let pcsd = Pcsd::start("v1-grant");
+    let pcsd = Pcsd::start();
     let core = FakeCore::start(&pcsd.root);
     let admin = Api::superuser(&pcsd).await;
     let role =

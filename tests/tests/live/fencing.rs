@@ -35,9 +35,10 @@ fn a_lost_node_is_fenced_before_its_resource_starts_elsewhere() {
     if !can_run_live() {
         return;
     }
+    // Declared first, so that it outlives the agents that write to it.
+    let temp = tempfile::tempdir().unwrap();
     let c = Cluster::start("fencing", 3, &[]);
-    let log = c.temp("stamps");
-    let _ = std::fs::remove_file(&log);
+    let log = temp.path().join("stamps");
     let directory = "/usr/lib/ocf/resource.d/rhapsody-test";
     std::fs::create_dir_all(directory).expect("root may write agents");
     let agent = format!("{directory}/Stamp");
@@ -74,7 +75,6 @@ fn a_lost_node_is_fenced_before_its_resource_starts_elsewhere() {
 
     no_overlap(&std::fs::read_to_string(&log).expect("the agent wrote its stamps"), &losses);
     let _ = std::fs::remove_dir_all(directory);
-    let _ = std::fs::remove_file(&log);
 }
 
 #[test]

@@ -36,8 +36,8 @@ fn a_running_pair_keeps_one_holder_of_its_address() {
         holds(&c, "n1");
     }
     // The client prints a line each second, with the number of hosts that answered ARP for the address.
-    let done = c.temp("done");
-    let _ = std::fs::remove_file(&done);
+    let temp = tempfile::tempdir().unwrap();
+    let done = temp.path().join("done");
     let count = format!("arping -b -w 1 -I eth0 {VIP} | grep -o '[[].*]' | sort -u | wc -l");
     let watch =
         c.spawn("client", &format!("for i in $(seq 300); do [ -e {done:?} ] && break; {count}; done"));
@@ -54,7 +54,6 @@ fn a_running_pair_keeps_one_holder_of_its_address() {
     c.on_each(|node| assert_ne!(c.on(node, "pgrep -x keepalived").code, 0));
     std::fs::write(&done, "").unwrap();
     let holders = String::from_utf8(watch.wait_with_output().unwrap().stdout).unwrap();
-    std::fs::remove_file(done).unwrap();
     assert!(holders.lines().count() >= 10 && holders.lines().all(|count| count == "1"), "{holders}");
     assert!(!c.ok("n1", "rhapsody log --all").contains("ip-10-77-0-100 stopped"));
 

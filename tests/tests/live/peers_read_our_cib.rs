@@ -28,7 +28,8 @@ fn the_real_tools_agree_with_our_status() {
             && v.failed_actions > 0
     });
 
-    let file = c.temp("cib.xml");
+    let temp = tempfile::tempdir().unwrap();
+    let file = temp.path().join("cib.xml");
     std::fs::write(&file, c.ok("n1", "rhapsody cluster cib")).expect("temporary file");
     let path = file.to_str().expect("the path is plain");
 
@@ -51,5 +52,4 @@ fn the_real_tools_agree_with_our_status() {
         text.split("Transition Summary:").nth(1).unwrap_or("").split("Executing").next().unwrap_or("");
     let left: Vec<&str> = summary.lines().map(str::trim).filter(|l| l.starts_with('*')).collect();
     assert!(left.is_empty(), "the real scheduler would still: {left:?}\n{text}");
-    let _ = std::fs::remove_file(file);
 }

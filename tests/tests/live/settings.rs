@@ -78,12 +78,13 @@ fn nodes_with_only_an_address_take_their_host_names() {
 #[test]
 fn the_core_requires_sbd_where_it_is_enabled_and_has_a_disk() {
     let generator = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/systemd/rhapsody-sbd-generator");
-    let root = std::env::temp_dir().join(format!("rhapsody-sbd-generator-{}", std::process::id()));
     for (is_enabled, settings, is_required) in [
         (true, "SBD_DEVICE=\"/dev/a;/dev/b\"", true),
         (true, "#SBD_DEVICE=/dev/a\nSBD_DEVICE=\"\"", false),
         (false, "SBD_DEVICE=/dev/a", false),
     ] {
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
         let links = root.join("etc/systemd/system/corosync.service.requires");
         for directory in [&links, &root.join("etc/default"), &root.join("usr/sbin")] {
             fs::create_dir_all(directory).unwrap();
@@ -96,7 +97,7 @@ fn the_core_requires_sbd_where_it_is_enabled_and_has_a_disk() {
         assert!(
             Command::new(generator)
                 .arg(root.join("out"))
-                .env("RHAPSODY_ROOT", &root)
+                .env("RHAPSODY_ROOT", root)
                 .status()
                 .unwrap()
                 .success()
@@ -104,6 +105,5 @@ fn the_core_requires_sbd_where_it_is_enabled_and_has_a_disk() {
         let drop_in =
             fs::read_to_string(root.join("out/rhapsody-core.service.d/sbd.conf")).unwrap_or_default();
         assert_eq!(drop_in.contains("Requires=sbd.service"), is_required, "{settings}");
-        fs::remove_dir_all(&root).unwrap();
     }
 }

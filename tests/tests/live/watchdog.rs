@@ -90,10 +90,9 @@ struct SharedDisk(String);
 
 impl SharedDisk {
     fn new(c: &Cluster, name: &str) -> SharedDisk {
-        let image = c.temp(name);
-        std::fs::File::create(&image).unwrap().set_len(4 << 20).unwrap();
-        let attached = Command::new("losetup").args(["--find", "--show"]).arg(&image).output().unwrap();
-        std::fs::remove_file(image).unwrap();
+        let image = tempfile::NamedTempFile::new().unwrap();
+        image.as_file().set_len(4 << 20).unwrap();
+        let attached = Command::new("losetup").args(["--find", "--show"]).arg(image.path()).output().unwrap();
         let disk = SharedDisk(String::from_utf8(attached.stdout).unwrap().trim().to_owned());
         let number =
             std::fs::read_to_string(disk.0.replace("/dev", "/sys/block") + "/dev").unwrap().replace(':', " ");

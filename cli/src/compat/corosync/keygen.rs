@@ -68,7 +68,8 @@ mod tests {
 
     #[test]
     fn a_key_is_written_for_root_only() {
-        let path = std::env::temp_dir().join(format!("rhapsody-keygen-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("authkey");
         let run = |more: &str| {
             let words = format!("-k {} {more}", path.display());
             run(&words.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
@@ -79,6 +80,5 @@ mod tests {
             let meta = std::fs::metadata(&path).unwrap();
             assert_eq!((meta.len(), meta.permissions().mode() & 0o777), (length, 0o400));
         }
-        std::fs::remove_file(path).unwrap();
     }
 }

@@ -129,11 +129,12 @@ mod tests {
 
     #[test]
     fn parameters_go_to_stdin_and_nowhere_else() {
-        let root = std::env::temp_dir().join(format!("rhapsody-fence-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
         let locations = AgentLocations {
             fence_directories: vec![],
             own_agents: Some("/x/rhapsody-agent".into()),
-            ..AgentLocations::find(&Paths::below(&root))
+            ..AgentLocations::find(&Paths::below(root))
         };
         let params = [
             ("passwd", "secret"),
@@ -161,7 +162,6 @@ mod tests {
         assert_eq!(request(&locations, &list).unwrap().stdout_bytes_max, LIST_BYTES_MAX);
         reboot.agent = "fence_nothing".into();
         assert!(request(&locations, &reboot).unwrap_err().contains("fence_nothing"));
-        std::fs::remove_dir_all(root).unwrap();
     }
 
     #[test]

@@ -75,12 +75,13 @@ mod tests {
 
     #[test]
     fn a_service_is_its_init_script_or_else_its_unit() {
-        let root = std::env::temp_dir().join(format!("rhapsody-init-{}", std::process::id()));
-        let found = AgentLocations::find(&Paths::below(&root));
-        let without = AgentLocations { systemd_runs: false, init_d: root.clone(), ..found.clone() };
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let found = AgentLocations::find(&Paths::below(root));
+        let without = AgentLocations { systemd_runs: false, init_d: root.to_owned(), ..found.clone() };
         let (plan, _) = systemd(&without, &operation("systemd", None, "httpd", "start"));
         assert!(matches!(plan, Plan::Answer { rc: 5, reason, .. } if reason.contains("systemd:httpd")));
-        let with = AgentLocations { systemd_runs: true, init_d: root.clone(), ..found };
+        let with = AgentLocations { systemd_runs: true, init_d: root.to_owned(), ..found };
         let (plan, reading) = service(&with, &operation("service", None, "httpd", "monitor"));
         let Plan::Run(command) = plan else { panic!("{plan:?}") };
         assert_eq!((command.args.join(" "), reading), ("unit monitor httpd 20000".to_owned(), Reading::Ocf));
@@ -97,6 +98,5 @@ mod tests {
         }
         let (plan, _) = lsb(&without, &operation("lsb", None, "httpd", "promote"));
         assert!(matches!(plan, Plan::Answer { rc: 3, .. }));
-        std::fs::remove_dir_all(root).unwrap();
     }
 }

@@ -76,7 +76,8 @@ mod tests {
 
     #[test]
     fn installed_agents_are_preferred_to_built_in_ones() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-places-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let provider = directory.join("resource.d/heartbeat");
         std::fs::create_dir_all(&provider).unwrap();
         for (name, mode) in [("Dummy", 0o755), ("IPaddr2", 0o644)] {
@@ -84,9 +85,9 @@ mod tests {
             std::fs::set_permissions(provider.join(name), PermissionsExt::from_mode(mode)).unwrap();
         }
         let locations = AgentLocations {
-            ocf_root: directory.clone(),
+            ocf_root: directory.to_owned(),
             own_agents: Some("/x/rhapsody-agent".into()),
-            ..AgentLocations::find(&Paths::below(&directory))
+            ..AgentLocations::find(&Paths::below(directory))
         };
         assert_eq!(locations.ocf_agent("heartbeat", "Dummy"), Some((provider.join("Dummy"), vec![])));
         let ours = Some(("/x/rhapsody-agent".into(), vec!["ocf:rhapsody:IPaddr2".to_owned()]));
@@ -95,6 +96,5 @@ mod tests {
         assert_eq!(locations.ocf_agent("heartbeat", "apache"), None);
         assert_eq!(locations.ocf_agent("heartbeat", "../heartbeat/Dummy"), None);
         assert!(directory.join("run/resource-agents").is_dir());
-        std::fs::remove_dir_all(directory).unwrap();
     }
 }

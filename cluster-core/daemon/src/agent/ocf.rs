@@ -92,11 +92,12 @@ pub mod tests {
 
     #[test]
     fn an_agent_gets_pacemakers_environment() {
-        let root = std::env::temp_dir().join(format!("rhapsody-ocf-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
         let locations = AgentLocations {
             ocf_root: "/nowhere".into(),
             own_agents: Some("/x/rhapsody-agent".into()),
-            ..AgentLocations::find(&Paths::below(&root))
+            ..AgentLocations::find(&Paths::below(root))
         };
         let Plan::Run(command) = plan(&locations, &operation("ocf", Some("heartbeat"), "IPaddr2", "monitor"))
         else {
@@ -125,6 +126,5 @@ pub mod tests {
         assert!(
             matches!(missing, Plan::Answer { rc: 5, reason, .. } if reason.contains("ocf:heartbeat:apache"))
         );
-        std::fs::remove_dir_all(root).unwrap();
     }
 }

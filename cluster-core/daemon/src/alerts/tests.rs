@@ -3,18 +3,19 @@
 use super::*;
 use rhapsody_host::Paths;
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 const CIB: &str = r#"<cib><configuration><alerts><alert id="a" path="/x/agent">
     <select><select_nodes/><select_fencing/><select_resources/><select_attributes/></select>
     <instance_attributes id="i"><nvpair id="i1" name="debug" value="x"/></instance_attributes>
     <recipient id="r1" value="one"/><recipient id="r2" value="two"/></alert></alerts></configuration></cib>"#;
 
-fn alerts() -> Alerts {
-    let root = std::env::temp_dir().join(format!("rhapsody-alerts-{}", std::process::id()));
-    let paths = Paths::below(&root);
+fn alerts() -> (TempDir, Alerts) {
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
+    let paths = Paths::below(root);
     let surroundings = Surroundings::find(&paths.run(), &paths.log(), root.join("tmp"), paths.root());
-    let _ = std::fs::remove_dir_all(root);
-    Alerts::new(surroundings, 1)
+    (temp, Alerts::new(surroundings, 1))
 }
 
 fn publish(alerts: &mut Alerts, code: &str, fields: Value) {
@@ -45,7 +46,7 @@ fn operation(rc: i64, target_rc: i64, interval_ms: u64) -> Value {
 /// The expected values were recorded from Pacemaker 2.1.5.
 #[test]
 fn agents_get_what_pacemaker_gives_them() {
-    let mut alerts = alerts();
+    let (_root, mut alerts) = alerts();
     publish(&mut alerts, "operation", operation(7, 7, 0));
     assert!(alerts.next(0).is_empty(), "a probe that finds what was expected causes no alert");
     publish(&mut alerts, "operation", operation(0, 0, 10_000));
@@ -81,7 +82,7 @@ fn agents_get_what_pacemaker_gives_them() {
 
 #[test]
 fn membership_fencing_and_attributes_cause_alerts() {
-    let mut alerts = alerts();
+    let (_root, mut alerts) = alerts();
     let mut alerts_of = |code: &str, fields: Value| -> Vec<[String; 4]> {
         publish(&mut alerts, code, fields);
         let mut runs = Vec::new();
@@ -130,7 +131,7 @@ fn membership_fencing_and_attributes_cause_alerts() {
 
 #[test]
 fn each_recipient_hears_in_order_and_a_hung_agent_holds_up_nobody() {
-    let mut alerts = alerts();
+    let (_root, mut alerts) = alerts();
     for rc in 1..=3 {
         publish(&mut alerts, "operation", operation(rc, 0, 10_000));
     }

@@ -66,7 +66,8 @@ mod tests {
 
     #[test]
     fn a_second_owner_is_told_who_is_first() {
-        let path = std::env::temp_dir().join(format!("rhapsody-lock-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("core.pid");
         let lock = Lock::take(&path, Duration::ZERO).unwrap();
         assert_eq!(owner(&path), Some(Process::current()));
         let refused = Lock::take(&path, Duration::from_millis(5)).err().unwrap().to_string();
@@ -78,13 +79,12 @@ mod tests {
             Lock::take(&path, Duration::from_secs(5)).is_ok(),
             "a reader of the pid file must not lock the core out"
         );
-        fs::remove_file(path.with_extension("lock")).unwrap();
-        fs::remove_file(path).unwrap();
     }
 
     #[test]
     fn a_successor_never_looks_like_an_orderly_end() {
-        let path = std::env::temp_dir().join(format!("rhapsody-successor-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("core.pid");
         let die = || open(&path, 0o644).unwrap().write_all(b"dead").unwrap();
         die();
         std::thread::scope(|scope| {
@@ -98,7 +98,5 @@ mod tests {
                 assert_ne!(fs::read(&path).unwrap(), b"");
             }
         });
-        fs::remove_file(path.with_extension("lock")).unwrap();
-        fs::remove_file(path).unwrap();
     }
 }

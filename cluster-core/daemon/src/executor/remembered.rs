@@ -87,7 +87,8 @@ mod tests {
 
     #[test]
     fn the_next_executor_finds_keys_of_any_length() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-remembered-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("remember");
         let mut first = Remembered::load(directory.clone());
         for length in [1, 165, 166, 1000] {
             first.set("k".repeat(length), Some(format!("two\nlines of {length}")));
@@ -97,18 +98,17 @@ mod tests {
         assert_eq!(Remembered::load(directory.clone()).values, first.values);
         first.leave_only("kk");
         assert_eq!(Remembered::load(directory.clone()).values.len(), 2);
-        fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
     fn failed_writes_are_retried() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-unwritten-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("remember");
         fs::write(&directory, "in the way").unwrap();
         let mut first = Remembered::load(directory.clone());
         first.set("key".to_owned(), Some("value".to_owned()));
         fs::remove_file(&directory).unwrap();
         first.write_missing();
         assert_eq!(Remembered::load(directory.clone()).values, first.values);
-        fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -82,8 +82,9 @@ impl<T: Serialize + DeserializeOwned> Record<T> {
 
 #[test]
 fn a_partly_written_record_is_not_read() {
-    let root = std::env::temp_dir().join(format!("rhapsody-feeder-{}", std::process::id()));
-    let paths = Paths::below(&root);
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
+    let paths = Paths::below(root);
     let (record, _) = open(&paths).unwrap();
     assert_eq!(record.read(), None);
     let grant = Grant { by: Process::current(), lease: Lease { quorate_until: 1999, ..Lease::default() } };
@@ -92,7 +93,6 @@ fn a_partly_written_record_is_not_read() {
     let torn = std::fs::read_to_string(paths.watchdog("lease")).unwrap().replace(":1999", ":2999");
     std::fs::write(paths.watchdog("lease"), torn).unwrap();
     assert_eq!(record.read(), None);
-    std::fs::remove_dir_all(root).unwrap();
 }
 
 #[test]

@@ -124,8 +124,9 @@ mod tests {
 
     #[test]
     fn corosync_conf_selects_the_source_of_the_key() {
-        let root = std::env::temp_dir().join(format!("rhapsody-authkey-{}", std::process::id()));
-        let paths = Paths::below(&root);
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let paths = Paths::below(root);
         fs::create_dir_all(paths.at("/etc/corosync")).unwrap();
         fs::write(paths.at("/etc/corosync/other"), [2; 128]).unwrap();
         let conf = |totem: &str| Conf::parse(&format!("totem {{\n{totem}\n}}\n")).unwrap();
@@ -144,6 +145,5 @@ mod tests {
         assert!(key("key: short").unwrap_err().contains("too short"));
         fs::write(paths.corosync_authkey(), [1; 4097]).unwrap();
         assert!(key("version: 2").unwrap_err().contains("longer than"));
-        fs::remove_dir_all(root).unwrap();
     }
 }

@@ -177,8 +177,9 @@ mod tests {
 
     #[test]
     fn a_cluster_that_was_named_by_addresses_keeps_those_names() {
-        let root = std::env::temp_dir().join(format!("rhapsody-unnamed-{}", std::process::id()));
-        let paths = Paths::below(&root);
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let paths = Paths::below(root);
         fs::create_dir_all(paths.cib()).unwrap();
         let conf = Conf::parse("nodelist {\nnode {\nnodeid: 1\nring0_addr: 192.0.2.1\n}\n}\n").unwrap();
         assert!(is_needed(&paths, &conf), "a new node");
@@ -186,6 +187,5 @@ mod tests {
         assert!(!is_needed(&paths, &conf), "it has run without looking for names");
         store(&paths, &Found::default()).unwrap();
         assert!(is_needed(&paths, &conf), "it has run with host names");
-        fs::remove_dir_all(root).unwrap();
     }
 }

@@ -423,8 +423,9 @@ mod tests {
 
     #[test]
     fn unsafe_settings_refuse_a_start_but_not_the_successor_of_a_running_node() {
-        let root = std::env::temp_dir().join(format!("rhapsody-setup-{}", std::process::id()));
-        let paths = Paths::below(&root);
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let paths = Paths::below(root);
         for directory in [paths.at("/etc/corosync"), paths.run()] {
             fs::create_dir_all(directory).unwrap();
         }
@@ -447,7 +448,6 @@ mod tests {
         // A device that was added to the file since then does not come into force.
         fs::write(paths.corosync_conf_in_force(), &hash_only).unwrap();
         assert_eq!(start().unwrap().text, hash_only);
-        fs::remove_dir_all(root).unwrap();
     }
 
     #[test]

@@ -190,13 +190,13 @@ mod tests {
     #[test]
     fn a_pid_file_begins_with_a_pid() {
         let own = std::process::id();
-        let file = std::env::temp_dir().join(format!("rhapsody-identify-{own}.pid"));
+        let temp = tempfile::tempdir().unwrap();
+        let file = temp.path().join("service.pid");
         for (text, want) in
             [(&*format!(" {own}\r\n/data\n"), Some(own)), ("", None), ("-1", None), ("self", None)]
         {
             fs::write(&file, text).unwrap();
             assert_eq!(read_pid_file(&file).map(|found| found.process.pid), want, "{text:?}");
         }
-        fs::remove_file(file).unwrap();
     }
 }

@@ -145,7 +145,8 @@ mod tests {
     fn a_clean_stop_is_not_reported() {
         for is_reaped in [false, true] {
             let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
-            let file = std::env::temp_dir().join(format!("rhapsody-clean-{}", child.id()));
+            let temp = tempfile::tempdir().unwrap();
+            let file = temp.path().join("service.pid");
             std::fs::write(&file, child.id().to_string()).unwrap();
             let report: Report = Arc::new(|_, reason| panic!("{reason}"));
             let mut source = Processes::default();
@@ -168,7 +169,8 @@ mod tests {
     #[test]
     fn a_zombie_is_reported_again_when_it_is_reaped() {
         let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
-        let file = std::env::temp_dir().join(format!("rhapsody-zombie-{}", child.id()));
+        let temp = tempfile::tempdir().unwrap();
+        let file = temp.path().join("service.pid");
         std::fs::write(&file, child.id().to_string()).unwrap();
         let (sender, reports) = mpsc::channel();
         let report: Report = Arc::new(move |resource, _| sender.send(resource.to_owned()).unwrap());

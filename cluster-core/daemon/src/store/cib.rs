@@ -184,15 +184,10 @@ mod tests {
         Document { xml: format!("<cib epoch=\"{epoch}\"/>\n"), meta: vec![1, 255], admin_epoch: 1, epoch }
     }
 
-    fn directory(name: &str) -> PathBuf {
-        let directory = std::env::temp_dir().join(format!("rhapsody-store-{name}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&directory);
-        directory
-    }
-
     #[test]
     fn the_latest_is_found_and_a_hundred_are_kept() {
-        let directory = directory("kept");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("cib");
         let (mut store, found) = Store::open(&directory).unwrap();
         assert!(found.document.is_none());
         for epoch in 1..=120 {
@@ -204,12 +199,12 @@ mod tests {
         assert_eq!(found.document, Some(document(120)));
         assert_eq!(store.keep_loser("n3", &document(8)).unwrap(), "loser-2.xml");
         assert_eq!(read(&directory.join("loser-1.xml")).unwrap(), document(7));
-        fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
     fn a_rolled_back_version_is_removed_even_if_the_write_fails() {
-        let directory = directory("withdrawn");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("cib");
         let (mut store, _) = Store::open(&directory).unwrap();
         (1..=3).for_each(|epoch| store.write(&document(epoch)).unwrap());
         store.write(&document(2)).unwrap();
@@ -221,12 +216,12 @@ mod tests {
         fs::remove_dir_all(directory.join("6.xml")).unwrap();
         let (_, found) = Store::open(&directory).unwrap();
         assert_eq!((found.document, found.lost), (Some(document(2)), false));
-        fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
     fn a_change_of_metadata_adds_no_version() {
-        let directory = directory("notes");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("cib");
         let (mut store, _) = Store::open(&directory).unwrap();
         store.write(&document(1)).unwrap();
         for record in 1..=5 {
@@ -237,12 +232,12 @@ mod tests {
             Store::open(&directory).unwrap().1.document,
             Some(Document { meta: vec![5], ..document(2) })
         );
-        fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
     fn a_damaged_file_is_set_aside_and_named() {
-        let directory = directory("damaged");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("cib");
         let (mut store, _) = Store::open(&directory).unwrap();
         for epoch in 1..=4 {
             store.write(&document(epoch)).unwrap();
@@ -259,12 +254,12 @@ mod tests {
         store.write(&document(9)).unwrap();
         let (_, found) = Store::open(&directory).unwrap();
         assert_eq!((found.document, found.lost), (Some(document(9)), false));
-        fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
     fn a_missing_or_replaced_newest_file_is_detected() {
-        let directory = directory("missed");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("cib");
         let (mut store, _) = Store::open(&directory).unwrap();
         (1..=3).for_each(|epoch| store.write(&document(epoch)).unwrap());
         fs::copy(directory.join("1.xml"), directory.join("3.xml")).unwrap();
@@ -272,6 +267,5 @@ mod tests {
         fs::remove_file(directory.join("3.xml")).unwrap();
         let (_, found) = Store::open(&directory).unwrap();
         assert_eq!((found.document, found.lost), (Some(document(2)), true));
-        fs::remove_dir_all(directory).unwrap();
     }
 }

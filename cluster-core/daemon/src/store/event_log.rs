@@ -118,8 +118,9 @@ mod tests {
 
     #[test]
     fn the_logfile_is_the_one_of_corosync_conf() {
-        let root = std::env::temp_dir().join(format!("rhapsody-event-log-{}", std::process::id()));
-        let paths = Paths::below(&root);
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let paths = Paths::below(root);
         let conf = paths.corosync_conf();
         fs::create_dir_all(conf.parent().unwrap()).unwrap();
         let logging = |file: &str| format!("logging {{\n  to_logfile: yes\n  logfile: {file}\n}}\n");
@@ -132,13 +133,13 @@ mod tests {
         let read = |file: &str| fs::read_to_string(paths.at(file)).unwrap();
         assert!(read("/var/log/cluster/corosync.log").ends_with(" n1 warning: Node n2 does not answer.\n"));
         assert!(read("/var/log/other.log").ends_with(" n1 warning: Node n3 does not answer.\n"));
-        fs::remove_dir_all(root).unwrap();
     }
 
     #[test]
     fn priorities_and_the_facility_are_those_of_corosync_conf() {
-        let root = std::env::temp_dir().join(format!("rhapsody-priority-{}", std::process::id()));
-        let paths = Paths::below(&root);
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let paths = Paths::below(root);
         fs::create_dir_all(paths.at("/etc/corosync")).unwrap();
         for (priority, is_logged) in [("err", false), ("warning", true)] {
             let options = format!(
@@ -152,7 +153,6 @@ mod tests {
             let line = Line { priority: rhapsody_story::Priority::Error, text: "x".into() };
             assert!(plain(&line, event_log.logging.syslog_facility).starts_with(b"<163>"));
         }
-        fs::remove_dir_all(root).unwrap();
     }
 
     #[test]

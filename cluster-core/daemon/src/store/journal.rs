@@ -133,7 +133,7 @@ impl Writer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::fs::{self, OpenOptions};
+    use std::fs::OpenOptions;
     use std::io::Write;
 
     fn event(code: &str) -> Event {
@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn numbers_go_on_and_streams_resume() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-journal-{}", std::process::id()));
-        fs::create_dir_all(&directory).unwrap();
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let path = directory.join("journal.jsonl");
         let (recent, mut writer) = (Recent::open(&path), Writer::open(&path));
         for _ in 0..1500 {
@@ -171,6 +171,5 @@ mod tests {
         writer.write(&recent.add(event("dc"))).unwrap();
         let recent = Recent::open(&path);
         assert_eq!(numbers(1499, &recent), [1500, 1501]);
-        fs::remove_dir_all(directory).unwrap();
     }
 }

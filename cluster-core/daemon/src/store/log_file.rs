@@ -87,7 +87,8 @@ mod tests {
 
     #[test]
     fn a_deleted_or_too_long_log_is_started_again() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-log-file-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("log");
         let path = directory.join("a/core.log");
         let mut log = LogFile::new(path.clone(), 10, 2);
         let read = |path: &Path| fs::read_to_string(path).unwrap();
@@ -109,6 +110,5 @@ mod tests {
         fs::write(&path, "cut").unwrap();
         LogFile::new(path.clone(), 10, 2).append(b"11\n").unwrap();
         assert_eq!(read(&path), "cut\n11\n");
-        fs::remove_dir_all(directory).unwrap();
     }
 }

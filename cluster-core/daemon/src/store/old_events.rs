@@ -76,8 +76,8 @@ mod tests {
 
     #[test]
     fn any_event_is_found_in_long_files() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-past-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let files = [directory.join("none"), directory.join("old"), directory.join("new")];
         let line = |number: u64| {
             let text = "t".repeat((number % 7 * 100) as usize);
@@ -105,6 +105,5 @@ mod tests {
         }
         assert_eq!(numbers(4999, 5003, 50), [5000, 5001, 5002]);
         assert_eq!(numbers(8000, 9000, 50), [0; 0]);
-        std::fs::remove_dir_all(directory).unwrap();
     }
 }

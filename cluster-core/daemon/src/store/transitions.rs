@@ -65,7 +65,8 @@ mod tests {
 
     #[test]
     fn the_newest_are_kept_up_to_the_limit() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-inputs-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("transitions");
         let mut inputs = Inputs::open(&directory);
         for _ in 0..405 {
             inputs.keep("<cib/>", 400);
@@ -78,6 +79,5 @@ mod tests {
             Inputs::open(&directory).keep("<cib/>", limit);
             assert_eq!(fs::read_dir(&directory).unwrap().count(), count);
         }
-        fs::remove_dir_all(directory).unwrap();
     }
 }

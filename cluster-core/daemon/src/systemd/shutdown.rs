@@ -116,13 +116,12 @@ mod tests {
     fn drop_in_overrides_other_packages_but_not_the_administrator() {
         let name = Path::new(DROP_IN).file_name().unwrap();
         assert!(name > std::ffi::OsStr::new("unattended-upgrades-logind-maxdelay.conf"));
-        let directory = std::env::temp_dir().join(format!("rhapsody-logind-{}", std::process::id()));
-        fs::create_dir_all(&directory).unwrap();
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         fs::write(directory.join("10-early.conf"), "[Login]\nInhibitDelayMaxSec=7\n").unwrap();
         fs::write(directory.join("70-lid.conf"), "[Login]\n#InhibitDelayMaxSec=5\n").unwrap();
-        assert_eq!(drop_in(&directory), "[Login]\nInhibitDelayMaxSec=10min\n");
+        assert_eq!(drop_in(directory), "[Login]\nInhibitDelayMaxSec=10min\n");
         fs::write(directory.join("60-database.conf"), "[Login]\nInhibitDelayMaxSec = 1h\n").unwrap();
-        assert_eq!(drop_in(&directory), "[Login]\nInhibitDelayMaxSec=1h\n");
-        fs::remove_dir_all(directory).unwrap();
+        assert_eq!(drop_in(directory), "[Login]\nInhibitDelayMaxSec=1h\n");
     }
 }

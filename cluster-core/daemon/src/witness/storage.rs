@@ -124,7 +124,8 @@ mod tests {
     #[test]
     fn the_memory_of_c8ab2d3_is_read() {
         let fixture = "/../../tests/fixtures/c8ab2d3/var/lib/rhapsody-witness/clusters";
-        let directory = std::env::temp_dir().join(format!("rhapsody-witness-fixture-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("clusters");
         let source = format!("{}{fixture}", env!("CARGO_MANIFEST_DIR"));
         assert!(
             std::process::Command::new("cp")
@@ -138,18 +139,17 @@ mod tests {
         let [(cluster, memory)] = &load(&directory).unwrap()[..] else { panic!("one cluster") };
         assert_eq!(cluster, &ClusterId { name: "kept".to_owned(), authenticated: true });
         assert_eq!((&memory.holders, memory.views, memory.revision.version), (&[1].into(), 18, (0, 4)));
-        std::fs::remove_dir_all(directory).unwrap();
     }
 
     #[test]
     fn any_name_is_stored_in_the_directory_and_damage_is_reported() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-witness-storage-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("clusters");
         let cluster = ClusterId { name: "../a b".to_owned(), authenticated: true };
         let memory = Memory { views: 9, holders: [2].into(), ..Memory::default() };
         write(&directory, &cluster, &memory).unwrap();
         assert_eq!(load(&directory).unwrap(), [(cluster, memory)]);
         std::fs::write(directory.join("torn.json"), "{").unwrap();
         assert!(load(&directory).unwrap_err().to_string().contains("torn.json"));
-        std::fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -142,10 +142,10 @@ mod tests {
 
     #[test]
     fn both_ends_need_the_right_name_from_the_right_authority() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-witness-tls-{}", std::process::id()));
-        std::fs::create_dir_all(&directory).unwrap();
-        authority(&directory, "ours");
-        authority(&directory, "foreign");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
+        authority(directory, "ours");
+        authority(directory, "foreign");
         let ca = directory.join("ours");
         for (client, server, works) in [
             ("ours-site", "ours-server", true),
@@ -168,6 +168,5 @@ mod tests {
                 );
             }
         }
-        std::fs::remove_dir_all(directory).unwrap();
     }
 }

@@ -9,20 +9,19 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+use tempfile::TempDir;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub struct Cluster {
-    directory: PathBuf,
+    directory: TempDir,
     number: u8,
     cores: Vec<Option<Child>>,
 }
 
 impl Cluster {
     pub fn new(number: u8, nodes: usize, token_ms: u64) -> Cluster {
-        let directory =
-            std::env::temp_dir().join(format!("rhapsody-cluster-{number}-{}", std::process::id()));
-        let _ = fs::remove_dir_all(&directory);
+        let directory = TempDir::new().unwrap();
         let cluster = Cluster { directory, number, cores: (0..=nodes).map(|_| None).collect() };
         let entries: String = (1..=nodes)
             .map(|n| {
@@ -56,7 +55,7 @@ impl Cluster {
     }
 
     pub fn root(&self, node: usize) -> PathBuf {
-        self.directory.join(format!("n{node}"))
+        self.directory.path().join(format!("n{node}"))
     }
 
     /// Starts the node's core.
@@ -169,7 +168,6 @@ impl Drop for Cluster {
             }
             self.crash(node);
         }
-        let _ = fs::remove_dir_all(&self.directory);
     }
 }
 

@@ -109,7 +109,8 @@ mod tests {
 
     #[test]
     fn the_newest_readable_checkpoint_is_used() {
-        let paths = Paths::below(crate::testing::directory("checkpoints"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         assert_eq!((list(&paths).unwrap(), newest(&paths).unwrap()), (vec![], None));
         for epoch in [7, 3] {
             let xml = format!("<cib epoch=\"{epoch}\" was=\"{epoch}\"><configuration/><status/></cib>");

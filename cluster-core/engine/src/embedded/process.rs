@@ -326,7 +326,8 @@ mod tests {
 
     #[test]
     fn a_core_is_known_by_pid_and_start_time() {
-        let paths = Paths::below(crate::testing::directory("core-process"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let core = CoreProcess::new(paths.clone());
         assert!(!core.is_running());
         let own = Process::current();
@@ -348,7 +349,8 @@ mod tests {
 
     #[test]
     fn enabled_is_a_durable_flag() {
-        let core = CoreProcess::new(Paths::below(crate::testing::directory("enabled")));
+        let temp = tempfile::tempdir().unwrap();
+        let core = CoreProcess::new(Paths::below(temp.path()));
         assert!(!core.is_enabled());
         core.set_enabled(true).unwrap();
         core.set_enabled(true).unwrap();

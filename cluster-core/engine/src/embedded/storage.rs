@@ -78,14 +78,15 @@ mod tests {
 
     #[test]
     fn rotated_journals_are_read_in_order() {
-        let directory = crate::testing::directory("journal");
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         let line = |second: u64| {
             format!(r#"{{"number":1,"wall_ms":{second}000,"mono_ms":0,"code":"dc","text":"t"}}"#) + "\n"
         };
         std::fs::write(directory.join("journal.jsonl.2"), line(20)).unwrap();
         std::fs::write(directory.join("journal.jsonl.1"), line(21) + &line(22)).unwrap();
         std::fs::write(directory.join("journal.jsonl"), line(23)).unwrap();
-        let events = journal(&directory, &(21..=30), |_| true);
+        let events = journal(directory, &(21..=30), |_| true);
         assert_eq!(events.iter().map(|event| event.wall_ms / 1000).collect::<Vec<_>>(), [21, 22, 23]);
     }
 }

@@ -66,6 +66,7 @@ mod tests {
 
     #[test]
     fn a_tree_below_a_root_has_no_units() {
-        assert!(Unit::find(&Paths::below(crate::testing::directory("unit"))).is_none());
+        let temp = tempfile::tempdir().unwrap();
+        assert!(Unit::find(&Paths::below(temp.path())).is_none());
     }
 }

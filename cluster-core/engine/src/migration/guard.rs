@@ -91,7 +91,8 @@ mod tests {
 
     #[test]
     fn each_guard_refuses_its_changes() {
-        let paths = Paths::below(crate::testing::directory("guard"));
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
         let (managed, mut frozen) = (Cib::empty(), Cib::empty());
         set_maintenance(&mut frozen, Some("true"));
         let mut edited = frozen.clone();

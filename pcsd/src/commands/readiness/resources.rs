@@ -240,10 +240,10 @@ mod tests {
         let hidden = "open() \"/srv/data/log\" failed\nocf-exit-reason:/etc/x.conf has an error";
         assert_eq!(found(hidden).unwrap(), "open() \"/srv/data/log\" failed");
         assert_eq!(found("ocf-exit-reason:/srv/database is missing"), None);
-        let link = std::env::temp_dir().join(format!("rhapsody-moving-link-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let link = temp.path().join("link");
         std::os::unix::fs::symlink("/srv/data/etc", &link).unwrap();
         let through_link = found(&format!("{}/x.conf is missing", link.display()));
-        std::fs::remove_file(link).unwrap();
         assert!(through_link.unwrap().starts_with("/srv/data/etc: "));
     }
 }

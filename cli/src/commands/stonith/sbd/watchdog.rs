@@ -95,16 +95,16 @@ mod tests {
 
     #[test]
     fn watchdogs_are_sorted_by_number() {
-        let directory = std::env::temp_dir().join(format!("rhapsody-watchdogs-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path();
         for name in ["watchdog10", "watchdog2"] {
             fs::create_dir_all(directory.join(name)).unwrap();
         }
         fs::write(directory.join("watchdog2/identity"), "softdog\n").unwrap();
-        let found = watchdogs(&directory);
+        let found = watchdogs(directory);
         let paths: Vec<&str> = found.iter().map(|found| found.path.as_str()).collect();
         assert_eq!(paths, ["/dev/watchdog2", "/dev/watchdog10"]);
         assert_eq!(found[0].identity, "softdog");
-        fs::remove_dir_all(directory).unwrap();
         assert!(watchdogs(Path::new("/no/such/folder")).is_empty());
     }
 }

@@ -80,9 +80,10 @@ mod tests {
 
     #[test]
     fn an_agent_is_asked_again_only_when_it_was_changed() {
-        let root = std::env::temp_dir().join(format!("rhapsody-descriptions-{}", std::process::id()));
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
         let locations =
-            AgentLocations { ocf_root: root.clone(), ..AgentLocations::find(&Paths::below(root.clone())) };
+            AgentLocations { ocf_root: root.to_owned(), ..AgentLocations::find(&Paths::below(root)) };
         let install = |text: &[u8]| files::write_volatile(&root.join("resource.d/p/A"), text, 0o755).unwrap();
         let resource = ActionResource {
             id: "a".into(),
@@ -100,6 +101,5 @@ mod tests {
         assert_eq!(Descriptions::read(&cached[..20], &locations).of(&resource), None, "torn");
         install(b"another");
         assert_eq!(Descriptions::read(&cached, &locations).of(&resource), None);
-        std::fs::remove_dir_all(root).unwrap();
     }
 }

@@ -3,15 +3,17 @@
 use super::*;
 use rhapsody_host::Paths;
 use rhapsody_transition::ActionResource;
+use tempfile::TempDir;
 
-fn agents() -> Agents {
-    let root = std::env::temp_dir().join(format!("rhapsody-agents-{}", std::process::id()));
+fn agents() -> (TempDir, Agents) {
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
     let locations = AgentLocations {
         fence_directories: vec![],
         own_agents: Some("/x/agent".into()),
         ..AgentLocations::find(&Paths::below(root))
     };
-    Agents::new(locations, 7)
+    (temp, Agents::new(locations, 7))
 }
 
 fn operation(id: u64, class: &str, task: &str, interval_ms: u64) -> Operation {
@@ -74,7 +76,7 @@ fn executed(step: Option<Step>) -> (OpStatus, i32, bool) {
 
 #[test]
 fn a_device_is_checked_at_its_start_and_not_at_its_stop() {
-    let mut agents = agents();
+    let (_root, mut agents) = agents();
     let start = run(execute(&mut agents, &operation(2, "stonith", "start", 0)));
     assert_eq!(start.start_before_mono_ms, Some(99));
     assert!(start.command.stdin.unwrap().contains("action=monitor"));
@@ -85,7 +87,7 @@ fn a_device_is_checked_at_its_start_and_not_at_its_stop() {
 
 #[test]
 fn lost_refused_and_unstarted_runs_have_different_results() {
-    let mut agents = agents();
+    let (_root, mut agents) = agents();
     for (end, expected) in [
         (OperationResult { lost: true, ..OperationResult::not_started("x") }, (OpStatus::Lost, 1, false)),
         (OperationResult::refused("too late"), (OpStatus::NotExecuted, 1, false)),
@@ -102,7 +104,7 @@ fn the_operations_of_an_earlier_incarnation_are_read() {
     // The tag as version 0.2.0 writes it.
     let tag = r#"{"reading":"lsb_status","asked_mono_ms":5,"device":["f","start"],"described":null,"secrets_of":null}"#;
     assert_eq!(serde_json::to_string(&serde_json::from_str::<Tag>(tag).unwrap()).unwrap(), tag);
-    let mut agents = agents();
+    let (_root, mut agents) = agents();
     let known = [
         KnownOperation { id: 1, tag: tag.to_owned(), result: None },
         KnownOperation { id: FENCE_NUMBERS + 1, tag: String::new(), result: None },
@@ -115,7 +117,7 @@ fn the_operations_of_an_earlier_incarnation_are_read() {
 
 #[test]
 fn a_fence_request_is_one_call() {
-    let mut agents = agents();
+    let (_root, mut agents) = agents();
     let off = run(agents.fence(&request("off")));
     assert_eq!((off.start_before_mono_ms, agents.run_of(5)), (Some(77), off.id));
     let end = agents.finished(off.id, &result(End::Exited(0), ""));
@@ -128,7 +130,8 @@ fn a_fence_request_is_one_call() {
 
 #[test]
 fn an_agent_reloads_by_the_action_in_its_metadata() {
-    let (mut agents, reload) = (agents(), operation(3, "ocf", "reload-agent", 0));
+    let (_root, mut agents) = agents();
+    let reload = operation(3, "ocf", "reload-agent", 0);
     let metadata = run(agents.describe(reload.resource.clone()));
     let text = "<resource-agent><actions><action name='reload'/></actions></resource-agent>";
     let end = agents.finished(metadata.id, &result(End::Exited(0), text));
@@ -140,10 +143,11 @@ fn an_agent_reloads_by_the_action_in_its_metadata() {
 
 #[test]
 fn a_program_without_metadata_is_no_fence_agent() {
-    let directory = std::env::temp_dir().join(format!("rhapsody-vetting-{}", std::process::id()));
+    let temp = tempfile::tempdir().unwrap();
+    let directory = temp.path();
     rhapsody_host::files::write_volatile(&directory.join("fence_x"), b"", 0o755).unwrap();
-    let mut agents = agents();
-    agents.locations.fence_directories.push(directory.clone());
+    let (_root, mut agents) = agents();
+    agents.locations.fence_directories.push(directory.to_owned());
     let off = FenceRequest { agent: "fence_x".into(), ..request("off") };
     let mut start = operation(1, "stonith", "start", 0);
     start.resource.agent = "fence_x".into();
@@ -160,14 +164,14 @@ fn a_program_without_metadata_is_no_fence_agent() {
     let next = run(agents.finished(vetting.id, &result(End::Exited(0), "<resource-agent/>")).unwrap());
     assert_eq!((next.id, next.start_before_mono_ms), (1, None));
     assert_eq!(run(agents.fence(&off)).label, "off of f for n2");
-    std::fs::remove_dir_all(directory).unwrap();
 }
 
 #[test]
 fn a_local_secret_reaches_the_agent_and_nothing_else() {
-    let root = std::env::temp_dir().join(format!("rhapsody-agents-secret-{}", std::process::id()));
-    let mut agents = agents();
-    agents.locations.surroundings.secrets.clone_from(&root);
+    let temp = tempfile::tempdir().unwrap();
+    let root = temp.path();
+    let (_root, mut agents) = agents();
+    agents.locations.surroundings.secrets = root.to_path_buf();
     let params = BTreeMap::from([("key".to_owned(), "lrm://".to_owned())]);
     let with_secret = |id, task| Operation { params: params.clone(), ..operation(id, "ocf", task, 0) };
     let off = FenceRequest { params: params.clone(), ..request("off") };
@@ -187,5 +191,4 @@ fn a_local_secret_reaches_the_agent_and_nothing_else() {
         let step = format!("{:?}", agents.finished(id, &failed));
         assert!(step.contains("no login with ****"), "{step}");
     }
-    std::fs::remove_dir_all(root).unwrap();
 }
