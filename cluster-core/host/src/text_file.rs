@@ -4,7 +4,7 @@ use rhapsody_text::input::{self, Kind};
 use rustix::fs::{FlockOperation, OFlags};
 use std::fs::{self, File};
 use std::io::{ErrorKind, Result, Write};
-use std::os::unix::fs::{MetadataExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 /// Reads a text with the size limit of a CIB; see [`rhapsody_text::input`].
@@ -29,7 +29,7 @@ pub fn replace(path: &Path, text: &str) -> Result<()> {
     name.push(format!(".{}.new", std::process::id()));
     let temporary = real.with_file_name(name);
     let write_and_rename = || -> Result<()> {
-        let mut file = fs::OpenOptions::new().write(true).create_new(true).open(&temporary)?;
+        let mut file = create_temporary(&temporary, old.is_some())?;
         file.write_all(text.as_bytes())?;
         if let Some(old) = &old {
             let new = file.metadata()?;
@@ -50,6 +50,13 @@ pub fn replace(path: &Path, text: &str) -> Result<()> {
             }
         }
     }
+}
+
+/// The replacement of an existing file is private until it gets that file's owner and mode, because the text may be
+/// secret. A new file has the default mode.
+fn create_temporary(path: &Path, replaces_file: bool) -> Result<File> {
+    let mode = if replaces_file { 0o600 } else { 0o666 };
+    fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(path)
 }
 
 /// Overwrites a file. The old content is restored if that fails, as on a full disk.
@@ -107,6 +114,18 @@ mod tests {
         replace(&file, "newer").unwrap();
         assert_eq!(fs::read_to_string(&other).unwrap(), "newer");
         assert_eq!(fs::read_dir(directory).unwrap().count(), 3, "nothing is left over");
+    }
+
+    #[test]
+    fn a_replacement_starts_private_and_a_new_file_has_the_default_mode() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = |name: &str| temp.path().join(name);
+        let mode = |name: &str| fs::metadata(path(name)).unwrap().permissions().mode() & 0o777;
+        create_temporary(&path("replacement"), true).unwrap();
+        assert_eq!(mode("replacement"), 0o600);
+        replace(&path("new"), "text").unwrap();
+        fs::write(path("default"), "text").unwrap();
+        assert_eq!(mode("new"), mode("default"));
     }
 
     #[test]
