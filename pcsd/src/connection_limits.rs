@@ -174,7 +174,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_user_on_a_node_does_not_keep_that_node_out() {
+    async fn local_users_cannot_exhaust_their_nodes_connections() {
         let (slots, node) = (Arc::new(Slots::default()), Source::Node("192.0.2.1".parse().unwrap()));
         let [own, users] = [(); 2].map(|()| slots.take(node, 2, 5).unwrap());
         own.keep();
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_has_a_share() {
+    fn connections_are_limited_per_host_and_user() {
         let slots = Arc::new(Slots::default());
         let host = |text: &str| Source::Network(network(text.parse().unwrap()));
         assert_eq!(host("2001:db8::1"), host("2001:db8::2:3"));

@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_oldest_answer_makes_room() {
+    async fn the_oldest_unread_response_is_evicted() {
         let outbox = Arc::new(Outbox::default());
         let clients: Vec<Arc<Notify>> = (0..4).map(|_| Arc::default()).collect();
         let long = Bytes::from(vec![0; BYTES_MAX / 3]);

@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn secrets_are_hidden_wherever_they_stand() {
+    fn secrets_are_redacted_in_cibs_and_logs() {
         let xml = r#"<cib epoch="1"><configuration><resources><primitive id="f"><instance_attributes id="i">
             <nvpair id="i-1" name="Passwd" value="se&quot;cret"/><nvpair id="i-2" name="ip" value="10.0.0.1"/>
             </instance_attributes></primitive></resources></configuration><status/></cib>"#;

@@ -26,7 +26,7 @@ const FENCE: &str = r#"<resources><primitive id="f" class="stonith" type="fence_
     </instance_attributes></primitive></resources>"#;
 
 #[tokio::test]
-async fn passwords_are_for_those_who_may_write() {
+async fn passwords_are_hidden_without_write_permission() {
     let (pcsd, core) = with_users(&[("ann", "write"), ("joe", "read")]).await;
     {
         let mut state = core.state.lock().unwrap();
@@ -84,7 +84,7 @@ async fn passwords_are_for_those_who_may_write() {
 }
 
 #[tokio::test]
-async fn acls_decide_what_is_seen_and_done() {
+async fn acls_restrict_reads_and_changes() {
     let (pcsd, core) = with_users(&[("ann", "write")]).await;
     let acls = r#"<constraints/><acls><acl_role id="r"><acl_permission id="p" kind="read" xpath="//nodes"/></acl_role>
         <acl_target id="ann"><role id="r"/></acl_target></acls>"#;
@@ -155,7 +155,7 @@ async fn secrets_of_nodes_are_in_no_status_of_a_reader() {
 }
 
 #[tokio::test]
-async fn nothing_is_stopped_for_who_may_not_change_it() {
+async fn a_change_denied_by_acls_stops_no_resource() {
     let (pcsd, core) = with_users(&[("ann", "write")]).await;
     let acls = r#"<constraints/><acls><acl_role id="r"><acl_permission id="p" kind="read" xpath="/cib"/></acl_role>
         <acl_target id="ann"><role id="r"/></acl_target></acls>"#;
@@ -191,7 +191,7 @@ async fn tokens_end_with_the_password() {
 }
 
 #[tokio::test]
-async fn no_password_goes_to_another_certificate() {
+async fn no_password_is_sent_to_a_host_with_a_changed_certificate() {
     let (one, two) = (Pcsd::start(), Pcsd::start());
     let token = one.token().await;
     let auth = |flags: Value| {
@@ -265,7 +265,7 @@ async fn no_request_fills_the_memory() {
 }
 
 #[tokio::test]
-async fn a_host_that_is_named_again_and_again_is_asked_once() {
+async fn duplicate_hosts_in_a_request_are_contacted_once() {
     let (one, two) = (Pcsd::start(), Pcsd::start());
     let token = one.token().await;
     let dest = json!([{"addr": "127.0.0.1", "port": two.port}]);
@@ -278,7 +278,7 @@ async fn a_host_that_is_named_again_and_again_is_asked_once() {
 }
 
 #[tokio::test]
-async fn failed_tasks_make_room() {
+async fn failed_tasks_do_not_block_new_ones() {
     let (pcsd, _core) = with_users(&[("joe", "read")]).await;
     let joe = pcsd.login("joe", "joe").await;
     let body = json!({"command_name": "nothing", "params": {}, "options": {}}).to_string();

@@ -139,7 +139,7 @@ async fn a_certificate_is_replaced_without_a_restart() {
 }
 
 #[tokio::test]
-async fn a_report_holds_what_is_known_and_no_key() {
+async fn a_report_contains_diagnostics_and_no_key() {
     let pcsd = Pcsd::start();
     let token = pcsd.token().await;
     make_node(&pcsd.root);

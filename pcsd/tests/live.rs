@@ -243,7 +243,7 @@ async fn the_status_is_cached_until_the_cib_changes() {
 }
 
 #[tokio::test]
-async fn who_was_started_since_is_not_stopped() {
+async fn a_stale_stop_request_does_not_stop_a_restarted_core() {
     let (pcsd, core, token) = with_core().await;
     let was_asked = || core.state.lock().unwrap().asked.iter().any(|asked| matches!(asked, Request::Stop));
     // Neither the second half of a stop nor a repetition of a request from before the core's start stops the core.

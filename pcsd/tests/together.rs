@@ -55,7 +55,7 @@ async fn two_changes_of_corosync_conf_are_both_kept() {
 }
 
 #[tokio::test]
-async fn what_was_revoked_stays_revoked() {
+async fn a_concurrent_change_does_not_undo_a_revoked_permission() {
     let (hosts, tokens) = cluster().await;
     let set = |name: &str, allow: &[&str]| {
         ("rhapsody.permissions.set", json!({"type": "user", "name": name, "allow": allow}))

@@ -129,7 +129,7 @@ fn events_resume_by_number() {
 /// Clients that request much and then do not read, or disconnect, do not delay the loop. A process with many
 /// connections leaves room for others.
 #[test]
-fn greedy_clients_delay_nobody() {
+fn many_event_readers_do_not_stall_the_core_or_block_other_clients() {
     let mut cluster = Cluster::new(9, 1, 1000);
     let log = cluster.root(1).join("var/log/rhapsody");
     std::fs::create_dir_all(&log).unwrap();

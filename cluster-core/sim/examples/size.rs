@@ -99,7 +99,7 @@ fn run(world: &mut World, for_ms: u64, poll_ms: u64, is_done: impl Fn(&World) ->
 /// Sending each member's whole status would take 33 MB. The test is smaller than 32 nodes with 1000 resources,
 /// because starting those takes minutes.
 #[test]
-fn a_large_cluster_has_a_new_view_in_time_and_says_little() {
+fn a_large_cluster_recovers_in_time_with_little_traffic() {
     let [(view_ms, view_bytes), (recovery_ms, recovery_bytes)] = measure(16, 300, 1);
     assert!(view_ms <= 1100 && recovery_ms < VIEW_MS);
     assert!(view_bytes + recovery_bytes < 2_000_000);

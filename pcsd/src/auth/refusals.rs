@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flood_is_counted_and_not_written() {
+    fn logging_of_refused_logins_is_rate_limited() {
         let (refusals, now) = (Refusals::default(), Instant::now());
         let name = "x\n".repeat(1 << 20);
         let lines: Vec<String> = (0..1000).filter_map(|_| refusals.line(&name, "192.0.2.1", now)).collect();

@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn a_person_s_token_ends_with_the_password_and_the_account() {
+    fn user_tokens_are_invalidated_by_a_password_change_or_lock() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
         let tokens = with(&paths, 1, 1);
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn time_ends_tokens_and_hosts_renew_theirs() {
+    fn tokens_expire_and_only_host_tokens_are_renewed() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
         local::set_password(&paths, "joe", "secret").unwrap();

@@ -87,7 +87,7 @@ fn quorum_field(c: &Cluster, node: &str, name: &str) -> String {
 }
 
 #[test]
-fn a_running_cluster_takes_links_votes_and_the_token() {
+fn links_votes_and_token_change_on_a_running_cluster() {
     if !can_run_live() {
         return;
     }
@@ -223,7 +223,7 @@ fn a_stopped_node_believes_a_command_that_the_other_is_gone_and_hands_when_told_
 }
 
 #[test]
-fn nodes_come_and_go_while_the_cluster_runs() {
+fn nodes_are_added_and_removed_while_the_cluster_runs() {
     if !can_run_live() {
         return;
     }
@@ -318,7 +318,7 @@ fn a_node_gets_another_number_when_no_quorum_goes_on_by_the_old_one() {
 
 /// The nodes' cluster names differ from their host names, as on a dedicated cluster network.
 #[test]
-fn nodes_with_names_of_their_own_outlast_the_name_server_and_a_spoiled_file() {
+fn restarted_node_process_survives_dns_failure_and_a_damaged_conf() {
     if !can_run_live() {
         return;
     }

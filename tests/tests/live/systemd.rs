@@ -17,7 +17,7 @@ fn service(c: &Cluster, node: &str, name: &str, lines: &str) {
 }
 
 #[test]
-fn a_planned_reboot_moves_services_first_and_fences_nobody() {
+fn a_planned_reboot_moves_services_first_without_fencing() {
     if !can_run_live() {
         return;
     }
@@ -94,7 +94,7 @@ fn a_socket_is_stopped_at_a_shutdown_that_does_not_ask_logind() {
 }
 
 #[test]
-fn units_are_the_clusters_while_it_runs_them() {
+fn the_cluster_controls_the_units_that_it_manages() {
     if !can_run_live() {
         return;
     }
@@ -308,7 +308,7 @@ fn an_upgrade_leaves_services_running_and_starts_none_elsewhere() {
 }
 
 #[test]
-fn beside_a_corosync_the_answer_comes_at_once() {
+fn start_and_stop_return_promptly_while_corosync_runs() {
     if !can_run_live() || !has("corosync") {
         return;
     }

@@ -45,7 +45,7 @@ fn operation(rc: i64, target_rc: i64, interval_ms: u64) -> Value {
 
 /// The expected values were recorded from Pacemaker 2.1.5.
 #[test]
-fn agents_get_what_pacemaker_gives_them() {
+fn alert_agents_get_pacemakers_environment() {
     let (_root, mut alerts) = alerts();
     publish(&mut alerts, "operation", operation(7, 7, 0));
     assert!(alerts.next(0).is_empty(), "a probe that finds what was expected causes no alert");
@@ -130,7 +130,7 @@ fn membership_fencing_and_attributes_cause_alerts() {
 }
 
 #[test]
-fn each_recipient_hears_in_order_and_a_hung_agent_holds_up_nobody() {
+fn alerts_are_ordered_per_recipient_and_a_hung_agent_blocks_no_other() {
     let (_root, mut alerts) = alerts();
     for rc in 1..=3 {
         publish(&mut alerts, "operation", operation(rc, 0, 10_000));

@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_owner_is_told_who_is_first() {
+    fn a_held_lock_is_refused_with_the_owners_pid() {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("core.pid");
         let lock = Lock::take(&path, Duration::ZERO).unwrap();

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn no_answer_of_a_name_server_takes_a_link_away() {
+    fn dns_results_never_remove_a_working_link() {
         let up = BTreeMap::from([(2, vec![true]), (3, vec![false])]);
         assert_eq!(renewed(1, &at([1, 2, 3]), &at([0, 0, 0]), &up), at([1, 2, 3]));
         assert_eq!(renewed(1, &at([1, 2, 3]), &at([7, 8, 9]), &up), at([1, 2, 9]), "3 may have moved");

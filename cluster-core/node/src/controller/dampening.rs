@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_does_not_last_never_gets_into_the_cib() {
+    fn a_short_lived_dampened_value_is_not_written() {
         let mut single = SingleNode::new("");
         set(&mut single, Some("1"), None);
         single.schedule_request = None;

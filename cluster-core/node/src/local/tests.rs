@@ -70,7 +70,7 @@ fn a_failed_stop_is_repeated_with_the_start_parameters() {
 }
 
 #[test]
-fn parameters_that_the_agent_does_not_take_can_be_corrected() {
+fn rejected_parameters_can_be_corrected() {
     let probed_with = |results: &[(&str, i32)]| {
         let mut single = SingleNode::new(CONFIGURATION);
         for (task, rc) in results {
@@ -402,7 +402,7 @@ fn surplus_clone_instance_is_probed_after_refresh() {
 }
 
 #[test]
-fn a_monitor_runs_first_when_its_start_delay_is_over_and_holds_up_nothing() {
+fn start_delay_postpones_the_first_monitor_without_blocking() {
     for crashes in [false, true] {
         let mut single = started("");
         single.run_transition(vec![action(1, "monitor 2000", "a", "CRM_meta_start_delay=10000")]);

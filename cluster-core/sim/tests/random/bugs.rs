@@ -34,7 +34,7 @@ fn must_notice(bug: Bug, what: &str, known: u64) {
 }
 
 #[test]
-fn acknowledging_before_the_disk_has_it_is_noticed() {
+fn acknowledging_before_sync_is_noticed() {
     must_notice(Bug::AcknowledgesBeforeSync, "S3", 14);
 }
 
@@ -64,7 +64,7 @@ fn a_stall_that_hides_a_lost_quorum_is_noticed() {
 }
 
 #[test]
-fn forgetting_whose_disk_has_a_change_is_noticed() {
+fn forgetting_stored_copies_is_noticed() {
     must_notice(Bug::ForgetsStoredCopies, "is on the disk", 247);
 }
 

@@ -73,7 +73,7 @@ fn an_instance_that_is_being_started_does_not_look_promoted() {
 }
 
 #[test]
-fn a_notification_about_a_dead_partner_holds_up_no_promotion() {
+fn notification_about_a_lost_node_does_not_delay_promotion() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = arranged(seed);
         plan.act(12_000, "agents hang on the news", |world| {

@@ -26,7 +26,7 @@ fn end_by(plan: &mut Plan, version: u64) {
 }
 
 #[test]
-fn a_file_that_a_stopped_node_was_given_takes_no_member_out() {
+fn conf_from_a_stopped_node_removes_no_member() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 4, Rack::default());
         plan.act(6000, "n3 is stopped", |world| _ = world.request(2, Request::Stop));
@@ -44,7 +44,7 @@ fn a_file_that_a_stopped_node_was_given_takes_no_member_out() {
 }
 
 #[test]
-fn first_heartbeats_do_not_vouch_for_a_file() {
+fn first_heartbeats_do_not_mark_a_conf_as_agreed() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.act(6000, "n2 is stopped", |world| _ = world.request(1, Request::Stop));
@@ -99,7 +99,7 @@ fn nodes_with_the_same_unagreed_file_all_roll_back() {
 }
 
 #[test]
-fn an_old_file_that_is_put_back_gives_no_quorum() {
+fn restored_old_conf_gives_no_quorum() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3, Rack::default()) };
         plan.act(8000, "n1 boots with the file that it had when it was alone", |world| {
@@ -122,7 +122,7 @@ fn an_old_file_that_is_put_back_gives_no_quorum() {
 }
 
 #[test]
-fn a_file_that_was_edited_on_a_stopped_node_gives_it_no_quorum_beside_the_others() {
+fn conf_edited_on_a_stopped_node_gives_no_second_quorum() {
     fn scenario(seed: u64) -> Result<(), String> {
         let nodes = 2 + seed as usize % 2;
         let mut plan = Plan { fencing: false, ..quiet(seed, nodes, Rack::default()) };

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_node_with_two_power_supplies_is_dead_when_both_are_off() {
+fn level_powers_all_devices_off_before_any_on() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::two_switches());
         cut_off(&mut plan, 8000 + seed, 8000);
@@ -42,7 +42,7 @@ fn late_report_confirms_only_the_fenced_incarnation() {
 }
 
 #[test]
-fn to_switch_a_node_on_is_not_to_fence_it() {
+fn power_on_does_not_count_as_fencing() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::one(|device| device.late_ms = 4000));
         plan.act(8000 + seed, "switch on by hand", |world| {
@@ -68,7 +68,7 @@ fn node_is_unfenced_once() {
 }
 
 #[test]
-fn a_device_that_one_member_reaches_fences_for_all() {
+fn fencing_is_delegated_to_the_member_that_reaches_the_device() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::one(|device| device.only_from = Some(1)));
         plan.faults = vec![PlannedFault {

@@ -103,7 +103,7 @@ fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
 }
 
 #[test]
-fn the_target_of_a_migration_is_cleared_when_its_source_is_back_at_once() {
+fn migration_target_is_stopped_when_the_source_rejoins_quickly() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         add_guest(&mut plan);

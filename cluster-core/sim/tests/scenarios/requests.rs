@@ -21,7 +21,7 @@ fn request_during_a_join_is_answered() {
 }
 
 #[test]
-fn a_change_while_a_node_is_stopped_is_made() {
+fn change_succeeds_during_a_node_shutdown() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.resources.clear();
@@ -74,7 +74,7 @@ fn with_ticket(seed: u64) -> Plan {
 }
 
 #[test]
-fn a_ticket_that_is_said_to_be_revoked_is_revoked() {
+fn acknowledged_ticket_revocation_is_not_lost() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = with_ticket(seed);
         plan.act(10_000, "revoke", |world| grant(world, false));
@@ -129,7 +129,7 @@ fn transition_delay_batches_events() {
 }
 
 #[test]
-fn the_ban_of_a_move_goes_with_the_node_on_which_it_was_typed() {
+fn temporary_ban_is_removed_when_its_originating_node_is_lost() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.add_resource("far", ("priority", "0"), "n3");

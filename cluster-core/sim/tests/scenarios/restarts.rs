@@ -263,7 +263,7 @@ fn node_with_an_outdated_incarnation_joins() {
 }
 
 #[test]
-fn a_refused_change_stays_refused_where_the_next_view_is_missed_too() {
+fn refused_change_stays_rolled_back_after_a_missed_view() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
         plan.act(8000, "a change that the coordinator's disk refuses", |world| {
@@ -280,7 +280,7 @@ fn a_refused_change_stays_refused_where_the_next_view_is_missed_too() {
 }
 
 #[test]
-fn a_change_that_a_view_has_dropped_does_not_come_back_from_a_slow_disk() {
+fn dropped_change_does_not_return_from_a_slow_disk() {
     fn restart_when_stored(world: &mut World, marker: String) {
         if world.machines[1].disk.has(&marker) {
             restart(world, 1);
@@ -347,7 +347,7 @@ fn node_that_recovered_without_quorum_votes_again() {
 }
 
 #[test]
-fn nodes_that_were_added_do_not_begin_a_cluster_of_their_own() {
+fn added_nodes_do_not_form_their_own_cluster() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
         plan.act(7000, "a change", |world| drop(world.change(0, |_| {})));
@@ -391,7 +391,7 @@ fn with_numbers_that_one_disk_lacks(seed: u64) -> Result<(), String> {
 }
 
 #[test]
-fn a_change_that_was_only_prepared_wins_by_no_number_that_the_disks_lack() {
+fn prepared_change_does_not_win_by_an_unpersisted_view_number() {
     check(with_numbers_that_one_disk_lacks, Cover::ViewAwaitsDisks);
 }
 

@@ -70,7 +70,7 @@ fn fence_race_survives_earlier_stall_or_packet_loss() {
 
 /// Each node trusts the link again after its own delay, which grows with the number of losses that it has seen.
 #[test]
-fn not_both_are_fenced_where_the_link_comes_back_soon() {
+fn short_split_does_not_fence_both_nodes() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 2, Rack::one(|device| device.slow_ms = 500));
         for name in ["one", "two", "three"] {
@@ -354,7 +354,7 @@ fn second_level_delay_chooses_the_survivor() {
 }
 
 #[test]
-fn the_delay_of_a_device_that_is_not_used_takes_the_place_of_none() {
+fn delay_of_an_unused_device_does_not_replace_the_default() {
     for seed in 1..=10 {
         let mut rack = Rack::default();
         let mut second = rack.devices[0].clone();

@@ -54,7 +54,7 @@ fn inputs_are_awaited_and_pseudo_actions_pass() {
 }
 
 #[test]
-fn the_important_goes_first_and_limits_hold() {
+fn actions_fire_by_priority_within_the_limits() {
     let mut r = graph("1 2! 3!");
     r.transition.batch_limit = 2;
     assert_eq!(fire(&mut r), "2 3");

@@ -3,7 +3,7 @@
 use rhapsody_tests::{Cluster, can_run_live};
 
 #[test]
-fn who_is_cut_off_does_not_say_that_there_is_nothing_to_change() {
+fn empty_changes_are_refused_without_quorum() {
     if !can_run_live() {
         return;
     }
@@ -64,7 +64,7 @@ fn a_stop_that_is_repeated_does_not_undo_a_later_start() {
 }
 
 #[test]
-fn nothing_is_left_of_what_is_changed_or_deleted_and_alerts_tell_of_it() {
+fn changed_and_deleted_resources_are_cleaned_up_and_cause_alerts() {
     if !can_run_live() {
         return;
     }
