@@ -24,7 +24,7 @@ fn main() {
     let is_wanted = |plan: Plan| {
         act.as_ref().is_none_or(|words| plan.acts.iter().any(|act| act.name.contains(words)))
             && (!only_consensus || plan.consensus_ms > 0)
-            && (!only_slowness || plan.acts.iter().any(|act| act.name == "L3"))
+            && (!only_slowness || plan.acts.iter().any(|act| act.name == "L4"))
             && (!only_witness || plan.quorum.device.is_some())
             && (!only_watchdogs || plan.watchdogs.is_some())
     };

@@ -1,6 +1,6 @@
 //! Narrow links, slow processors, stalling disks and pauses within the tolerated silence.
 //!
-//! In these runs nothing fails, so slowness may cost only time (L3): no machine loses power, every change is
+//! In these runs nothing fails, so slowness may cost only time (L4): no machine loses power, every change is
 //! acknowledged, and a node that starts late joins while the slowness lasts.
 
 use super::{Topic, watchdogs};
@@ -38,7 +38,7 @@ pub const TOPIC: Topic = Topic {
     },
 };
 
-/// A cluster with fencing and the defaults of `cluster setup`, in which L3 is checked.
+/// A cluster with fencing and the defaults of `cluster setup`, in which L4 is checked.
 pub fn healthy(nodes: usize) -> Plan {
     let mut plan = Plan {
         nodes,
@@ -52,14 +52,14 @@ pub fn healthy(nodes: usize) -> Plan {
         power_on: vec![0; nodes],
         ..Plan::first(2)
     };
-    plan.act(100, "L3", all_keep_power);
-    plan.act(LAST_MS - 100, "L3", |world| {
+    plan.act(100, "L4", all_keep_power);
+    plan.act(LAST_MS - 100, "L4", |world| {
         let beliefs =
             world.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node().belief()));
         let joined =
             beliefs.filter_map(|belief| belief.view).filter(|view| view.members.len() == world.plan.nodes);
         if joined.count() < world.plan.nodes {
-            Checks::fail(world, "L3: not all nodes have joined".to_owned());
+            Checks::fail(world, "L4: not all nodes have joined".to_owned());
         }
     });
     plan
@@ -67,7 +67,7 @@ pub fn healthy(nodes: usize) -> Plan {
 
 fn all_keep_power(world: &mut World) {
     match world.machines.iter().position(|machine| !machine.powered) {
-        Some(m) => Checks::fail(world, format!("L3: slowness has cost n{} its power", m + 1)),
+        Some(m) => Checks::fail(world, format!("L4: slowness has cost n{} its power", m + 1)),
         None => world.later(50, all_keep_power),
     }
 }
@@ -85,7 +85,7 @@ pub fn change(plan: &mut Plan, at: u64, m: usize, bytes: usize) {
         let marker = world.change(m, &*edit).unwrap_or_default();
         world.later(LAST_MS - 100 - at, move |world| {
             if !world.checks.acknowledged.contains(&marker) {
-                Checks::fail(world, format!("L3: {marker} is not acknowledged"));
+                Checks::fail(world, format!("L4: {marker} is not acknowledged"));
             }
         });
     });
