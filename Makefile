@@ -55,6 +55,13 @@ test-packages: $(if $(PACKAGES),,dist)
 public-items:
 	@tests/released/public-items
 
+# Optimising the tool would take far longer than all its runs.
+.PHONY: deny
+deny: export PATH := $(PATH):$(CURDIR)/target/tools/bin
+deny: ## checks the licences and sources of the dependencies with cargo-deny
+	@command -v cargo-deny > /dev/null || $(CARGO) install --debug --locked --root target/tools --config profile.dev.debug=false cargo-deny@0.19.0
+	$(CARGO) deny --locked check licenses sources
+
 format:
 	$(CARGO) fmt --all --check
 
