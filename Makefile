@@ -39,7 +39,7 @@ test-demo: programs
 setup:
 	@tests/setup/packages
 
-quick: ## format, lints and unit tests of the crates that you changed (BASE=REV)
+quick: ## format, lints and unit tests of the changed crates and their dependents (BASE=REV)
 	@tests/quick
 
 test: setup ## format, lints, unit tests, simulation and live clusters, within 25 minutes (root)
