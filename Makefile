@@ -106,7 +106,7 @@ test-console: programs
 screenshots: programs
 	@tests/console/run screenshots $(BIN) target/screenshots
 
-bench: build ## ours beside the peers, as ratios (RUNS=5 ONLY=...; see docs/measurements.md)
+bench: build ## ours beside the peers, as ratios (RUNS=5 ONLY=...; see docs/internals/benchmarks.md)
 	$(CARGO) build --release --workspace --bin bench
 	@tests/bench $(RELEASE) '$(SHARED)'
 
