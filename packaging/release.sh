@@ -8,8 +8,8 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null ||
 
 # install_manual DIRECTORY
 install_manual() {
-  install -D -m 644 -t "$1" README.md
-  install -D -m 644 -t "$1/docs" docs/*.md docs/*.svg
+  install -D -m 644 -t "$1" README.md CONTRIBUTING.md SECURITY.md
+  install -D -m 644 -t "$1/docs" docs/*.{md,svg,png,json}
   install -D -m 644 -t "$1/docs/reference" docs/reference/*.md
   install -D -m 644 -t "$1/docs/internals" docs/internals/*.md
   [ -z "${DEPENDENCIES:-}" ] || install -m 644 "$DEPENDENCIES" "$1/DEPENDENCIES.txt"
