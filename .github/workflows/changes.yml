@@ -1,0 +1,45 @@
+name: Changes
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  make:
+    name: make ${{ matrix.target }}
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, docs, deny]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container:
+      # The tests need root on Debian 12. Rust is pinned, because each release of clippy adds warnings.
+      image: rust:1.95-bookworm
+      # Labs create namespaces and cgroups, leave orphans for init to reap, and mount overlays below /var/tmp.
+      options: --privileged --init --volume /var/tmp
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # The checkout belongs to the runner's user, and git refuses another user's repository.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: rustup component add clippy rustfmt
+      # The Makefile and tests/book pin the versions of cargo-deny and mdBook.
+      - if: matrix.target != 'test'
+        uses: actions/cache@v4
+        with:
+          path: target/tools
+          key: tools-${{ matrix.target }}-${{ hashFiles('Makefile', 'tests/book') }}
+      - run: make ${{ matrix.target }}
+        env:
+          # A test that lacks a package or a privilege fails, where it would otherwise be skipped.
+          RHAPSODY_REQUIRE_ALL: 1

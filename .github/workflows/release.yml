@@ -1,0 +1,60 @@
+name: Release
+
+on:
+  push:
+    tags: ['v[0-9]*']
+
+permissions:
+  contents: read
+
+jobs:
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container: rust:1.95-bookworm
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # The checkout belongs to the runner's user, and the packages take their date from git.
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Compare the tag with the version in Cargo.toml
+        run: |
+          . packaging/release.sh
+          if [ "$GITHUB_REF_NAME" != "v${release:?}" ]; then
+            echo "Error: the tag is $GITHUB_REF_NAME, but Cargo.toml has version $release" >&2
+            exit 1
+          fi
+      - run: make dist
+        env:
+          MAINTAINER: ${{ vars.MAINTAINER }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: dist
+          path: target/dist
+          if-no-files-found: error
+
+  # This job is separate, so that no build script runs with a token that can write.
+  attach:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: dist
+      - run: sha256sum --check SHA256SUMS
+      - name: Attach the files to the tag's release
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: |
+          gh release view "$GITHUB_REF_NAME" > /dev/null 2>&1 ||
+            gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "Rhapsody ${GITHUB_REF_NAME#v}" \
+              --notes "See docs/install.md and docs/upgrading.md."
+          gh release upload "$GITHUB_REF_NAME" --clobber ./*
