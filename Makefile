@@ -39,7 +39,7 @@ test-demo: programs
 setup:
 	@tests/setup/packages
 
-quick: ## format, lints and unit tests of the crates that you changed (BASE=REV)
+quick: ## format, lints and unit tests of the changed crates and their dependents (BASE=REV)
 	@tests/quick
 
 test: setup ## format, lints, unit tests, simulation and live clusters, within 25 minutes (root)
@@ -54,6 +54,13 @@ test-packages: $(if $(PACKAGES),,dist)
 
 public-items:
 	@tests/released/public-items
+
+# Optimising the tool would take far longer than all its runs.
+.PHONY: deny
+deny: export PATH := $(PATH):$(CURDIR)/target/tools/bin
+deny: ## checks the licences and sources of the dependencies with cargo-deny
+	@command -v cargo-deny > /dev/null || $(CARGO) install --debug --locked --root target/tools --config profile.dev.debug=false cargo-deny@0.19.0
+	$(CARGO) deny --locked check licenses sources
 
 format:
 	$(CARGO) fmt --all --check
@@ -99,7 +106,7 @@ test-console: programs
 screenshots: programs
 	@tests/console/run screenshots $(BIN) target/screenshots
 
-bench: build ## ours beside the peers, as ratios (RUNS=5 ONLY=...; see docs/measurements.md)
+bench: build ## ours beside the peers, as ratios (RUNS=5 ONLY=...; see docs/internals/benchmarks.md)
 	$(CARGO) build --release --workspace --bin bench
 	@tests/bench $(RELEASE) '$(SHARED)'
 
