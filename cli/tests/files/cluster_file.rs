@@ -8,7 +8,7 @@ const DEVICE: &str = "[fence_devices.f]\nagent = 'fence_test'\nparameters = { ip
 
 #[test]
 fn the_exit_code_of_plan_shows_drift() {
-    let dir = TestDir::new("drift");
+    let dir = TestDir::new();
     let file = stdout(&dir, "config export");
     let code = |line: &str, file: &str| run(&dir, line, file.as_bytes()).status.code();
     assert_eq!(code("plan input --exit-code", &file), Some(0));
@@ -19,14 +19,14 @@ fn the_exit_code_of_plan_shows_drift() {
 
 #[test]
 fn secrets_are_references_and_are_never_printed() {
-    let dir = TestDir::new("references");
+    let dir = TestDir::new();
     let with_variable = |line: &str, value: &str| {
         let output =
             rhapsody(&dir.file(), line).current_dir(&dir.0).env("F_PASSWORD", value).output().unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
         String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output)
     };
-    fs::write(dir.0.join("key"), "lion\n").unwrap();
+    fs::write(dir.0.path().join("key"), "lion\n").unwrap();
     let file = format!("{DEVICE}{{ env = 'F_PASSWORD' }}, key = {{ file = 'key' }} }}");
     let message = stderr(&run(&dir, "apply input --force", file.as_bytes()));
     assert!(
@@ -52,7 +52,7 @@ fn secrets_are_references_and_are_never_printed() {
 
 #[test]
 fn a_refusal_names_the_line_and_the_field() {
-    let dir = TestDir::new("refused-file");
+    let dir = TestDir::new();
     let service = "[resources.s]\nagent = 'ocf:test:Service'\n";
     for (file, expected) in [
         ("\n[resources.s]\nagent = 'ocf:test:Servise'".to_owned(), "line 3, resources.s.agent: "),
@@ -99,7 +99,7 @@ fn each_example_is_the_configuration_of_its_recipe() {
     };
     let boards =
         first.lines().filter(|line| line.contains(" fence_ipmilan ")).map(|line| format!("{line} --force\n"));
-    let dir = TestDir::new("examples");
+    let dir = TestDir::new();
     for (name, commands) in [
         ("first-cluster", boards.collect::<String>() + &recipe(&first, "4. Add the service")),
         ("web", lab("n1 n2", 100) + &recipe(&recipes, "Web server")),
@@ -113,13 +113,13 @@ fn each_example_is_the_configuration_of_its_recipe() {
         assert!(name != "first-cluster" || example.lines().count() < 50);
         let exports = [("batch", &commands), ("apply input --force", &example)].map(|(line, input)| {
             fs::write(dir.file(), super::exports::EMPTY).unwrap();
-            fs::write(dir.0.join("input"), input).unwrap();
+            fs::write(dir.0.path().join("input"), input).unwrap();
             let mut command = rhapsody(&dir.file(), line);
             command.envs(
                 ["FENCE_N1_PASSWORD", "FENCE_N2_PASSWORD", "FENCE_N3_PASSWORD"].map(|it| (it, "secret")),
             );
             command.env("MARIADB_REPLICATION_PASSWD", "change-me").current_dir(&dir.0);
-            let output = command.stdin(fs::File::open(dir.0.join("input")).unwrap()).output().unwrap();
+            let output = command.stdin(fs::File::open(dir.0.path().join("input")).unwrap()).output().unwrap();
             assert!(output.status.success(), "{name}, {line}: {}", stderr(&output));
             stdout(&dir, "config export --show-secrets")
         });

@@ -92,7 +92,7 @@ const EXPORTS: [(&str, &str); 4] = [
 fn every_export_rebuilds_any_value() {
     let number = |name: &str| std::env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     let first = number("RHAPSODY_FUZZ_SEED").unwrap_or(1);
-    let dir = TestDir::new("exports");
+    let dir = TestDir::new();
     for seed in first..first + number("RHAPSODY_FUZZ_ROUNDS").unwrap_or(12) {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut below = |n: usize| random.usize(..n);
@@ -122,7 +122,7 @@ fn from_crm(dir: &TestDir, script: &str) -> String {
 
 #[test]
 fn defaults_that_crm_leaves_out_keep_their_meaning() {
-    let dir = TestDir::new("defaults");
+    let dir = TestDir::new();
     let script = "primitive a ocf:test:Service params config=x note=\"\"\nprimitive b systemd:daemon\n\
                   order plain Mandatory: a b\norder stops Mandatory: b:stop a\n";
     let cib = from_crm(&dir, script);
@@ -136,7 +136,7 @@ fn defaults_that_crm_leaves_out_keep_their_meaning() {
 
 #[test]
 fn what_commands_cannot_express_is_reported() {
-    let dir = TestDir::new("omitted");
+    let dir = TestDir::new();
     let cib = from_crm(&dir, "primitive a systemd:daemon\ngroup g a params x=1\n");
     let warning = "Commands cannot express the instance attributes of resource 'g'";
     assert!(stderr(&run(&dir, EXPORTS[0].0, b"")).contains(warning));
@@ -148,7 +148,7 @@ fn what_commands_cannot_express_is_reported() {
 
 #[test]
 fn crm_reads_the_permissions_that_it_shows() {
-    let dir = TestDir::new("permissions");
+    let dir = TestDir::new();
     let cib = from_crm(&dir, "role r read type:node attribute:uname\n");
     assert!(rebuilt(&dir, &cib, EXPORTS[2]).unwrap().contains("object-type=\"node\" attribute=\"uname\""));
 }

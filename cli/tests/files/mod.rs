@@ -9,7 +9,7 @@ use std::process::Output;
 
 /// Runs a command in the directory of the CIB, with `input` as the file `input` and as standard input.
 fn run(dir: &TestDir, line: &str, input: &[u8]) -> Output {
-    let path = dir.0.join("input");
+    let path = dir.0.path().join("input");
     fs::write(&path, input).unwrap();
     let mut command = rhapsody(&dir.file(), line);
     command.current_dir(&dir.0).stdin(fs::File::open(path).unwrap()).output().unwrap()
@@ -51,7 +51,7 @@ fn every_reader_accepts_boms_utf_16_and_any_line_end() {
                 .flat_map(u16::to_le_bytes)
                 .collect(),
         ] {
-            let dir = TestDir::new("saved");
+            let dir = TestDir::new();
             let output = run(&dir, line, &bytes);
             assert!(dir.text().contains("value=\"Zürich\""), "{line}: {}", stderr(&output));
         }
@@ -61,7 +61,7 @@ fn every_reader_accepts_boms_utf_16_and_any_line_end() {
 #[test]
 fn every_reader_names_typographic_quotes() {
     for (line, text) in READERS {
-        let dir = TestDir::new("pasted");
+        let dir = TestDir::new();
         let text = ["=Zürich", "'Zürich'", "\"Zürich\""].iter().fold(text.to_owned(), |text, plain| {
             text.replace(plain, if plain.starts_with('=') { "=“Zürich”" } else { "“Zürich”" })
         });
@@ -76,7 +76,7 @@ fn every_reader_names_typographic_quotes() {
 
 #[test]
 fn a_batch_past_the_limit_applies_nothing() {
-    let dir = TestDir::new("too-long");
+    let dir = TestDir::new();
     let mut batch = b"resource disable a\n".to_vec();
     batch.resize((64 << 20) + 1, b'\n');
     let output = run(&dir, "batch", &batch);
@@ -86,7 +86,7 @@ fn a_batch_past_the_limit_applies_nothing() {
 
 #[test]
 fn a_batch_names_the_line_that_makes_the_cib_invalid() {
-    let dir = TestDir::new("invalid");
+    let dir = TestDir::new();
     let batch = "resource disable a\nresource op add a start record-pending=true on-fail=x --force\nresource enable a\n";
     let output = run(&dir, "batch", batch.as_bytes());
     assert!(!output.status.success() && stderr(&output).contains("line 2: "), "{}", stderr(&output));
@@ -95,7 +95,7 @@ fn a_batch_names_the_line_that_makes_the_cib_invalid() {
 
 #[test]
 fn a_fence_device_takes_no_value_with_a_line_break() {
-    let dir = TestDir::new("line-break");
+    let dir = TestDir::new();
     let message = stderr(&run(&dir, "batch", b"stonith create f fence_test 'ip=hunter2\n' --force"));
     assert!(message.contains("the value of 'ip' has a line break"), "{message}");
     assert_eq!(dir.text(), CIB);
@@ -103,16 +103,16 @@ fn a_fence_device_takes_no_value_with_a_line_break() {
 
 #[test]
 fn crm_reads_the_options_of_a_clone_without_a_keyword() {
-    let dir = TestDir::new("clone");
+    let dir = TestDir::new();
     let output = run(&dir, "crm -F configure load update input", b"clone c a notify=true\n");
     assert!(dir.text().contains("name=\"notify\" value=\"true\""), "{}", stderr(&output));
 }
 
 #[test]
 fn a_value_cannot_forge_a_line_of_output() {
-    let dir = TestDir::new("forged");
+    let dir = TestDir::new();
     fs::write(dir.file(), exports::with_values(|| "x\nFORGED\r\u{9b}".to_owned(), true)).unwrap();
-    fs::write(dir.0.join("conf"), "totem {\ncluster_name: a\n}\n").unwrap();
+    fs::write(dir.0.path().join("conf"), "totem {\ncluster_name: a\n}\n").unwrap();
     for line in [
         "config",
         "status --full --corosync_conf conf",
@@ -135,13 +135,13 @@ fn a_value_cannot_forge_a_line_of_output() {
 
 #[test]
 fn corosync_conf_may_be_old_or_saved_by_another_editor() {
-    let dir = TestDir::new("corosync");
+    let dir = TestDir::new();
     let show = |conf: &[u8]| {
-        fs::write(dir.0.join("conf"), conf).unwrap();
+        fs::write(dir.0.path().join("conf"), conf).unwrap();
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_rhapsody"));
         command
             .args(["cluster", "config", "show", "--corosync_conf"])
-            .arg(dir.0.join("conf"))
+            .arg(dir.0.path().join("conf"))
             .output()
             .unwrap()
     };
