@@ -10,6 +10,7 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null ||
 install_manual() {
   install -D -m 644 -t "$1" README.md CONTRIBUTING.md SECURITY.md
   install -D -m 644 -t "$1/docs" docs/*.{md,svg,png,json}
+  sed -i 's,(README.md),(../README.md),' "$1/docs/SUMMARY.md"
   install -D -m 644 -t "$1/docs/reference" docs/reference/*.md
   install -D -m 644 -t "$1/docs/internals" docs/internals/*.md
   [ -z "${DEPENDENCIES:-}" ] || install -m 644 "$DEPENDENCIES" "$1/DEPENDENCIES.txt"
