@@ -178,7 +178,8 @@ pub fn text(paths: &Paths) -> anyhow::Result<String> {
 fn text_of(paths: &Paths, list: &List) -> anyhow::Result<String> {
     let old = files::read_optional(&path(paths))?.unwrap_or_default();
     check_format(paths, &old)?;
-    let mut file: Value = serde_json::from_slice(&old).unwrap_or_else(|_| json!({"clusters": []}));
+    let old = serde_json::from_slice(&old).ok().filter(Value::is_object);
+    let mut file = old.unwrap_or_else(|| json!({"clusters": []}));
     file["format_version"] = json!(FORMAT);
     file["data_version"] = json!(list.data_version);
     file["permissions"] = json!({ "local_cluster": list.permissions });

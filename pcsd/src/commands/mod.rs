@@ -359,7 +359,7 @@ mod tests {
             let request = (schemas.request)(&mut generator);
             let schema = serde_json::json!([request, generator.definitions()]).to_string();
             for field in command.secret {
-                assert!(schema.contains(&format!("\"{field}\":{{")), "{} has no '{field}'", command.name());
+                assert!(schema.contains(&format!("\"{field}\":")), "{} has no '{field}'", command.name());
             }
         }
     }

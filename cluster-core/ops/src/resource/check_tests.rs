@@ -21,7 +21,8 @@ impl Agents for AnyAgent {
 
     fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
         let text = "<resource-agent name='a'><parameters><parameter name='port'><content type='string'/></parameter>\
-                    <parameter name='ip'><content type='string'/></parameter></parameters><actions/></resource-agent>";
+                    <parameter name='ip'><content type='string'/></parameter></parameters>\
+                    <actions><action name='start'/><action name='monitor'/></actions></resource-agent>";
         Ok(Arc::new(Metadata::parse(name, text).unwrap()))
     }
 

@@ -345,7 +345,8 @@ impl Open {
         let failover = &mut self.failover;
         failover.reach("recovery", now_ms);
         let name = without_instance(&resource);
-        if brings_up(operation) && failed {
+        let is_stop_of_failed = operation == "stop" && failover.resource.as_ref() == Some(&resource);
+        if is_stop_of_failed || (brings_up(operation) && failed) {
             failover.not_recovered.insert(name.to_owned());
         } else if brings_up(operation) {
             failover.not_recovered.remove(name);

@@ -193,3 +193,14 @@ fn a_service_that_is_stopped_for_its_check_was_not_recovered() {
     assert!(ended[0].recovered.is_empty());
     assert_eq!(Vec::from_iter(&ended[0].not_recovered), ["web", "web-check"]);
 }
+
+#[test]
+fn a_failed_resource_that_is_only_stopped_was_not_recovered() {
+    let (_, ended) = track([
+        (0, operation("web", "monitor", "n1", true)),
+        (5, START),
+        (20, operation("web", "stop", "n1", false)),
+        (30, END),
+    ]);
+    assert_eq!(Vec::from_iter(&ended[0].not_recovered), ["web"]);
+}
