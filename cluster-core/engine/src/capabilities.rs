@@ -2,6 +2,7 @@
 
 use crate::{EngineError, EngineKind, Result};
 
+/// A feature that not every engine supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Feature {
     QuorumDevice,
@@ -13,10 +14,12 @@ pub enum Feature {
     CorosyncApi,
     /// A corosync.conf without a nodelist.
     NodeDiscovery,
+    /// Resources of the classes `nagios` and `upstart`.
     LegacyAgents,
 }
 
 impl Feature {
+    /// The name of the feature in messages.
     pub fn description(self) -> &'static str {
         match self {
             Feature::QuorumDevice => "quorum devices",
@@ -30,6 +33,7 @@ impl Feature {
     }
 }
 
+/// The features and limits of one engine.
 #[derive(Debug)]
 pub struct Capabilities {
     /// Use this only for display and to choose the engine of a new node. Base other decisions on the other fields.
@@ -90,6 +94,7 @@ impl Capabilities {
         self.features.contains(&feature)
     }
 
+    /// Fails with [`EngineError::Unsupported`] if the engine lacks the feature.
     pub fn require(&self, feature: Feature) -> Result<()> {
         if self.has(feature) { Ok(()) } else { Err(EngineError::Unsupported(self.engine, feature)) }
     }
@@ -119,22 +124,21 @@ mod tests {
             format!("| {label} | {} | {} |\n", cell(&EMBEDDED), cell(&PACEMAKER))
         };
         let yes = |is_true: bool| if is_true { "yes" } else { "no" }.to_owned();
-        let mut table = row("commands", &|of| of.engine.to_string()) + "|---|---|---|\n";
+        let mut table = row("commands", &|capabilities| capabilities.engine.to_string()) + "|---|---|---|\n";
         for (commands, feature) in COMMANDS {
             let purpose = feature.map(|feature| format!(": {}", feature.description())).unwrap_or_default();
-            table += &row(&format!("{commands}{purpose}"), &|of| {
-                yes(feature.is_none_or(|feature| of.has(feature)))
+            table += &row(&format!("{commands}{purpose}"), &|capabilities| {
+                yes(feature.is_none_or(|feature| capabilities.has(feature)))
             });
         }
-        table += &row("root's commands without `rhapsody-pcsd`", &|of| yes(!of.needs_pcsd));
         table +=
-            &row(
-                "[options](reference/options.md) that are listed as unsupported",
-                &|of| yes(of.all_settings),
-            );
+            &row("root's commands without `rhapsody-pcsd`", &|capabilities| yes(!capabilities.needs_pcsd));
+        table += &row("[options](reference/options.md) that are listed as unsupported", &|capabilities| {
+            yes(capabilities.all_settings)
+        });
         table
-            + &row("nodes", &|of| {
-                of.nodes_max.map_or("Corosync's limit".to_owned(), |max| format!("up to {max}"))
+            + &row("nodes", &|capabilities| {
+                capabilities.nodes_max.map_or("Corosync's limit".to_owned(), |max| format!("up to {max}"))
             })
     }
 

@@ -3,16 +3,18 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::sync::{Mutex, watch};
 
+/// A read whose result is shared by all callers that were waiting when it began.
 pub struct Coalesced<T> {
+    /// The number of reads that have begun.
     begun: AtomicU64,
     reading: Mutex<()>,
     /// The number and result of the last read that ended.
-    ended: watch::Sender<Option<(u64, T)>>,
+    last_result: watch::Sender<Option<(u64, T)>>,
 }
 
 impl<T> Default for Coalesced<T> {
     fn default() -> Self {
-        Coalesced { begun: AtomicU64::new(0), reading: Mutex::new(()), ended: watch::Sender::new(None) }
+        Coalesced { begun: AtomicU64::new(0), reading: Mutex::new(()), last_result: watch::Sender::new(None) }
     }
 }
 
@@ -21,9 +23,10 @@ impl<T: Clone> Coalesced<T> {
     /// If the caller that performs a read is cancelled, another caller takes over.
     pub async fn get(&self, read: impl Future<Output = T>) -> T {
         let before = self.begun.load(Ordering::SeqCst);
-        let mut ended = self.ended.subscribe();
+        let mut last_result = self.last_result.subscribe();
         let shared = async {
-            let fresh = ended.wait_for(|last| last.as_ref().is_some_and(|(number, _)| *number > before));
+            let fresh =
+                last_result.wait_for(|last| last.as_ref().is_some_and(|(number, _)| *number > before));
             fresh.await.ok()?.clone()
         };
         // A result wakes all its callers at once; handing the lock down the queue would serialise them.
@@ -33,7 +36,7 @@ impl<T: Clone> Coalesced<T> {
             _reading = self.reading.lock() => {
                 let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
                 let result = read.await;
-                self.ended.send_replace(Some((number, result.clone())));
+                self.last_result.send_replace(Some((number, result.clone())));
                 result
             }
         }

@@ -6,14 +6,17 @@ use rhapsody_api::{Message, messages};
 use std::fmt;
 use std::time::Duration;
 
+/// The reason why an engine call failed.
 #[derive(Debug, Clone, PartialEq)]
 pub enum EngineError {
     NotRunning,
+    /// The engine received the request and refused it, or could not complete it.
     Core(CoreError),
     /// The engine did not respond within this time.
     Timeout(Duration),
     /// The connection was lost, for the given reason.
     Lost(String),
+    /// Any other failure, with its reason.
     Failed(String),
     /// The named daemon or tool did not respond within this time.
     Unresponsive(String, Duration),
@@ -24,7 +27,7 @@ impl EngineError {
     pub fn message(&self) -> Message {
         match self {
             EngineError::NotRunning => messages::cluster_not_running(),
-            EngineError::Core(error) => refused(error),
+            EngineError::Core(error) => core_error_message(error),
             EngineError::Timeout(time) => messages::cluster_timed_out(time.as_secs()),
             EngineError::Lost(reason) => messages::cluster_request_failed_connection_lost(reason),
             EngineError::Failed(reason) => messages::cluster_request_failed(reason),
@@ -40,7 +43,7 @@ impl EngineError {
     }
 }
 
-fn refused(error: &CoreError) -> Message {
+fn core_error_message(error: &CoreError) -> Message {
     match error {
         CoreError::Stale { now } => messages::cib_changed_meanwhile(now.admin_epoch, now.epoch),
         CoreError::NoQuorum => messages::no_quorum(),

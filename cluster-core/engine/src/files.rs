@@ -15,11 +15,13 @@ pub fn modified(path: &Path) -> Option<u64> {
     Some(time.duration_since(UNIX_EPOCH).ok()?.as_secs())
 }
 
+/// The names of a directory's entries. Empty if the directory cannot be read.
 pub fn names_in(directory: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().into_string().ok()).collect()
 }
 
+/// Reads the last 4 MiB of a file.
 pub fn tail(path: &Path) -> std::io::Result<Vec<u8>> {
     let mut file = std::fs::File::open(path)?;
     let length = file.metadata()?.len();
@@ -29,6 +31,7 @@ pub fn tail(path: &Path) -> std::io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// A directory's entries. A missing directory counts as empty; other errors are returned.
 pub fn entries_of(directory: &Path) -> anyhow::Result<Vec<std::fs::DirEntry>> {
     let read = || std::fs::read_dir(directory)?.collect::<std::io::Result<Vec<_>>>();
     match read() {

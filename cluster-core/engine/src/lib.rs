@@ -44,12 +44,14 @@ use std::pin::Pin;
 use std::time::Duration;
 
 pub type Result<T> = std::result::Result<T, EngineError>;
+/// The future of an engine call. It is boxed so that the traits can be used as trait objects.
 pub type Pending<'a, T> = Pin<Box<dyn Future<Output = Result<T>> + Send + 'a>>;
 
 /// The running cluster, as this node sees it. Every call has a timeout.
 pub trait Engine: Service + Storage + Send + Sync {
     fn capabilities(&self) -> &'static Capabilities;
 
+    /// Reads the current CIB, including its status section.
     fn snapshot(&self) -> Pending<'_, Snapshot>;
     /// The cache key that a snapshot would have now; `None` if the engine cannot determine it cheaply.
     fn version(&self) -> Pending<'_, Option<VersionKey>>;
@@ -82,6 +84,7 @@ pub trait Engine: Service + Storage + Send + Sync {
     /// Makes all members load this node's corosync.conf.
     fn reload(&self, timeout: Duration) -> Pending<'_, ()>;
     fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()>;
+    /// Lets the partition become quorate although `wait_for_all` has not seen every node.
     fn cancel_wait_for_all(&self) -> Pending<'_, ()>;
     /// Drops what the daemons cache about a node that was removed from the configuration.
     fn purge_node(&self, node: String) -> Pending<'_, ()>;
@@ -99,6 +102,7 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn set_ticket(&self, ticket: String, values: Option<TicketValues>) -> Pending<'_, ()>;
 
     fn fence(&self, node: String, action: FenceAction) -> Pending<'_, ()>;
+    /// Records an administrator's confirmation that the node is down, like `stonith_admin --confirm`.
     fn confirm_fenced(&self, node: String) -> Pending<'_, ()>;
     /// Lists pending fencing operations first, then the completed ones, newest first.
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>>;

@@ -11,22 +11,26 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 /// A name server that is slow or down must not hold up a command. Its names then go unchecked.
-const LOOKUP_TIME: Duration = Duration::from_secs(2);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The addresses of each name that resolves in time, in the resolver's order. This function blocks.
 fn resolve<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<String, Vec<IpAddr>> {
-    let (sender, answers) = mpsc::channel();
+    let (sender, results) = mpsc::channel();
     for name in names.map(str::to_owned).collect::<BTreeSet<_>>() {
         let sender = sender.clone();
         _ = std::thread::Builder::new().spawn(move || {
-            let found =
-                (name.as_str(), 0).to_socket_addrs().into_iter().flatten().map(|at| at.ip()).collect();
-            _ = sender.send((name, found));
+            let addresses = (name.as_str(), 0)
+                .to_socket_addrs()
+                .into_iter()
+                .flatten()
+                .map(|socket| socket.ip())
+                .collect();
+            _ = sender.send((name, addresses));
         });
     }
     drop(sender);
-    let deadline = Instant::now() + LOOKUP_TIME;
-    std::iter::from_fn(|| answers.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok())
+    let deadline = Instant::now() + LOOKUP_TIMEOUT;
+    std::iter::from_fn(|| results.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok())
         .collect()
 }
 
@@ -53,8 +57,8 @@ fn service_addresses(cib: &Cib) -> BTreeSet<(&str, IpAddr)> {
         let value = nvpair::value(cib, primitive, "instance_attributes", parameter)?;
         Some((cib.attr(primitive, "id")?, value.split('/').next()?.trim().parse().ok()?))
     };
-    let all = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
-    all.filter(|element| cib.name(*element) == "primitive").filter_map(address).collect()
+    let elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
+    elements.filter(|element| cib.name(*element) == "primitive").filter_map(address).collect()
 }
 
 /// The service addresses that a change has added or removed, to be compared with those of the links.
@@ -63,8 +67,8 @@ pub struct ServiceAddresses(Vec<(String, IpAddr)>);
 impl ServiceAddresses {
     /// The service addresses that are in `cib` but not in `other`.
     pub fn only_in(cib: &Cib, other: &Cib) -> ServiceAddresses {
-        let (own, others) = (service_addresses(cib), service_addresses(other));
-        ServiceAddresses(own.difference(&others).map(|(id, address)| ((*id).to_owned(), *address)).collect())
+        let (ours, others) = (service_addresses(cib), service_addresses(other));
+        ServiceAddresses(ours.difference(&others).map(|(id, address)| ((*id).to_owned(), *address)).collect())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -79,16 +83,22 @@ impl ServiceAddresses {
         }
         let links = links(paths);
         let resolved = resolve(links.iter().map(|(_, address)| address.as_str()));
-        self.among(&links, |link, address| resolved.get(link).is_some_and(|all| all.contains(address)))
+        self.find_conflicts(&links, |link, address| {
+            resolved.get(link).is_some_and(|addresses| addresses.contains(address))
+        })
     }
 
     /// Like [`Self::conflicts`], but without name resolution, so it checks only links that are given as IP addresses.
     pub fn literal_conflicts(&self, paths: &Paths) -> Vec<Message> {
         let links = if self.is_empty() { Vec::new() } else { links(paths) };
-        self.among(&links, |link, address| link.parse().as_ref() == Ok(address))
+        self.find_conflicts(&links, |link, address| link.parse().as_ref() == Ok(address))
     }
 
-    fn among(&self, links: &[(String, String)], is_same: impl Fn(&str, &IpAddr) -> bool) -> Vec<Message> {
+    fn find_conflicts(
+        &self,
+        links: &[(String, String)],
+        is_same: impl Fn(&str, &IpAddr) -> bool,
+    ) -> Vec<Message> {
         let conflict = |(resource, address): &(String, IpAddr)| {
             let (node, _) = links.iter().find(|(_, link)| is_same(link, address))?;
             Some(messages::resource_has_node_address(resource, &address.to_string(), node))

@@ -10,16 +10,20 @@ use rhapsody_conf::Conf;
 use rhapsody_status::Status;
 use std::collections::BTreeSet;
 
+/// The name of the cluster property that stops resource management during the switch.
 pub const MAINTENANCE: &str = "maintenance-mode";
 /// These attributes are carried over, because unfencing would otherwise restart every resource. Other attributes that
 /// begin with `#` are private to an engine.
 const UNFENCING: [&str; 3] = ["#node-unfenced", "#digests-all", "#digests-secure"];
 /// Corosync's default token timeout.
-const TOKEN_RING_MS: u64 = 3000;
+const COROSYNC_TOKEN_MS: u64 = 3000;
 
+/// The result of [`check`].
 #[derive(Debug, Default, PartialEq)]
 pub struct Findings {
+    /// Problems that prevent the switch.
     pub obstacles: Vec<String>,
+    /// Problems that are reported, but do not prevent the switch.
     pub warnings: Vec<String>,
 }
 
@@ -34,31 +38,31 @@ pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
     ] {
         needs.extend(is_used.then(|| (subject.to_owned(), feature)));
     }
-    let mut found = Findings::default();
+    let mut findings = Findings::default();
     if cib.property("have-watchdog").is_some_and(rhapsody_cib::boolean::is_true)
         || !rhapsody_cib::sbd::watchdog_waits(cib).is_empty()
     {
-        found.obstacles.push(
+        findings.obstacles.push(
             "have-watchdog: an armed watchdog cannot be handed over; run 'rhapsody stonith sbd disable', restart the \
              cluster, and enable sbd again after the switch"
                 .to_owned(),
         );
     }
     for (subject, feature) in needs.into_iter().filter(|(_, feature)| !target.has(*feature)) {
-        found.obstacles.push(format!(
+        findings.obstacles.push(format!(
             "{subject}: the {} engine does not support {}",
             target.engine,
             feature.description()
         ));
     }
-    found.obstacles.extend(blocked(cib).iter().map(|id| {
+    findings.obstacles.extend(blocked_resources(cib).iter().map(|id| {
 format!("resource '{id}' is blocked by a failure that the new engine would not know of; repair it and run 'rhapsody resource cleanup'")
 }));
-    found.obstacles.extend(implicitly_unique(cib).map(|id| {
+    findings.obstacles.extend(implicitly_unique(cib).map(|id| {
         format!("clone '{id}' has a clone-node-max above 1, for which the engines differ; set globally-unique on it")
     }));
     if !target.keeps_whitespace {
-        found.obstacles.extend(with_line_breaks(cib).map(|id| {
+        findings.obstacles.extend(with_line_breaks(cib).map(|id| {
             format!(
                 "'{id}' has a tab or line break in its value, which the {} engine would change",
                 target.engine
@@ -66,22 +70,22 @@ format!("resource '{id}' is blocked by a failure that the new engine would not k
         }));
     }
     if let Some(max) = target.nodes_max.filter(|max| settings.nodes.len() > *max) {
-        found.obstacles.push(format!("the {} engine supports at most {max} nodes", target.engine));
+        findings.obstacles.push(format!("the {} engine supports at most {max} nodes", target.engine));
     }
     if !target.all_settings {
-        found.obstacles.extend(conf.witness_problem().map(|problem| problem.to_string()));
-        let of_cib =
+        findings.obstacles.extend(conf.witness_problem().map(|problem| problem.to_string()));
+        let cib_settings =
             unsupported::all(cib).into_iter().map(|setting| (setting.affects_safety, setting.to_string()));
-        let of_conf =
+        let conf_options =
             conf.ignored().into_iter().map(|option| (option.affects_safety, option.problem().to_string()));
-        for (affects_safety, text) in of_cib.chain(of_conf) {
-            if affects_safety { found.obstacles.push(text) } else { found.warnings.push(text) }
+        for (affects_safety, text) in cib_settings.chain(conf_options) {
+            if affects_safety { findings.obstacles.push(text) } else { findings.warnings.push(text) }
         }
     }
-    if target.token_ring && settings.token_ms < TOKEN_RING_MS {
-        found.warnings.push(format!("The token timeout is short for Corosync; consider 'rhapsody cluster config update totem token={TOKEN_RING_MS}'"));
+    if target.token_ring && settings.token_ms < COROSYNC_TOKEN_MS {
+        findings.warnings.push(format!("The token timeout is short for Corosync; consider 'rhapsody cluster config update totem token={COROSYNC_TOKEN_MS}'"));
     }
-    found
+    findings
 }
 
 /// The resources that an engine cannot run, with the feature that each needs.
@@ -104,10 +108,12 @@ fn implicitly_unique(cib: &Cib) -> impl Iterator<Item = &str> {
         .filter_map(|clone| cib.attr(clone, "id"))
 }
 
-fn blocked(cib: &Cib) -> BTreeSet<String> {
+/// The ids of the resources that have failed and are blocked.
+fn blocked_resources(cib: &Cib) -> BTreeSet<String> {
     let status = Status::new(cib, rhapsody_host::unix_seconds() as i64);
-    let all = status.resources.iter().flat_map(|entry| entry.primitives());
-    all.filter(|resource| resource.failed && resource.blocked)
+    let primitives = status.resources.iter().flat_map(|entry| entry.primitives());
+    primitives
+        .filter(|resource| resource.failed && resource.blocked)
         .map(|resource| resource.id.to_string())
         .collect()
 }
@@ -124,6 +130,7 @@ fn resource_elements(cib: &Cib) -> impl Iterator<Item = Element> {
     cib.resources().into_iter().flat_map(|section| cib.descendants(section))
 }
 
+/// The feature that a resource needs, if any, together with the name of the resource for messages.
 fn feature_of(cib: &Cib, element: Element) -> Option<(String, Feature)> {
     let attribute = |name| cib.attr(element, name).unwrap_or_default();
     let feature = match (attribute("class"), attribute("provider"), attribute("type")) {
@@ -145,8 +152,9 @@ pub fn set_maintenance(cib: &mut Cib, value: Option<&str>) {
     let mut sets: Vec<Element> =
         cib.children(section).filter(|set| nvpair::find(cib, *set, MAINTENANCE).is_some()).collect();
     if sets.is_empty() && value.is_some() {
-        let usual = cib.children(section).find(|set| cib.attr(*set, "id") == Some("cib-bootstrap-options"));
-        sets.push(usual.unwrap_or_else(|| {
+        let bootstrap =
+            cib.children(section).find(|set| cib.attr(*set, "id") == Some("cib-bootstrap-options"));
+        sets.push(bootstrap.unwrap_or_else(|| {
             nvpair::new_block(cib, section, "cluster_property_set", "cib-bootstrap-options")
         }));
     }
@@ -179,7 +187,7 @@ pub fn shutting_down(mut cib: Cib) -> Cib {
 pub fn without_failures(mut cib: Cib) -> Cib {
     let is_failure = |entry: &Element| {
         let is_record = cib.attr(*entry, "id").is_some_and(|id| id.ends_with("_last_failure_0"));
-        // A probe that finds a resource running is recorded in the same way.
+        // A probe that finds a resource running is recorded in the same way (0 is running, 8 is promoted).
         is_record && !matches!(cib.attr(*entry, "rc-code"), Some("0" | "8"))
     };
     let failures: Vec<Element> =
@@ -188,6 +196,7 @@ pub fn without_failures(mut cib: Cib) -> Cib {
     cib
 }
 
+/// Whether a transient attribute is carried over to the new engine.
 fn is_carried(attribute: &str) -> bool {
     UNFENCING.contains(&attribute)
         || !(attribute.starts_with('#') || matches!(attribute, "shutdown" | "terminate" | "probe_complete"))
@@ -241,10 +250,11 @@ pub fn attributes_to_restore(saved: &Cib, current: &Cib) -> Vec<AttributeUpdate>
 /// The online nodes' transient attributes that are carried over, including fail counts and promotion scores.
 pub fn attributes(cib: &Cib) -> Vec<AttributeUpdate> {
     let online = node_state::all(cib).filter(|(_, state)| node_state::is_online(cib, *state));
-    let all = online.flat_map(|(node, state)| {
+    let pairs = online.flat_map(|(node, state)| {
         node_state::attributes(cib, state).map(move |(name, value)| (node, name, value))
     });
-    all.filter(|(_, name, _)| is_carried(name))
+    pairs
+        .filter(|(_, name, _)| is_carried(name))
         .map(|(node, name, value)| AttributeUpdate {
             node: Some(node.to_owned()),
             name: name.to_owned(),
@@ -254,6 +264,7 @@ pub fn attributes(cib: &Cib) -> Vec<AttributeUpdate> {
         .collect()
 }
 
+/// The id and attributes of each ticket in the status section.
 pub fn tickets(cib: &Cib) -> Vec<(String, TicketValues)> {
     let section = cib.status().and_then(|status| cib.child(status, "tickets"));
     let ticket = |state| {
@@ -272,12 +283,13 @@ pub fn update_tickets(cib: &mut Cib, mut seen: Vec<(String, TicketValues)>) {
     let is_granted = |values: &TicketValues| {
         values.iter().any(|(name, value)| name == "granted" && value.as_deref() == Some("true"))
     };
+    // Revocations are sorted last, so they overwrite grants.
     seen.sort_by_key(|(_, values)| !is_granted(values));
     let status = cib.status_mut();
     for (id, values) in seen {
         let section = cib.child(status, "tickets").unwrap_or_else(|| cib.append(status, "tickets"));
-        let known = cib.children(section).find(|state| cib.attr(*state, "id") == Some(&id));
-        let state = known.unwrap_or_else(|| cib.append(section, "ticket_state"));
+        let existing = cib.children(section).find(|state| cib.attr(*state, "id") == Some(&id));
+        let state = existing.unwrap_or_else(|| cib.append(section, "ticket_state"));
         cib.set_attr(state, "id", &id);
         for (name, value) in values.iter().filter_map(|(name, value)| Some((name, value.as_ref()?))) {
             cib.set_attr(state, name, value);
@@ -390,8 +402,8 @@ mod tests {
              <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'><lrm><lrm_resources>
              <lrm_resource id='r' class='lsb' type='x'><lrm_rsc_op id='r_last_0' operation='stop' call-id='2' interval='0'
              op-status='0' rc-code='1' transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm></node_state></status></cib>");
-        let found = check(Capabilities::of(EngineKind::Embedded), &cib.unwrap(), &Conf::new());
-        assert!(found.obstacles[0].starts_with("resource 'r' is blocked"), "{found:?}");
+        let findings = check(Capabilities::of(EngineKind::Embedded), &cib.unwrap(), &Conf::new());
+        assert!(findings.obstacles[0].starts_with("resource 'r' is blocked"), "{findings:?}");
     }
 
     #[test]

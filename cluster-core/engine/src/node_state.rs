@@ -8,6 +8,7 @@ pub fn all(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     states.filter_map(|state| Some((cib.attr(state, "uname")?, state)))
 }
 
+/// The name of the DC, if it is online.
 pub fn dc(cib: &Cib) -> Option<&str> {
     let id = cib.attr(cib.root(), "dc-uuid")?;
     all(cib)
@@ -15,6 +16,7 @@ pub fn dc(cib: &Cib) -> Option<&str> {
         .map(|(name, _)| name)
 }
 
+/// Whether the node is a cluster member and its controller is running.
 pub fn is_online(cib: &Cib, state: Element) -> bool {
     // Newer Pacemaker versions write a timestamp instead of a boolean.
     let is_true =
@@ -24,7 +26,8 @@ pub fn is_online(cib: &Cib, state: Element) -> bool {
 
 /// The node's transient attributes, as names and values.
 pub fn attributes(cib: &Cib, state: Element) -> impl Iterator<Item = (&str, &str)> {
-    let pairs = cib.children_named(state, "transient_attributes").flat_map(|all| cib.descendants(all));
+    let pairs =
+        cib.children_named(state, "transient_attributes").flat_map(|section| cib.descendants(section));
     pairs.filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
 }
 

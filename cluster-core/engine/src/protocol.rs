@@ -4,8 +4,9 @@ use crate::{AttributeUpdate, Change, Engine, EngineError, Members, Result, Scope
 use rhapsody_api::core::{CoreError, Request, Response};
 use std::time::Duration;
 
-const RELOAD_TIME: Duration = Duration::from_secs(60);
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// Performs `request` on `engine`, and returns the response that the embedded core would give.
 pub async fn dispatch(engine: &dyn Engine, request: Request) -> Result<Response> {
     let unsupported = EngineError::Core(CoreError::Unsupported);
     let action = match request {
@@ -44,7 +45,7 @@ pub async fn dispatch(engine: &dyn Engine, request: Request) -> Result<Response>
             engine.keep_stopped(resources, Duration::from_millis(for_ms), holder)
         }
         Request::Wait { timeout_ms } => engine.wait_idle(Duration::from_millis(timeout_ms)),
-        Request::Reload => engine.reload(RELOAD_TIME),
+        Request::Reload => engine.reload(RELOAD_TIMEOUT),
         Request::ExpectedVotes { votes } => engine.set_expected_votes(votes),
         Request::CancelWaitForAll => engine.cancel_wait_for_all(),
         Request::Note { user, text } => engine.audit(user, text),

@@ -13,15 +13,17 @@ use tokio::runtime::Runtime;
 
 type Result<T> = std::result::Result<T, ClientError>;
 
+/// A blocking connection to this node's engine.
 pub struct Session(Backend);
 
 enum Backend {
     /// Agents call the tools in every monitor, so the embedded core is reached without starting a runtime.
     Socket(Client),
-    Driven(Driver),
+    Blocking(BlockingEngine),
 }
 
-struct Driver {
+/// An async engine, with a private runtime on which its calls are run to completion.
+struct BlockingEngine {
     engine: Box<dyn Engine>,
     runtime: Runtime,
     timeout: Option<Duration>,
@@ -40,7 +42,7 @@ impl Session {
                     return Err(ClientError::Connect { path, error: io::ErrorKind::PermissionDenied.into() });
                 }
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-                Ok(Session(Backend::Driven(Driver {
+                Ok(Session(Backend::Blocking(BlockingEngine {
                     engine: Box::new(Pacemaker::new(&paths)),
                     runtime,
                     timeout: None,
@@ -53,7 +55,7 @@ impl Session {
     pub fn set_timeout(&mut self, timeout: Duration) -> Result<()> {
         match &mut self.0 {
             Backend::Socket(client) => client.set_timeout(timeout)?,
-            Backend::Driven(driver) => driver.timeout = Some(timeout),
+            Backend::Blocking(blocking) => blocking.timeout = Some(timeout),
         }
         Ok(())
     }
@@ -61,14 +63,16 @@ impl Session {
     pub fn local_node(&self) -> Result<String> {
         match &self.0 {
             Backend::Socket(client) => Ok(client.hello().name.clone()),
-            Backend::Driven(driver) => driver.run(driver.engine.local_node()),
+            Backend::Blocking(blocking) => blocking.run(blocking.engine.local_node()),
         }
     }
 
     pub fn request(&mut self, request: Request) -> Result<Response> {
         match &mut self.0 {
             Backend::Socket(client) => client.request(request),
-            Backend::Driven(driver) => driver.run(Box::pin(protocol::dispatch(&*driver.engine, request))),
+            Backend::Blocking(blocking) => {
+                blocking.run(Box::pin(protocol::dispatch(&*blocking.engine, request)))
+            }
         }
     }
 
@@ -76,16 +80,19 @@ impl Session {
     pub fn events(self, since: u64) -> Result<Events> {
         Ok(Events(match self.0 {
             Backend::Socket(client) => Source::Socket(client.events(since)?),
-            Backend::Driven(driver) => Source::Driven(driver.run(driver.engine.subscribe(since))?, driver),
+            Backend::Blocking(blocking) => {
+                Source::Blocking(blocking.run(blocking.engine.subscribe(since))?, blocking)
+            }
         }))
     }
 }
 
+/// A blocking stream of events, from [`Session::events`].
 pub struct Events(Source);
 
 enum Source {
     Socket(rhapsody_client::Events),
-    Driven(Subscription, Driver),
+    Blocking(Subscription, BlockingEngine),
 }
 
 impl Events {
@@ -93,7 +100,7 @@ impl Events {
     pub fn next(&mut self, wait: Duration) -> Result<Option<Event>> {
         match &mut self.0 {
             Source::Socket(events) => events.next(wait),
-            Source::Driven(subscription, driver) => driver.run(Box::pin(async {
+            Source::Blocking(subscription, blocking) => blocking.run(Box::pin(async {
                 match tokio::time::timeout(wait, subscription.recv()).await {
                     Ok(None) => Err(EngineError::NotRunning),
                     received => Ok(received.ok().flatten()),
@@ -103,7 +110,7 @@ impl Events {
     }
 }
 
-impl Driver {
+impl BlockingEngine {
     fn run<T>(&self, call: Pending<'_, T>) -> Result<T> {
         self.runtime.block_on(with_request_timeout(self.timeout, call)).map_err(|error| match error {
             EngineError::Core(error) => ClientError::Core(error),

@@ -17,10 +17,12 @@ const UNIT_DIRECTORIES: [&str; 5] = [
 const ENGINE_UNITS: [&str; 4] =
     ["rhapsody-core.service", "corosync.service", "corosync-qdevice.service", "pacemaker.service"];
 /// The timeout of `systemctl` calls that start and stop nothing.
-pub const ANSWER_TIME: Duration = Duration::from_secs(20);
+pub(crate) const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
+/// The timeout that callers should pass to [`systemctl`] for calls that start and stop nothing.
+pub const ANSWER_TIME: Duration = QUERY_TIMEOUT;
 
-/// A start waits for the units before it, such as an iSCSI login. systemd applies their own timeouts, so this only
-/// bounds a unit that has none.
+/// The timeout of `systemctl start`. A start waits for the units before it, such as an iSCSI login. systemd applies
+/// their own timeouts, so this only bounds a unit that has none.
 pub const START_TIME: Duration = Duration::from_secs(15 * 60);
 
 /// Whether systemd is running and has the unit, such as `corosync.service`.
@@ -45,6 +47,7 @@ pub fn is_enabled(unit: &str) -> bool {
     std::fs::symlink_metadata(Path::new(system::ENABLED_UNITS).join(unit)).is_ok()
 }
 
+/// Runs `systemctl` and returns its output. The user's request timeout can extend `timeout`, but not shorten it.
 pub async fn systemctl(arguments: &[&str], timeout: Duration) -> Result<String> {
     tool::run(Command::new("systemctl").args(arguments), "", timeout.max(crate::timeout::or(timeout)))
         .await?
@@ -53,7 +56,7 @@ pub async fn systemctl(arguments: &[&str], timeout: Duration) -> Result<String> 
 
 pub(crate) async fn start(unit: &str) -> Result<()> {
     // A unit that has failed several times in a row would hit its start limit.
-    let _ = systemctl(&["reset-failed", unit], ANSWER_TIME).await;
+    let _ = systemctl(&["reset-failed", unit], QUERY_TIMEOUT).await;
     let Err(error) = systemctl(&["start", unit], START_TIME).await else { return Ok(()) };
     let failed =
         if error.to_string().contains("dependency") { failed_dependencies(unit).await? } else { Vec::new() };
@@ -73,9 +76,9 @@ pub(crate) async fn start(unit: &str) -> Result<()> {
 }
 
 async fn failed_dependencies(unit: &str) -> Result<Vec<String>> {
-    let needed = systemctl(&["list-dependencies", "--all", "--plain", "--full", unit], ANSWER_TIME).await?;
+    let needed = systemctl(&["list-dependencies", "--all", "--plain", "--full", unit], QUERY_TIMEOUT).await?;
     let failed =
-        systemctl(&["list-units", "--failed", "--plain", "--full", "--no-legend"], ANSWER_TIME).await?;
+        systemctl(&["list-units", "--failed", "--plain", "--full", "--no-legend"], QUERY_TIMEOUT).await?;
     let failed = failed.lines().filter_map(|line| line.split_whitespace().next());
     Ok(failed.filter(|unit| needed.split_whitespace().any(|word| word == *unit)).map(str::to_owned).collect())
 }
@@ -85,7 +88,7 @@ pub async fn start_waits_for(paths: &Paths) -> Result<Vec<String>> {
     if !ENGINE_UNITS.iter().any(|unit| is_installed(paths, unit)) {
         return Ok(Vec::new());
     }
-    Ok(awaited_units(&systemctl(&["list-jobs", "--no-legend", "--full"], ANSWER_TIME).await?))
+    Ok(awaited_units(&systemctl(&["list-jobs", "--no-legend", "--full"], QUERY_TIMEOUT).await?))
 }
 
 /// Each line has a job's number, unit, type and state.
@@ -99,11 +102,11 @@ fn awaited_units(jobs: &str) -> Vec<String> {
 
 pub(crate) async fn set_enabled(units: &[&str], enabled: bool) -> Result<()> {
     let verb = if enabled { "enable" } else { "disable" };
-    systemctl(&[&["--no-reload", verb], units].concat(), 3 * ANSWER_TIME).await?;
+    systemctl(&[&["--no-reload", verb], units].concat(), 3 * QUERY_TIMEOUT).await?;
     sync_enabled().await
 }
 
-/// systemd does not sync the links that enable a unit, so a power cut would undo the change.
+/// Syncs the links that enable units to disk. systemd does not, so a power cut would undo the change.
 pub async fn sync_enabled() -> Result<()> {
     let synced = tokio::task::spawn_blocking(|| files::sync_tree(Path::new(system::ADMIN_UNITS))).await;
     let synced = synced.unwrap_or_else(|error| Err(error.into()));
@@ -112,21 +115,21 @@ pub async fn sync_enabled() -> Result<()> {
 
 pub(crate) async fn journal_tail(unit: &str) -> String {
     let arguments = ["-u", unit, "-n", "20", "-o", "cat", "--no-pager"];
-    let output = tool::run(Command::new("journalctl").args(arguments), "", ANSWER_TIME).await;
+    let output = tool::run(Command::new("journalctl").args(arguments), "", QUERY_TIMEOUT).await;
     output.map(|output| output.stdout).unwrap_or_default()
 }
 
 /// Removes the runtime drop-in of this name from all units.
 pub(crate) async fn remove_drop_ins(name: &str) -> Result<()> {
-    let mut any = false;
+    let mut removed_any = false;
     for directory in std::fs::read_dir(system::RUNTIME_UNITS).into_iter().flatten().flatten() {
         if std::fs::remove_file(directory.path().join(name)).is_ok() {
             // Fails if it contains other drop-ins.
             let _ = std::fs::remove_dir(directory.path());
-            any = true;
+            removed_any = true;
         }
     }
-    if any { systemctl(&["daemon-reload"], ANSWER_TIME).await.map(drop) } else { Ok(()) }
+    if removed_any { systemctl(&["daemon-reload"], QUERY_TIMEOUT).await.map(drop) } else { Ok(()) }
 }
 
 #[cfg(test)]

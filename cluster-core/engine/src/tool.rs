@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
+/// The result of a program that has ended.
 pub struct Output {
     program: String,
     /// The exit code; `None` if a signal killed the program.
@@ -15,10 +16,12 @@ pub struct Output {
 }
 
 impl Output {
+    /// Returns stdout if the program exited with 0, and otherwise an error with the [reason](Self::reason).
     pub fn success(self) -> Result<String> {
         if self.code == Some(0) { Ok(self.stdout) } else { Err(EngineError::Failed(self.reason())) }
     }
 
+    /// Describes a failure: the program's name with its stderr, or else its stdout or exit status.
     pub fn reason(&self) -> String {
         let text = if self.stderr.trim().is_empty() { self.stdout.trim() } else { self.stderr.trim() };
         match (text, self.code) {

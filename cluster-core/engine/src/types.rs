@@ -41,6 +41,7 @@ pub struct Scope {
     pub strict: bool,
 }
 
+/// A change of a transient node attribute.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AttributeUpdate {
     /// `None` means the local node.
@@ -85,6 +86,7 @@ impl LinkState {
     }
 }
 
+/// Whether a stopped engine has left resources running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leftovers {
     None,

@@ -20,7 +20,7 @@ pub fn list(paths: &Paths) -> anyhow::Result<Vec<Checkpoint>> {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(error).with_context(|| format!("cannot read {}", directory.display())),
     };
-    let mut found: Vec<Checkpoint> = entries
+    let mut checkpoints: Vec<Checkpoint> = entries
         .flatten()
         .filter_map(|entry| {
             let name = entry.file_name().into_string().ok()?;
@@ -30,20 +30,20 @@ pub fn list(paths: &Paths) -> anyhow::Result<Vec<Checkpoint>> {
             Some(Checkpoint { number, written })
         })
         .collect();
-    found.sort_by_key(|checkpoint| checkpoint.number);
-    Ok(found)
+    checkpoints.sort_by_key(|checkpoint| checkpoint.number);
+    Ok(checkpoints)
 }
 
 /// The CIB of a checkpoint; `None` when there is none of this number.
 pub fn read(paths: &Paths, number: u64) -> anyhow::Result<Option<String>> {
-    Ok(stored(paths, number)?.map(|stored| stored.xml))
+    Ok(read_stored(paths, number)?.map(|stored| stored.xml))
 }
 
-fn stored(paths: &Paths, number: u64) -> anyhow::Result<Option<Stored>> {
+fn read_stored(paths: &Paths, number: u64) -> anyhow::Result<Option<Stored>> {
     let path = path(paths, number);
-    let what = || format!("cannot read {}", path.display());
-    let Some(bytes) = files::read_optional(&path).with_context(what)? else { return Ok(None) };
-    Stored::parse(&String::from_utf8_lossy(&bytes)).with_context(what).map(Some)
+    let context = || format!("cannot read {}", path.display());
+    let Some(bytes) = files::read_optional(&path).with_context(context)? else { return Ok(None) };
+    Stored::parse(&String::from_utf8_lossy(&bytes)).with_context(context).map(Some)
 }
 
 /// The CIB of the newest readable checkpoint.
@@ -54,7 +54,7 @@ pub fn newest(paths: &Paths) -> anyhow::Result<Option<String>> {
 /// Skips damaged files. A file of a newer format is an error, because the files before it are out of date.
 fn newest_stored(paths: &Paths) -> anyhow::Result<Option<Stored>> {
     for checkpoint in list(paths)?.iter().rev() {
-        match stored(paths, checkpoint.number) {
+        match read_stored(paths, checkpoint.number) {
             Ok(Some(stored)) => return Ok(Some(stored)),
             Ok(None) => {}
             Err(error) if matches!(error.downcast_ref(), Some(StoredError::Newer(_))) => return Err(error),
@@ -75,26 +75,26 @@ pub(crate) fn add_restored(paths: &Paths, xml: &str) -> anyhow::Result<()> {
     add_after(paths, xml, Some(Stored { meta: RESTORED_META.into(), ..Stored::default() }))
 }
 
-/// Writes the next checkpoint. It continues the version and the persistent state of `before`, so it outranks the copy
+/// Writes the next checkpoint. It continues the version and the persistent state of `previous`, so it outranks the copy
 /// of a node that was offline.
-fn add_after(paths: &Paths, xml: &str, before: Option<Stored>) -> anyhow::Result<()> {
+fn add_after(paths: &Paths, xml: &str, previous: Option<Stored>) -> anyhow::Result<()> {
     let mut cib = match Cib::parse(xml) {
         Ok(cib) => cib,
         Err(error) => bail!("the CIB cannot be read: {error}"),
     };
     let files = list(paths)?;
     let mut version = cib.version();
-    if let Some(before) = &before
-        && (version.admin_epoch, version.epoch) <= (before.admin_epoch, before.epoch)
+    if let Some(previous) = &previous
+        && (version.admin_epoch, version.epoch) <= (previous.admin_epoch, previous.epoch)
     {
-        (version.admin_epoch, version.epoch) = (before.admin_epoch, before.epoch + 1);
+        (version.admin_epoch, version.epoch) = (previous.admin_epoch, previous.epoch + 1);
         cib.set_version(version);
     }
     let stored = Stored {
         xml: cib.to_xml(),
         admin_epoch: version.admin_epoch,
         epoch: version.epoch,
-        meta: before.map(|before| before.meta).unwrap_or_default(),
+        meta: previous.map(|previous| previous.meta).unwrap_or_default(),
         ..Stored::default()
     };
     let next = files.last().map_or(1, |last| last.number + 1);
@@ -118,7 +118,7 @@ mod tests {
         }
         std::fs::write(path(&paths, 10), "damaged").unwrap();
         std::fs::write(paths.cib().join("loser-1.xml"), "other").unwrap();
-        let numbers: Vec<u64> = list(&paths).unwrap().iter().map(|found| found.number).collect();
+        let numbers: Vec<u64> = list(&paths).unwrap().iter().map(|checkpoint| checkpoint.number).collect();
         assert_eq!(numbers, [1, 2, 10]);
         let newest = newest(&paths).unwrap().unwrap();
         assert!(newest.contains("was=\"3\"") && newest.contains("epoch=\"8\""), "{newest}");

@@ -6,7 +6,7 @@ use rhapsody_status::Warning;
 
 /// corosync.service and pacemaker.service are placeholder units, and the core starts after them. So these keys of
 /// `[Service]` take effect, as do all keys of `[Unit]`.
-const EFFECTIVE: &[&str] = &[
+const EFFECTIVE_KEYS: &[&str] = &[
     "ExecCondition",
     "ExecStartPre",
     "ExecStartPost",
@@ -25,7 +25,7 @@ pub fn warnings(paths: &Paths) -> Vec<Warning> {
                 let file = format!("{directory}/{name}");
                 let text = text_file::read_settings(paths.at(&file)).unwrap_or_default();
                 let is_placeholder = paths.at(&format!("/usr/lib/rhapsody/start-{unit}")).exists();
-                let ignored = ignored(&text, is_placeholder).join(", ");
+                let ignored = ignored_keys(&text, is_placeholder).join(", ");
                 if !ignored.is_empty() {
                     let text = format!(
                         "{ignored} in {} has no effect on the cluster; use a drop-in for rhapsody-core.service",
@@ -40,7 +40,7 @@ pub fn warnings(paths: &Paths) -> Vec<Warning> {
 }
 
 /// The keys of a drop-in that have no effect. Without the placeholder unit, that is all of them.
-fn ignored(text: &str, is_placeholder: bool) -> Vec<&str> {
+fn ignored_keys(text: &str, is_placeholder: bool) -> Vec<&str> {
     let (mut section, mut is_continued, mut keys) = ("", false, Vec::new());
     for line in text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';'])) {
         if std::mem::replace(&mut is_continued, line.ends_with('\\')) {
@@ -50,7 +50,7 @@ fn ignored(text: &str, is_placeholder: bool) -> Vec<&str> {
             section = line;
         } else if let Some(key) = line.split_once('=').map(|(key, _)| key.trim())
             && key.chars().all(|c| c.is_ascii_alphanumeric())
-            && !(is_placeholder && (section != "[Service]" || EFFECTIVE.contains(&key)))
+            && !(is_placeholder && (section != "[Service]" || EFFECTIVE_KEYS.contains(&key)))
             && !keys.contains(&key)
         {
             keys.push(key);
@@ -66,7 +66,7 @@ mod tests {
     #[test]
     fn only_settings_of_the_process_are_ignored_by_a_placeholder() {
         let text = "[Unit]\nAfter=a\n[Service]\n# Nice=1\nExecStartPre=/bin/env \\\n A=b\nLimitNOFILE=9\nLimitNOFILE=8\n";
-        assert_eq!(ignored(text, true), ["LimitNOFILE"]);
-        assert_eq!(ignored(text, false), ["After", "ExecStartPre", "LimitNOFILE"]);
+        assert_eq!(ignored_keys(text, true), ["LimitNOFILE"]);
+        assert_eq!(ignored_keys(text, false), ["After", "ExecStartPre", "LimitNOFILE"]);
     }
 }

@@ -17,7 +17,7 @@ pub async fn warnings(engine: &Embedded) -> Vec<Warning> {
             || matches!(event.data(), EventData::Started { .. } | EventData::ViewInstalled { .. })
     };
     let read = move || storage::journal(&directory, &(0..=u64::MAX), is_relevant);
-    current(tokio::task::spawn_blocking(read).await.unwrap_or_default())
+    current_refusals(tokio::task::spawn_blocking(read).await.unwrap_or_default())
 }
 
 fn is_refusal(event: &Event) -> bool {
@@ -25,7 +25,7 @@ fn is_refusal(event: &Event) -> bool {
 }
 
 /// The refusals since the last start or view, each once.
-fn current(events: Vec<Event>) -> Vec<Warning> {
+fn current_refusals(events: Vec<Event>) -> Vec<Warning> {
     let refusals = events.into_iter().rev().take_while(is_refusal);
     let texts: std::collections::BTreeSet<String> = refusals.map(|event| event.text).collect();
     texts.into_iter().map(|text| Warning { code: "CANNOT_JOIN", text }).collect()
@@ -47,7 +47,8 @@ mod tests {
         };
         let events =
             [("refused", "old"), ("started", ""), ("refused", "n2"), ("refused", "n1"), ("refused", "n2")];
-        let texts: Vec<String> = current(events.map(event).to_vec()).into_iter().map(|w| w.text).collect();
+        let texts: Vec<String> =
+            current_refusals(events.map(event).to_vec()).into_iter().map(|w| w.text).collect();
         assert_eq!(texts, ["n1", "n2"]);
     }
 }

@@ -12,7 +12,7 @@ use tokio::net::UnixStream;
 use tokio::net::unix::OwnedReadHalf;
 use tokio::sync::{mpsc, oneshot};
 
-const HELLO_TIME: Duration = Duration::from_secs(3);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum number of requests that wait to be written.
 const QUEUE_MAX: usize = 256;
 /// The maximum number of events that wait for a subscriber to receive them.
@@ -65,19 +65,20 @@ impl Link {
         let (mut from_core, mut writer) = stream.into_split();
         let exchange = async {
             let hello: Hello = decode(&read_frame(&mut from_core).await?)?;
-            let own = Hello {
+            let our_hello = Hello {
                 protocol: PROTOCOL,
                 build: env!("CARGO_PKG_VERSION").to_owned(),
                 name: "rhapsody-pcsd".to_owned(),
             };
-            writer.write_all(&encode(&own)?).await?;
+            writer.write_all(&encode(&our_hello)?).await?;
             std::io::Result::Ok(hello)
         };
-        let time = crate::timeout::or(HELLO_TIME);
-        let hello = match tokio::time::timeout(time, exchange).await {
+        let timeout = crate::timeout::or(HELLO_TIMEOUT);
+        let hello = match tokio::time::timeout(timeout, exchange).await {
             Ok(hello) => hello.map_err(|error| EngineError::Lost(error.to_string()))?,
-            Err(_) => return Err(EngineError::Timeout(time)),
+            Err(_) => return Err(EngineError::Timeout(timeout)),
         };
+        // A core that is one protocol version behind is accepted, because it keeps running during an upgrade.
         if hello.protocol + 1 < PROTOCOL {
             return Err(EngineError::Failed(format!(
                 "the running core speaks protocol {}, this pcsd {PROTOCOL}; restart the cluster on this node",
@@ -114,16 +115,16 @@ impl Link {
         self.shared.closed.load(Ordering::SeqCst)
     }
 
-    pub async fn call(&self, request: Request, time: Duration) -> Result<Response, EngineError> {
+    pub async fn call(&self, request: Request, timeout: Duration) -> Result<Response, EngineError> {
         let (sender, response_receiver) = oneshot::channel();
         let id = self.send(request, Waiter::Once(sender)).await?;
         // The guard removes the waiter even if the caller is cancelled.
         let _guard = WaiterGuard { shared: &self.shared, id };
-        match tokio::time::timeout(time, response_receiver).await {
+        match tokio::time::timeout(timeout, response_receiver).await {
             Ok(Ok(Response::Error(error))) => Err(EngineError::Core(error)),
             Ok(Ok(response)) => Ok(response),
             Ok(Err(_)) => Err(EngineError::Lost("closed by the core".to_owned())),
-            Err(_) => Err(EngineError::Timeout(time)),
+            Err(_) => Err(EngineError::Timeout(timeout)),
         }
     }
 
@@ -175,6 +176,7 @@ fn deliver(shared: &Shared, id: u64, response: Response) {
     }
 }
 
+/// Encodes a frame: the length as a big-endian `u32`, then the JSON.
 fn encode(value: &impl serde::Serialize) -> std::io::Result<Vec<u8>> {
     let mut frame = vec![0; 4];
     serde_json::to_writer(&mut frame, value)?;

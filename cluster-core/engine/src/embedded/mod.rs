@@ -28,15 +28,16 @@ use std::time::Duration;
 
 /// The timeout of requests that the core serves from memory. In `read` it applies only while the core responds to no
 /// request at all.
-const READ_TIME: Duration = Duration::from_secs(5);
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// A change waits for the disks of other nodes, and possibly for the election of a new DC.
-const APPLY_TIME: Duration = Duration::from_secs(150);
-const APPLY_SILENCE: Duration = Duration::from_secs(30);
-const REQUEST_TIME: Duration = Duration::from_secs(60);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(150);
+/// A change is abandoned earlier if the core responds to no other request for this long.
+const APPLY_LIVENESS_TIMEOUT: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// A fence device may have to power-cycle a machine.
-const FENCE_TIME: Duration = Duration::from_secs(600);
+const FENCE_TIMEOUT: Duration = Duration::from_secs(600);
 /// The longest time by which auditing may delay a command.
-const AUDIT_TIME: Duration = Duration::from_millis(500);
+const AUDIT_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub struct Embedded {
     paths: Paths,
@@ -45,7 +46,7 @@ pub struct Embedded {
     pub core: Arc<CoreProcess>,
     version: crate::Coalesced<Result<Option<VersionKey>, EngineError>>,
     /// Set if the running core does not support `Request::Version`.
-    without_version: AtomicBool,
+    lacks_version_request: AtomicBool,
     /// Stops take this lock shared, and a start takes it exclusively. Otherwise a start could find a core that has
     /// not yet received its stop request, and report it as started.
     lifecycle: tokio::sync::RwLock<()>,
@@ -59,36 +60,36 @@ impl Embedded {
             link: tokio::sync::Mutex::default(),
             core: Arc::new(CoreProcess::new(paths.clone())),
             version: Default::default(),
-            without_version: AtomicBool::new(false),
+            lacks_version_request: AtomicBool::new(false),
             lifecycle: tokio::sync::RwLock::default(),
         }
     }
 
     async fn link(&self) -> Result<Arc<Link>, EngineError> {
-        let mut held = self.link.lock().await;
-        if let Some(link) = held.as_ref().filter(|link| !link.is_closed()) {
+        let mut cached = self.link.lock().await;
+        if let Some(link) = cached.as_ref().filter(|link| !link.is_closed()) {
             return Ok(link.clone());
         }
-        *held = None;
+        *cached = None;
         let (link, _) = Link::connect(&self.socket).await?;
-        self.without_version.store(false, Ordering::Relaxed);
+        self.lacks_version_request.store(false, Ordering::Relaxed);
         let link = Arc::new(link);
-        *held = Some(link.clone());
+        *cached = Some(link.clone());
         Ok(link)
     }
 
     async fn check_version(&self) -> Result<Option<VersionKey>, EngineError> {
         let link = self.link().await?;
-        if self.without_version.load(Ordering::Relaxed) {
+        if self.lacks_version_request.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        match link.call(Request::Version, crate::timeout::or(READ_TIME)).await {
+        match link.call(Request::Version, crate::timeout::or(READ_TIMEOUT)).await {
             Ok(Response::Version { admin_epoch, epoch, num_updates, event }) => {
                 Ok(Some((admin_epoch, epoch, num_updates, event)))
             }
             Ok(other) => Err(unexpected(&other)),
             Err(EngineError::Core(CoreError::Unsupported)) => {
-                self.without_version.store(true, Ordering::Relaxed);
+                self.lacks_version_request.store(true, Ordering::Relaxed);
                 Ok(None)
             }
             Err(error) => Err(error),
@@ -96,41 +97,43 @@ impl Embedded {
     }
 
     /// Sends a request whose response carries no data.
-    fn perform(&self, request: Request, time: Duration) -> Pending<'_, ()> {
-        Box::pin(async move { self.call(request, time).await.map(drop) })
+    fn perform(&self, request: Request, timeout: Duration) -> Pending<'_, ()> {
+        Box::pin(async move { self.call(request, timeout).await.map(drop) })
     }
 
-    async fn call(&self, request: Request, time: Duration) -> Result<Response, EngineError> {
-        self.link().await?.call(request, time).await
+    async fn call(&self, request: Request, timeout: Duration) -> Result<Response, EngineError> {
+        self.link().await?.call(request, timeout).await
     }
 
     /// Waits up to `limit`, or the user's timeout, but gives up if the core responds to no other request for
-    /// `silence`.
+    /// `liveness_timeout`.
     async fn call_while_alive(
         &self,
         request: Request,
-        silence: Duration,
+        liveness_timeout: Duration,
         limit: Duration,
     ) -> Result<Response, EngineError> {
         let link = self.link().await?;
-        let silence = crate::timeout::or(silence);
-        let silent = async {
+        let liveness_timeout = crate::timeout::or(liveness_timeout);
+        let unresponsive = async {
             loop {
-                tokio::time::sleep(silence / 10).await;
-                if let Err(EngineError::Timeout(_)) = link.call(Request::Version, silence * 9 / 10).await {
-                    return Err(EngineError::Timeout(silence));
+                tokio::time::sleep(liveness_timeout / 10).await;
+                if let Err(EngineError::Timeout(_)) =
+                    link.call(Request::Version, liveness_timeout * 9 / 10).await
+                {
+                    return Err(EngineError::Timeout(liveness_timeout));
                 }
             }
         };
         tokio::select! {
             biased;
-            response = link.call(request, limit.max(silence)) => response,
-            timeout = silent => timeout,
+            response = link.call(request, limit.max(liveness_timeout)) => response,
+            timeout = unresponsive => timeout,
         }
     }
 
     async fn read(&self, request: Request) -> Result<Response, EngineError> {
-        self.call_while_alive(request, READ_TIME, REQUEST_TIME).await
+        self.call_while_alive(request, READ_TIMEOUT, REQUEST_TIMEOUT).await
     }
 }
 
@@ -169,7 +172,7 @@ impl Engine for Embedded {
             let Change { patch, base, force, user, groups } = change;
             let is_empty = patch.is_empty();
             let request = Request::Apply { patch, base, force, user: Some(user), groups };
-            match self.call_while_alive(request, APPLY_SILENCE, APPLY_TIME).await {
+            match self.call_while_alive(request, APPLY_LIVENESS_TIMEOUT, APPLY_TIMEOUT).await {
                 Ok(Response::Applied { version }) => Ok(version),
                 Ok(Response::Done) | Err(EngineError::Core(CoreError::Invalid { .. })) if is_empty => {
                     Ok(base)
@@ -194,8 +197,8 @@ impl Engine for Embedded {
             let (link, _) = Link::connect(&self.socket).await?;
             let mut responses = link.stream(Request::Events { since }).await?;
             // Once the first response has arrived, no event can be missed.
-            let first = tokio::time::timeout(READ_TIME, responses.recv()).await;
-            let mut next = first.map_err(|_| EngineError::Timeout(READ_TIME))?;
+            let first = tokio::time::timeout(READ_TIMEOUT, responses.recv()).await;
+            let mut next = first.map_err(|_| EngineError::Timeout(READ_TIMEOUT))?;
             if let Some(Response::Error(error)) = next {
                 return Err(EngineError::Core(error));
             }
@@ -220,7 +223,7 @@ impl Engine for Embedded {
 
     fn wait_idle(&self, timeout: Duration) -> Pending<'_, ()> {
         // The core enforces the timeout. The margin lets its response arrive.
-        self.perform(Request::Wait { timeout_ms: timeout.as_millis() as u64 }, timeout + READ_TIME)
+        self.perform(Request::Wait { timeout_ms: timeout.as_millis() as u64 }, timeout + READ_TIMEOUT)
     }
 
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>> {
@@ -293,7 +296,7 @@ impl Engine for Embedded {
 
     fn statistics(&self) -> Pending<'_, serde_json::Value> {
         Box::pin(async move {
-            match self.call(Request::Statistics, REQUEST_TIME).await? {
+            match self.call(Request::Statistics, REQUEST_TIMEOUT).await? {
                 Response::Statistics { values } => Ok(values),
                 other => Err(unexpected(&other)),
             }
@@ -305,11 +308,11 @@ impl Engine for Embedded {
     }
 
     fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()> {
-        self.perform(Request::ExpectedVotes { votes }, REQUEST_TIME)
+        self.perform(Request::ExpectedVotes { votes }, REQUEST_TIMEOUT)
     }
 
     fn cancel_wait_for_all(&self) -> Pending<'_, ()> {
-        self.perform(Request::CancelWaitForAll, REQUEST_TIME)
+        self.perform(Request::CancelWaitForAll, REQUEST_TIMEOUT)
     }
 
     /// The core caches nothing beside the CIB.
@@ -319,23 +322,23 @@ impl Engine for Embedded {
 
     fn cleanup(&self, scope: Scope, operation: Option<String>, interval_ms: Option<u64>) -> Pending<'_, ()> {
         let Scope { resource, node, strict } = scope;
-        self.perform(Request::Cleanup { resource, node, operation, interval_ms, strict }, REQUEST_TIME)
+        self.perform(Request::Cleanup { resource, node, operation, interval_ms, strict }, REQUEST_TIMEOUT)
     }
 
     fn refresh(&self, Scope { resource, node, strict }: Scope) -> Pending<'_, ()> {
-        self.perform(Request::Refresh { resource, node, strict }, REQUEST_TIME)
+        self.perform(Request::Refresh { resource, node, strict }, REQUEST_TIMEOUT)
     }
 
     fn keep_stopped(&self, resources: Vec<String>, lease: Duration, holder: u64) -> Pending<'_, ()> {
         self.perform(
             Request::KeepStopped { resources, for_ms: lease.as_millis() as u64, holder },
-            REQUEST_TIME,
+            REQUEST_TIMEOUT,
         )
     }
 
     fn attribute(&self, name: String, node: Option<String>) -> Pending<'_, Vec<AttributeValue>> {
         Box::pin(async move {
-            match self.call(Request::GetAttribute { name, node }, REQUEST_TIME).await? {
+            match self.call(Request::GetAttribute { name, node }, REQUEST_TIMEOUT).await? {
                 Response::Attributes { values } => Ok(values),
                 other => Err(unexpected(&other)),
             }
@@ -344,26 +347,26 @@ impl Engine for Embedded {
 
     fn set_attribute(&self, update: AttributeUpdate) -> Pending<'_, ()> {
         let AttributeUpdate { node, name, value, dampen_ms } = update;
-        self.perform(Request::SetAttribute { node, name, value, dampen_ms }, REQUEST_TIME)
+        self.perform(Request::SetAttribute { node, name, value, dampen_ms }, REQUEST_TIMEOUT)
     }
 
     fn set_ticket(&self, ticket: String, values: Option<TicketValues>) -> Pending<'_, ()> {
-        self.perform(Request::SetTicket { ticket, values }, REQUEST_TIME)
+        self.perform(Request::SetTicket { ticket, values }, REQUEST_TIMEOUT)
     }
 
     fn fence(&self, node: String, action: FenceAction) -> Pending<'_, ()> {
-        self.perform(Request::Fence { node, action }, FENCE_TIME)
+        self.perform(Request::Fence { node, action }, FENCE_TIMEOUT)
     }
 
     fn confirm_fenced(&self, node: String) -> Pending<'_, ()> {
-        self.perform(Request::ConfirmFenced { node }, REQUEST_TIME)
+        self.perform(Request::ConfirmFenced { node }, REQUEST_TIMEOUT)
     }
 
     fn clean_fence_history(&self, node: Option<String>) -> Pending<'_, ()> {
-        self.perform(Request::CleanFenceHistory { node }, REQUEST_TIME)
+        self.perform(Request::CleanFenceHistory { node }, REQUEST_TIMEOUT)
     }
 
     fn audit(&self, user: String, command: String) -> Pending<'_, ()> {
-        self.perform(Request::Note { user, text: command }, AUDIT_TIME)
+        self.perform(Request::Note { user, text: command }, AUDIT_TIMEOUT)
     }
 }

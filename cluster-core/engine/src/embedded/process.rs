@@ -13,10 +13,10 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 /// The time in which the core's surviving process (the executor or the node process) replaces the other one.
-const SUCCESSOR_TIME: Duration = Duration::from_millis(150);
+const RESPAWN_GRACE: Duration = Duration::from_millis(150);
 /// The longest time from spawning a core until its pid file exists.
-const APPEAR_TIME: Duration = Duration::from_secs(5);
-const APPEAR_POLL: Duration = Duration::from_millis(5);
+const PID_FILE_TIMEOUT: Duration = Duration::from_secs(5);
+const PID_FILE_POLL: Duration = Duration::from_millis(5);
 /// A core that ran for less than this is restarted with a growing delay.
 const STABLE_UPTIME: Duration = Duration::from_secs(10);
 const RESTART_DELAY_MAX: Duration = Duration::from_secs(30);
@@ -26,15 +26,16 @@ const LOG_TAIL_BYTES: u64 = 2000;
 pub struct CoreProcess {
     paths: Paths,
     /// How the most recently started core exited; `None` while it runs.
-    ended: Arc<Mutex<Option<String>>>,
+    last_exit: Arc<Mutex<Option<String>>>,
+    /// Serialises concurrent starts.
     starting: Mutex<()>,
-    /// Wakes the supervisor when the wanted state changes.
+    /// Wakes the supervisor when the target state changes.
     changed: tokio::sync::Notify,
 }
 
 /// The state that the last `start` or `stop` requested. A reboot resets it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Wanted {
+enum TargetState {
     Undecided,
     Running,
     Stopped,
@@ -44,7 +45,7 @@ impl CoreProcess {
     pub fn new(paths: Paths) -> Self {
         CoreProcess {
             paths,
-            ended: Arc::default(),
+            last_exit: Arc::default(),
             starting: Mutex::new(()),
             changed: tokio::sync::Notify::new(),
         }
@@ -73,15 +74,14 @@ impl CoreProcess {
         pid_in(&self.paths.run().join("node.pid"))
     }
 
-    /// The core's uptime.
-    pub fn age(&self) -> Option<Duration> {
+    pub fn uptime(&self) -> Option<Duration> {
         Process::of(self.pid()?)?.age()
     }
 
     /// Sends SIGKILL to both processes of the core, without stopping resources. Returns whether either was running.
     pub fn kill(&self) -> anyhow::Result<bool> {
         use rustix::process::{Pid, Signal, kill_process};
-        self.set_wanted(Wanted::Stopped)?;
+        self.set_target_state(TargetState::Stopped)?;
         let process_in =
             |file: &str| pid_in(&self.paths.run().join(file)).and_then(|pid| Pid::from_raw(pid as i32));
         let (node, executor) = (process_in("node.pid"), process_in("core.pid"));
@@ -112,9 +112,10 @@ impl CoreProcess {
         self.has_leftovers() && self.has_persisted_key("history/")
     }
 
+    /// Whether the executor has stored a key with this prefix. Each key is a file, named by the key in base64.
     fn has_persisted_key(&self, prefix: &str) -> bool {
-        let remembered = std::fs::read_dir(self.paths.run().join("executor/remember"));
-        remembered.into_iter().flatten().flatten().any(|entry| {
+        let entries = std::fs::read_dir(self.paths.run().join("executor/remember"));
+        entries.into_iter().flatten().flatten().any(|entry| {
             let key = BASE64_URL_SAFE_NO_PAD.decode(entry.file_name().as_encoded_bytes());
             key.is_ok_and(|key| key.starts_with(prefix.as_bytes()))
         })
@@ -135,21 +136,21 @@ impl CoreProcess {
         .with_context(|| format!("cannot change {}", path.display()))
     }
 
-    fn wanted_file(&self) -> PathBuf {
+    fn target_state_file(&self) -> PathBuf {
         self.paths.run().join("core.wanted")
     }
 
-    fn wanted(&self) -> Wanted {
-        match std::fs::read_to_string(self.wanted_file()).as_deref() {
-            Ok("running") => Wanted::Running,
-            Ok(_) => Wanted::Stopped,
-            Err(_) => Wanted::Undecided,
+    fn target_state(&self) -> TargetState {
+        match std::fs::read_to_string(self.target_state_file()).as_deref() {
+            Ok("running") => TargetState::Running,
+            Ok(_) => TargetState::Stopped,
+            Err(_) => TargetState::Undecided,
         }
     }
 
-    fn set_wanted(&self, wanted: Wanted) -> anyhow::Result<()> {
-        let text = if wanted == Wanted::Running { "running" } else { "stopped" };
-        let path = self.wanted_file();
+    fn set_target_state(&self, target_state: TargetState) -> anyhow::Result<()> {
+        let text = if target_state == TargetState::Running { "running" } else { "stopped" };
+        let path = self.target_state_file();
         files::write_whole(&path, text.as_bytes(), 0o644)
             .with_context(|| format!("cannot write {}", path.display()))?;
         self.changed.notify_one();
@@ -157,8 +158,8 @@ impl CoreProcess {
     }
 
     /// Records that a stop was requested, so that the supervisor does not treat the exit as a crash.
-    pub fn stopping(&self) {
-        if let Err(error) = self.set_wanted(Wanted::Stopped) {
+    pub fn record_stop_request(&self) {
+        if let Err(error) = self.set_target_state(TargetState::Stopped) {
             tracing::error!("{error:#}");
         }
     }
@@ -180,10 +181,10 @@ impl CoreProcess {
     pub fn start(&self) -> anyhow::Result<()> {
         let _starting = self.starting.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         if self.is_running() {
-            return self.set_wanted(Wanted::Running);
+            return self.set_target_state(TargetState::Running);
         }
         self.check_set_up()?;
-        self.set_wanted(Wanted::Running)?;
+        self.set_target_state(TargetState::Running)?;
         let program = programs::find("rhapsody-core")?;
         let log = self.log();
         std::fs::create_dir_all(self.paths.log())
@@ -193,7 +194,7 @@ impl CoreProcess {
             .append(true)
             .open(&log)
             .with_context(|| format!("cannot write {}", log.display()))?;
-        *self.ended.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = None;
+        *self.last_exit.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = None;
         // The core creates its own session, and inherits only the environment.
         let mut child = Command::new(&program)
             .stdin(Stdio::null())
@@ -203,7 +204,7 @@ impl CoreProcess {
             .spawn()
             .with_context(|| format!("cannot run {}", program.display()))?;
         tracing::info!("started {} as process {}", program.display(), child.id());
-        let ended = self.ended.clone();
+        let last_exit = self.last_exit.clone();
         // This thread reaps the core, which would otherwise remain a zombie.
         std::thread::Builder::new().name("core-wait".to_owned()).spawn(move || {
             let text = match child.wait() {
@@ -211,24 +212,24 @@ impl CoreProcess {
                 Err(error) => format!("lost track of the core process: {error}"),
             };
             tracing::warn!("{text}");
-            *ended.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(text);
+            *last_exit.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(text);
         })?;
         // Wait for the pid file, because a second start would not see the core before it exists.
-        let deadline = Instant::now() + APPEAR_TIME;
+        let deadline = Instant::now() + PID_FILE_TIMEOUT;
         while Instant::now() < deadline && !self.is_running() && self.exit_reason().is_none() {
-            std::thread::sleep(APPEAR_POLL);
+            std::thread::sleep(PID_FILE_POLL);
         }
         Ok(())
     }
 
     /// If the most recently started core has exited, returns its exit status and the end of its log.
     pub fn exit_reason(&self) -> Option<String> {
-        let why = self.ended.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()?;
+        let exit_status = self.last_exit.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()?;
         if self.is_running() {
             return None;
         }
         let tail = tail(&self.log()).unwrap_or_default();
-        Some(format!("{why}: {}", failure_reason(&tail)))
+        Some(format!("{exit_status}: {}", failure_reason(&tail)))
     }
 
     /// Sends SIGTERM to the executor. This is for a core whose node process does not respond, so that a clean
@@ -245,32 +246,32 @@ impl CoreProcess {
             return;
         }
         // The flag is read once per boot, so that `enable` alone does not start the core.
-        if self.wanted() == Wanted::Undecided {
-            let wanted = if self.is_enabled() { Wanted::Running } else { Wanted::Stopped };
-            if let Err(error) = self.set_wanted(wanted) {
+        if self.target_state() == TargetState::Undecided {
+            let target_state = if self.is_enabled() { TargetState::Running } else { TargetState::Stopped };
+            if let Err(error) = self.set_target_state(target_state) {
                 tracing::error!("{error:#}");
             }
         }
         let mut delay = Duration::ZERO;
         loop {
-            if self.wanted() != Wanted::Running {
+            if self.target_state() != TargetState::Running {
                 self.changed.notified().await;
                 continue;
             }
             if let Some(pid) = self.pid() {
                 let since = Instant::now();
-                ended(pid).await;
+                wait_for_exit(pid).await;
                 if since.elapsed() >= STABLE_UPTIME {
                     delay = Duration::ZERO;
                 }
                 // The surviving process of the core may restart the one that exited.
-                tokio::time::sleep(SUCCESSOR_TIME).await;
+                tokio::time::sleep(RESPAWN_GRACE).await;
                 continue;
             }
             tokio::time::sleep(delay).await;
             delay = (delay * 2).clamp(Duration::from_millis(250), RESTART_DELAY_MAX);
             // A stop may have been requested during the delay.
-            if self.wanted() != Wanted::Running {
+            if self.target_state() != TargetState::Running {
                 continue;
             }
             let core = self.clone();
@@ -297,7 +298,7 @@ fn pid_in(file: &Path) -> Option<u32> {
 }
 
 /// Returns when the process has exited.
-async fn ended(pid: u32) {
+async fn wait_for_exit(pid: u32) {
     // Blocking on a pidfd avoids periodic wakeups.
     let waiting = tokio::task::spawn_blocking(move || {
         use rustix::event::{PollFd, PollFlags, poll};
@@ -306,7 +307,7 @@ async fn ended(pid: u32) {
     });
     if !matches!(waiting.await, Ok(Some(_))) {
         // The process has exited already, or the kernel has no pidfds.
-        tokio::time::sleep(SUCCESSOR_TIME).await;
+        tokio::time::sleep(RESPAWN_GRACE).await;
     }
 }
 
@@ -330,10 +331,10 @@ mod tests {
         let paths = Paths::below(temp.path());
         let core = CoreProcess::new(paths.clone());
         assert!(!core.is_running());
-        let own = Process::current();
-        files::write_whole(&paths.core_lock(), format!("{own}\n").as_bytes(), 0o644).unwrap();
-        assert_eq!(core.pid(), Some(own.pid));
-        let other = Process { started: own.started + 1, ..own }.to_string();
+        let current = Process::current();
+        files::write_whole(&paths.core_lock(), format!("{current}\n").as_bytes(), 0o644).unwrap();
+        assert_eq!(core.pid(), Some(current.pid));
+        let other = Process { started: current.started + 1, ..current }.to_string();
         files::write_whole(&paths.core_lock(), other.as_bytes(), 0o644).unwrap();
         assert!(!core.is_running(), "another process has this number now");
         let error = format!("{:#}", core.start().unwrap_err());

@@ -1,6 +1,6 @@
 //! Starts and stops the core.
 
-use super::{Embedded, READ_TIME};
+use super::{Embedded, READ_TIMEOUT};
 use crate::{EngineError, Leftovers, Pending, Service, programs, systemd};
 use rhapsody_api::core::{Request, Response};
 use rhapsody_host::system;
@@ -8,13 +8,13 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The longest time from spawning a core until its socket responds.
-const START_TIME: Duration = Duration::from_secs(120);
-const START_POLL: Duration = Duration::from_millis(20);
+const START_TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Resources may be slow to stop. The client's own timeout is usually shorter.
-const STOP_TIME: Duration = Duration::from_secs(3600);
+const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
 /// The interval at which the stop request is repeated until the core has exited.
 const STOP_RETRY_INTERVAL: Duration = Duration::from_secs(1);
-const KILL_TIME: Duration = Duration::from_secs(120);
+const KILL_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Service for Embedded {
     fn check_installed(&self) -> Result<(), EngineError> {
@@ -27,9 +27,9 @@ impl Service for Embedded {
             let started = self.try_start().await;
             // A core that has failed is not restarted. One that is only slow is left to finish its start.
             if started.as_ref().is_err_and(|error| !matches!(error, EngineError::Unresponsive(..))) {
-                self.core.stopping();
+                self.core.record_stop_request();
                 if let Some(unit) = self.core.unit() {
-                    let _ = unit.stop(START_TIME).await;
+                    let _ = unit.stop(START_TIMEOUT).await;
                 }
             }
             started
@@ -47,40 +47,41 @@ impl Service for Embedded {
         Box::pin(async move {
             // A start that waits for other units holds the lock until its job is cancelled.
             if let Some(unit) = self.core.unit().filter(|_| !self.core.is_running()) {
-                unit.stop(STOP_TIME).await?;
+                unit.stop(STOP_TIMEOUT).await?;
             }
             let _lifecycle = self.lifecycle.read().await;
-            self.core.stopping();
+            self.core.record_stop_request();
             // This also cancels a restart that systemd has scheduled after a crash.
             if let Some(unit) = self.core.unit() {
-                unit.stop(STOP_TIME).await?;
+                unit.stop(STOP_TIMEOUT).await?;
             }
-            let leaving = self.core.pid();
-            if leaving.is_none() {
+            let executor_pid = self.core.pid();
+            if executor_pid.is_none() {
                 return Ok(());
             }
             // If one of the core's two processes dies, the other continues the shutdown.
-            let node = self.core.node_pid();
-            let is_still_running =
-                || self.core.pid() == leaving || (node.is_some() && self.core.node_pid() == node);
-            match self.call(Request::Stop, STOP_TIME).await {
+            let node_pid = self.core.node_pid();
+            let is_still_running = || {
+                self.core.pid() == executor_pid || (node_pid.is_some() && self.core.node_pid() == node_pid)
+            };
+            match self.call(Request::Stop, STOP_TIMEOUT).await {
                 Ok(_) | Err(EngineError::Lost(_)) => {}
                 Err(EngineError::NotRunning) => self.core.terminate(),
                 Err(error) => return Err(error),
             }
-            let deadline = Instant::now() + STOP_TIME;
+            let deadline = Instant::now() + STOP_TIMEOUT;
             let mut retry_at = Instant::now() + STOP_RETRY_INTERVAL;
             // Only these processes are awaited. A core that was started since then was not asked to stop.
             while is_still_running() && Instant::now() < deadline {
-                tokio::time::sleep(START_POLL).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
                 if Instant::now() >= retry_at {
                     // If the node process has died meanwhile, its replacement has not received the request.
-                    let _ = self.call(Request::Stop, READ_TIME).await;
+                    let _ = self.call(Request::Stop, READ_TIMEOUT).await;
                     retry_at = Instant::now() + STOP_RETRY_INTERVAL;
                 }
             }
             if is_still_running() {
-                return Err(EngineError::Timeout(STOP_TIME));
+                return Err(EngineError::Timeout(STOP_TIMEOUT));
             }
             Ok(())
         })
@@ -96,7 +97,7 @@ impl Service for Embedded {
             self.core.kill()?;
             // Otherwise systemd would treat the kill as a crash and restart the core.
             if let Some(unit) = self.core.unit() {
-                let _ = unit.stop(KILL_TIME).await;
+                let _ = unit.stop(KILL_TIMEOUT).await;
             }
             Ok(())
         })
@@ -107,7 +108,7 @@ impl Service for Embedded {
     }
 
     fn uptime(&self) -> Option<Duration> {
-        self.core.age()
+        self.core.uptime()
     }
 
     fn is_enabled(&self) -> bool {
@@ -157,22 +158,22 @@ impl Embedded {
         if !self.core.is_running() {
             return Ok(());
         }
-        let Ok(Response::Members { local, .. }) = self.call(Request::Members, READ_TIME).await else {
+        let Ok(Response::Members { local, .. }) = self.call(Request::Members, READ_TIMEOUT).await else {
             return Ok(());
         };
         let request = Request::GetAttribute { name: "shutdown".to_owned(), node: Some(local) };
-        let is_shutting_down = match self.call(request, READ_TIME).await {
+        let is_shutting_down = match self.call(request, READ_TIMEOUT).await {
             Ok(Response::Attributes { values }) => {
-                values.iter().any(|found| found.value.as_deref().is_some_and(|value| value != "0"))
+                values.iter().any(|attribute| attribute.value.as_deref().is_some_and(|value| value != "0"))
             }
             _ => false,
         };
-        let deadline = Instant::now() + STOP_TIME;
+        let deadline = Instant::now() + STOP_TIMEOUT;
         while is_shutting_down && self.core.is_running() {
             if Instant::now() >= deadline {
                 return Err(EngineError::Failed("the cluster is still stopping on this node".to_owned()));
             }
-            tokio::time::sleep(START_POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
@@ -184,9 +185,9 @@ impl Embedded {
             self.core.check_set_up()?;
             if let Err(error) = unit.start().await {
                 // systemctl's error only refers to the journal, so the reason is read from there.
-                let why =
+                let reason =
                     if error.to_string().contains("journalctl") { unit.exit_reason().await } else { None };
-                return Err(why.map_or(error, EngineError::Failed));
+                return Err(reason.map_or(error, EngineError::Failed));
             }
         } else {
             let core = self.core.clone();
@@ -194,25 +195,25 @@ impl Embedded {
                 .await
                 .map_err(|error| EngineError::Failed(error.to_string()))??;
         }
-        let deadline = Instant::now() + START_TIME;
+        let deadline = Instant::now() + START_TIMEOUT;
         loop {
-            match self.call(Request::Members, READ_TIME).await {
+            match self.call(Request::Members, READ_TIMEOUT).await {
                 Ok(_) | Err(EngineError::Core(_)) => return Ok(()),
                 Err(error) => {
-                    let ended = match unit {
+                    let exit_reason = match unit {
                         Some(unit) => unit.exit_reason().await,
                         None => self.core.exit_reason(),
                     };
-                    if let Some(reason) = ended {
+                    if let Some(reason) = exit_reason {
                         return Err(EngineError::Failed(reason));
                     }
                     if Instant::now() >= deadline {
                         let core = format!("the core ({error}; see {})", self.core.log().display());
-                        return Err(EngineError::Unresponsive(core, START_TIME));
+                        return Err(EngineError::Unresponsive(core, START_TIMEOUT));
                     }
                 }
             }
-            tokio::time::sleep(START_POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }

@@ -54,22 +54,27 @@ impl Storage for Embedded {
     }
 }
 
-pub fn journal(directory: &Path, time: &RangeInclusive<u64>, filter: impl Fn(&Event) -> bool) -> Vec<Event> {
+/// Reads the events of `period` (in seconds since 1970) that `filter` accepts, from the journal and its rotated files.
+pub fn journal(
+    directory: &Path,
+    period: &RangeInclusive<u64>,
+    filter: impl Fn(&Event) -> bool,
+) -> Vec<Event> {
     let mut names: Vec<String> =
         names_in(directory).into_iter().filter(|name| name.starts_with("journal.jsonl")).collect();
     // Oldest first: the oldest file has the highest suffix, and the newest has none.
     names.sort_unstable_by(|a, b| b.cmp(a));
-    let mut found = Vec::new();
+    let mut selected = Vec::new();
     for path in names.iter().map(|name| directory.join(name)) {
-        if modified(&path).is_some_and(|modified| modified >= *time.start()) {
+        if modified(&path).is_some_and(|modified| modified >= *period.start()) {
             let bytes = tail(&path).unwrap_or_default();
             let events =
                 bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
-            let wanted = |event: &Event| time.contains(&(event.wall_ms / 1000)) && filter(event);
-            found.extend(events.filter(wanted));
+            let is_selected = |event: &Event| period.contains(&(event.wall_ms / 1000)) && filter(event);
+            selected.extend(events.filter(is_selected));
         }
     }
-    found
+    selected
 }
 
 #[cfg(test)]

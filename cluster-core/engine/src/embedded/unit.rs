@@ -2,7 +2,7 @@
 //! own control group, and systemd stops it in the right order at shutdown.
 
 use crate::Result;
-use crate::systemd::{self, ANSWER_TIME, systemctl};
+use crate::systemd::{self, QUERY_TIMEOUT, systemctl};
 use rhapsody_host::Paths;
 use std::time::Duration;
 
@@ -22,8 +22,8 @@ impl Unit {
     }
 
     /// Returns when the core has shut down cleanly.
-    pub async fn stop(self, time: Duration) -> Result<()> {
-        systemctl(&["stop", NAME], time).await.map(drop)
+    pub async fn stop(self, timeout: Duration) -> Result<()> {
+        systemctl(&["stop", NAME], timeout).await.map(drop)
     }
 
     pub fn is_enabled(self) -> bool {
@@ -37,7 +37,7 @@ impl Unit {
     /// If the core has exited, returns the reason from the end of its journal.
     pub async fn exit_reason(self) -> Option<String> {
         let state =
-            systemctl(&["show", "-p", "ActiveState,SubState,Result", NAME], ANSWER_TIME).await.ok()?;
+            systemctl(&["show", "-p", "ActiveState,SubState,Result", NAME], QUERY_TIMEOUT).await.ok()?;
         if !has_exited(&state) {
             return None;
         }

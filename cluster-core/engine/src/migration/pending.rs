@@ -53,9 +53,9 @@ pub fn resources(cib: &Cib, planned: &[String]) -> BTreeSet<String> {
     };
     let changed = planned.iter().filter(is_change).filter_map(|action| action.split(' ').nth(1));
     let status = Status::new(cib, rhapsody_host::unix_seconds() as i64);
-    let all = status.resources.iter().flat_map(|entry| entry.primitives());
-    let removed =
-        all.filter(|resource| resource.orphaned && resource.active && !resource.agent.starts_with("stonith"));
+    let primitives = status.resources.iter().flat_map(|entry| entry.primitives());
+    let removed = primitives
+        .filter(|resource| resource.orphaned && resource.active && !resource.agent.starts_with("stonith"));
     changed.map(str::to_owned).chain(removed.map(|resource| resource.id.clone())).collect()
 }
 

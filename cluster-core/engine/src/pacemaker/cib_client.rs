@@ -24,14 +24,25 @@ const NO_CHILDREN: u32 = 32;
 const LOCAL: u32 = 256;
 const SYNCHRONOUS: u32 = 4096;
 
-const READ_TIME: Duration = Duration::from_secs(30);
-const APPLY_TIME: Duration = Duration::from_secs(60);
+// Exit statuses of `cibadmin`.
+const EXIT_INSUFFICIENT_PRIVILEGES: i32 = 4;
+const EXIT_OLD: i32 = 103;
+const EXIT_TIMEOUT: i32 = 124;
+// Values of `cib_rc`; `crm_error --list` explains them.
+const RC_ACCESS_DENIED: &str = "-13";
+const RC_SCHEMA_VALIDATION: &str = "-203";
+const RC_OLD_DATA: &str = "-205";
+const RC_DIFF_RESYNC: &str = "-207";
+
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(60);
 /// The limit is high because with `cibadmin` every concurrent status update forces another attempt.
 const ATTEMPTS_MAX: usize = 200;
 
 /// The root element of the CIB.
 pub struct Header {
     pub root: Document,
+    /// Changes when pacemaker-based restarts; see [`ipc::Reply`]. Always 0 without IPC.
     pub generation: u64,
 }
 
@@ -55,7 +66,7 @@ pub fn config_version(version: Version) -> ConfigVersion {
     ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch }
 }
 
-enum Verdict {
+enum PatchOutcome {
     Applied,
     Outdated,
     Denied,
@@ -84,16 +95,17 @@ impl CibClient {
         if !tools::use_ipc() {
             return Ok(None);
         }
-        ipc::listen(&BASED, SUBSCRIPTION, timeout::or(READ_TIME)).await.map(Some)
+        ipc::listen(&BASED, SUBSCRIPTION, timeout::or(READ_TIMEOUT)).await.map(Some)
     }
 
+    /// Returns the queried document and the [generation](Header::generation) of the connection.
     async fn query(&self, options: u32) -> Result<(Document, u64)> {
         if !tools::use_ipc() {
             let query = Tool::new("cibadmin", &["--query"]).flag("--no-children", options == NO_CHILDREN);
             return Ok((query.xml().await?, 0));
         }
         let request = command("cib_query", options | LOCAL);
-        let reply = self.ipc.call(request.compact(request.root()), timeout::or(READ_TIME)).await?;
+        let reply = self.ipc.call(request.compact(request.root()), timeout::or(READ_TIMEOUT)).await?;
         let document = &reply.document;
         let cib =
             document.child(document.root(), "cib_calldata").and_then(|data| document.child(data, "cib"));
@@ -115,20 +127,20 @@ impl CibClient {
         for _ in 0..ATTEMPTS_MAX {
             // Pacemaker reports success for a patch from a version that it has not reached, and applies nothing.
             let header = self.header().await?;
-            let now = config_version(header.version());
-            if now != change.base {
-                return Err(EngineError::Core(CoreError::Stale { now }));
+            let current = config_version(header.version());
+            if current != change.base {
+                return Err(EngineError::Core(CoreError::Stale { now: current }));
             }
             let Some((patch, target)) =
                 patch::adapt(&change.patch, &header, tools::is_version_2()).map_err(invalid)?
             else {
-                return Ok(now);
+                return Ok(current);
             };
-            match self.send(&patch, &change.user).await.map_err(uncertain)? {
-                Verdict::Applied => return Ok(target),
-                Verdict::Outdated => {}
-                Verdict::Invalid(text) => return Err(invalid(text)),
-                Verdict::Denied => {
+            match self.send(&patch, &change.user).await.map_err(mark_uncertain)? {
+                PatchOutcome::Applied => return Ok(target),
+                PatchOutcome::Outdated => {}
+                PatchOutcome::Invalid(text) => return Err(invalid(text)),
+                PatchOutcome::Denied => {
                     let text = format!(
                         "Permission denied: the ACLs do not let user '{}' make this change",
                         change.user
@@ -140,7 +152,7 @@ impl CibClient {
         Err(EngineError::Failed("the CIB changes too fast, and nothing was applied; try again".to_owned()))
     }
 
-    async fn send(&self, patch: &Document, user: &str) -> Result<Verdict> {
+    async fn send(&self, patch: &Document, user: &str) -> Result<PatchOutcome> {
         if !tools::use_ipc() {
             let output = Tool::new("cibadmin", &["--patch", "--xml-pipe"])
                 .user(user)
@@ -148,13 +160,13 @@ impl CibClient {
                 .output()
                 .await?;
             return Ok(match output.code {
-                Some(0) => Verdict::Applied,
-                Some(103) => Verdict::Outdated,
-                Some(4) => Verdict::Denied,
+                Some(0) => PatchOutcome::Applied,
+                Some(EXIT_OLD) => PatchOutcome::Outdated,
+                Some(EXIT_INSUFFICIENT_PRIVILEGES) => PatchOutcome::Denied,
                 // `cibadmin` was killed, or reached its own timeout.
-                None | Some(124) => return Err(EngineError::Lost(output.reason())),
+                None | Some(EXIT_TIMEOUT) => return Err(EngineError::Lost(output.reason())),
                 // Further lines may show the whole CIB, which this user may not be allowed to see.
-                Some(_) => Verdict::Invalid(output.stderr.lines().next().unwrap_or_default().to_owned()),
+                Some(_) => PatchOutcome::Invalid(output.stderr.lines().next().unwrap_or_default().to_owned()),
             });
         }
         let mut request = command("cib_apply_diff", 0);
@@ -162,16 +174,15 @@ impl CibClient {
         request.set_attr(root, "cib_user", user);
         let data = request.append(root, "cib_calldata");
         request.copy_from(data, 0, patch, patch.root());
-        let reply = self.ipc.call(request.compact(root), timeout::or(APPLY_TIME)).await?;
-        // `crm_error --list` explains the numbers.
+        let reply = self.ipc.call(request.compact(root), timeout::or(APPLY_TIMEOUT)).await?;
         Ok(match return_code(&reply.document) {
-            "0" => Verdict::Applied,
-            "-205" | "-207" => Verdict::Outdated,
-            "-13" => Verdict::Denied,
-            "-203" => Verdict::Invalid(
+            "0" => PatchOutcome::Applied,
+            RC_OLD_DATA | RC_DIFF_RESYNC => PatchOutcome::Outdated,
+            RC_ACCESS_DENIED => PatchOutcome::Denied,
+            RC_SCHEMA_VALIDATION => PatchOutcome::Invalid(
                 "the result does not conform to Pacemaker's schema; its log has the details".to_owned(),
             ),
-            code => Verdict::Invalid(format!(
+            code => PatchOutcome::Invalid(format!(
                 "Pacemaker refused the change; see 'crm_error {}'",
                 code.trim_start_matches('-')
             )),
@@ -194,7 +205,7 @@ fn return_code(reply: &Document) -> &str {
 }
 
 /// Marks the outcome as uncertain if no reply arrived: the patch was sent, so the cluster may have applied it.
-fn uncertain(error: EngineError) -> EngineError {
+fn mark_uncertain(error: EngineError) -> EngineError {
     match error {
         EngineError::Lost(_) | EngineError::Unresponsive(..) => EngineError::Core(CoreError::Uncertain {
             text: format!("{error}; check whether the request took effect"),

@@ -9,8 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 const CHANGES_MAX: usize = 5;
 /// The `op-status` of an operation that is still running.
 const PENDING: i64 = -1;
+// OCF exit codes.
+pub const OCF_SUCCESS: i32 = 0;
+pub const OCF_ERR_GENERIC: i32 = 1;
+pub const OCF_NOT_RUNNING: i32 = 7;
+pub const OCF_RUNNING_PROMOTED: i32 = 8;
 
-pub struct State {
+/// The facts of one CIB version from which events are derived.
+pub struct CibState {
     pub version: Version,
     quorate: bool,
     dc: Option<String>,
@@ -39,20 +45,20 @@ struct Operation {
     reason: String,
 }
 
-impl State {
+impl CibState {
     pub fn has_pending(&self) -> bool {
         self.operations.iter().any(|operation| operation.status == PENDING)
     }
 
-    pub fn of(cib: &Cib) -> State {
+    pub fn new(cib: &Cib) -> CibState {
         let names = |matches: &dyn Fn(Element) -> bool| {
-            node_state::all(cib)
+            node_state::descriptions(cib)
                 .filter(|(_, state)| matches(*state))
                 .map(|(name, _)| name.to_owned())
                 .collect()
         };
         let (mut attributes, mut operations) = (BTreeMap::new(), BTreeSet::new());
-        for (node, state) in node_state::all(cib) {
+        for (node, state) in node_state::descriptions(cib) {
             for (name, value) in node_state::attributes(cib, state) {
                 attributes.insert((node.to_owned(), name.to_owned()), value.to_owned());
             }
@@ -63,7 +69,7 @@ impl State {
             cib.attr(state, "expected") == Some("down")
                 || node_state::attributes(cib, state).any(|(name, value)| name == "shutdown" && value != "0")
         };
-        State {
+        CibState {
             version: cib.version(),
             quorate: cib.have_quorum(),
             dc: node_state::dc(cib).map(str::to_owned),
@@ -96,6 +102,7 @@ impl Operation {
             interval_ms: number("interval"),
             status: number("op-status"),
             rc: text("rc-code").parse().unwrap_or(0),
+            // The transition key is `action:transition:target_rc:uuid`.
             target_rc: text("transition-key").split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0),
             exec_ms: number("exec-time"),
             reason: text("exit-reason").to_owned(),
@@ -113,7 +120,9 @@ impl Operation {
                 EventData::OperationStarted { node, resource, operation, interval_ms, view: None },
             );
         }
-        let is_probe_result = task == "monitor" && interval_ms == Some(0) && matches!(rc, 0 | 7 | 8);
+        let is_probe_result = task == "monitor"
+            && interval_ms == Some(0)
+            && matches!(*rc, OCF_SUCCESS | OCF_NOT_RUNNING | OCF_RUNNING_PROMOTED);
         Event::new(
             format!("{task} of {resource} on {node} returned {rc}"),
             EventData::OperationDone {
@@ -183,10 +192,10 @@ pub fn change(user: Option<&str>, diff: Option<&Document>) -> Event {
         let created = diff.children(change).find_map(|child| diff.attr(child, "id"));
         Some(format!("{} {}", diff.attr(change, "operation")?, created.unwrap_or(last_id(path))))
     };
-    let all = diff
+    let descriptions = diff
         .into_iter()
         .flat_map(|diff| diff.children(diff.root()).filter_map(move |change| describe(diff, change)));
-    let changes: Vec<String> = all.take(CHANGES_MAX).collect();
+    let changes: Vec<String> = descriptions.take(CHANGES_MAX).collect();
     let changes = if changes.is_empty() { "a new version".to_owned() } else { changes.join(", ") };
     let user = user.unwrap_or("(unknown)");
     Event::new(
@@ -201,7 +210,7 @@ pub fn last_id(path: &str) -> &str {
 }
 
 /// The events that lead from `old` to `new`. There is always at least one, so that subscribers notice every change.
-pub fn between(old: &State, new: &State) -> Vec<Event> {
+pub fn between(old: &CibState, new: &CibState) -> Vec<Event> {
     let mut events = Vec::new();
     if old.online != new.online {
         events.extend(
@@ -240,12 +249,12 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn state(attributes: &str, history: &str) -> State {
+    fn state(attributes: &str, history: &str) -> CibState {
         let text = format!(
             "<cib><configuration/><status><node_state id='1' uname='n1' crmd='online' {attributes}>\
              <lrm><lrm_resources><lrm_resource id='a'>{history}</lrm_resource></lrm_resources></lrm></node_state></status></cib>"
         );
-        State::of(&Cib::parse(&text).unwrap())
+        CibState::new(&Cib::parse(&text).unwrap())
     }
 
     #[test]

@@ -14,10 +14,15 @@ pub static FENCED: Daemon = Daemon {
     message_bytes: 128 << 10,
     registration: r#"<stonith_command t="stonith-ng" st_op="register" st_clientname="rhapsody"/>"#,
 };
-const HISTORY: &str = r#"<stonith_command t="stonith-ng" st_op="st_fence_history" st_callid="2" st_callopt="4098" st_timeout="120"/>"#;
-const READ_TIME: Duration = Duration::from_secs(30);
+/// The request that `stonith_admin --history` sends. `st_callopt` is a bit set: 0x1000 asks for a synchronous reply,
+/// and 0x2 permits self-fencing, which has no effect on a query.
+const HISTORY_REQUEST: &str = r#"<stonith_command t="stonith-ng" st_op="st_fence_history" st_callid="2" st_callopt="4098" st_timeout="120"/>"#;
+// Values of `st_state` in the daemon's reply. All other states are stages of a pending operation.
+const STATE_DONE: &str = "2";
+const STATE_FAILED: &str = "4";
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// A fence device may have to power-cycle a machine.
-const FENCE_TIME: Duration = Duration::from_secs(600);
+const FENCE_TIMEOUT: Duration = Duration::from_secs(600);
 
 pub async fn fence(node: String, action: FenceAction) -> Result<()> {
     let option = match action {
@@ -26,7 +31,7 @@ pub async fn fence(node: String, action: FenceAction) -> Result<()> {
         FenceAction::On => "--unfence",
     };
     let output =
-        Tool::new("stonith_admin", &[]).option(option, Some(node)).timeout(FENCE_TIME).output().await?;
+        Tool::new("stonith_admin", &[]).option(option, Some(node)).timeout(FENCE_TIMEOUT).output().await?;
     if output.code == Some(0) {
         Ok(())
     } else {
@@ -35,28 +40,29 @@ pub async fn fence(node: String, action: FenceAction) -> Result<()> {
 }
 
 pub async fn history(fencer: &Client) -> Result<Vec<FenceEvent>> {
-    let answer = match tools::use_ipc() {
-        true => fencer.call(HISTORY.to_owned(), timeout::or(READ_TIME)).await?.document,
+    let response = if tools::use_ipc() {
+        fencer.call(HISTORY_REQUEST.to_owned(), timeout::or(READ_TIMEOUT)).await?.document
+    } else {
         // Without --verbose, the tool shows only the last successful operation.
-        false => Tool::new("stonith_admin", &["--history=*", "--verbose", "--output-as=xml"]).xml().await?,
+        Tool::new("stonith_admin", &["--history=*", "--verbose", "--output-as=xml"]).xml().await?
     };
-    Ok(events(&answer))
+    Ok(events(&response))
 }
 
-fn events(answer: &Document) -> Vec<FenceEvent> {
+fn events(response: &Document) -> Vec<FenceEvent> {
     let mut events: Vec<FenceEvent> =
-        answer.descendants(answer.root()).filter_map(|entry| event(answer, entry)).collect();
+        response.descendants(response.root()).filter_map(|entry| event(response, entry)).collect();
     events.sort_by_key(|event| Reverse(event.completed.unwrap_or(i64::MAX)));
     events
 }
 
 /// Each attribute has one name in the daemon's reply and one in the tool's output.
-fn event(answer: &Document, entry: Element) -> Option<FenceEvent> {
+fn event(response: &Document, entry: Element) -> Option<FenceEvent> {
     let text =
-        |ipc: &str, tool: &str| answer.attr(entry, ipc).or(answer.attr(entry, tool)).map(str::to_owned);
+        |ipc: &str, tool: &str| response.attr(entry, ipc).or(response.attr(entry, tool)).map(str::to_owned);
     let state = match text("st_state", "status")?.as_str() {
-        "2" | "success" => FenceState::Success,
-        "4" | "failed" => FenceState::Failed,
+        STATE_DONE | "success" => FenceState::Success,
+        STATE_FAILED | "failed" => FenceState::Failed,
         _ => FenceState::Pending,
     };
     let completed = text("st_date", "completed").filter(|_| state != FenceState::Pending);
@@ -67,13 +73,13 @@ fn event(answer: &Document, entry: Element) -> Option<FenceEvent> {
         client: text("st_clientname", "client").unwrap_or_default(),
         origin: text("st_origin", "origin").unwrap_or_default(),
         delegate: text("st_delegate", "delegate"),
-        completed: completed.and_then(|time| time.parse().ok().or_else(|| seconds(&time))),
+        completed: completed.and_then(|time| time.parse().ok().or_else(|| parse_tool_time(&time))),
         reason: text("exit-reason", "exit-reason"),
     })
 }
 
 /// The tool prints local time, which may be followed by a fraction and the offset.
-fn seconds(time: &str) -> Option<i64> {
+fn parse_tool_time(time: &str) -> Option<i64> {
     rhapsody_cib::time::parse_local(time.get(.."2026-01-01 00:00:00".len())?)
 }
 
@@ -83,12 +89,12 @@ mod tests {
 
     #[test]
     fn both_formats_are_read_and_pending_comes_first() {
-        let answer = "<all><st_execute st_target='a' st_device_action='off' st_date='5' st_state='4'/>\
+        let response = "<all><st_execute st_target='a' st_device_action='off' st_date='5' st_state='4'/>\
             <fence_event action='off' target='b' status='success' completed='2026-12-28 03:38:05.28Z'/>\
             <st_execute st_target='c' st_device_action='off' st_date='0' st_state='1'/><status code='0'/></all>";
-        let events = events(&Document::parse(answer).unwrap());
-        let found: Vec<_> =
+        let events = events(&Document::parse(response).unwrap());
+        let summary: Vec<_> =
             events.iter().map(|e| (e.target.as_str(), e.state.as_str(), e.completed.is_some())).collect();
-        assert_eq!(found, [("c", "pending", false), ("b", "success", true), ("a", "failed", true)]);
+        assert_eq!(summary, [("c", "pending", false), ("b", "success", true), ("a", "failed", true)]);
     }
 }

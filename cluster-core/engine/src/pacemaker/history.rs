@@ -31,6 +31,7 @@ impl History {
         });
     }
 
+    /// Streams the events numbered above `since` (with 0, only future events), until `until` completes.
     pub fn subscribe(&self, since: u64, until: impl Future<Output = ()> + Send + 'static) -> Subscription {
         let mut recent = self.recent.subscribe();
         let newest = recent.borrow().back().map_or(0, |event| event.number);

@@ -10,9 +10,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The interval at which the DC's state is polled, because it is not in the CIB.
-const RECHECK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A DC that stays idle this long has processed the CIB, even if our scheduler still finds work in it.
-const SETTLE: Duration = Duration::from_secs(3);
+const SETTLE_DELAY: Duration = Duration::from_secs(3);
 
 /// The result of examining one version of the CIB. It is cached across calls, because callers wait in short slices.
 #[derive(Clone)]
@@ -38,9 +38,11 @@ impl Pacemaker {
             if Instant::now() >= deadline {
                 return Err(EngineError::Core(CoreError::Timeout));
             }
-            let _ =
-                tokio::time::timeout_at(deadline.min(Instant::now() + RECHECK), mirror.changed_from(version))
-                    .await;
+            let _ = tokio::time::timeout_at(
+                deadline.min(Instant::now() + POLL_INTERVAL),
+                mirror.changed_from(version),
+            )
+            .await;
         }
     }
 
@@ -64,7 +66,7 @@ pub fn has_work(cib: &Cib) -> bool {
 
 fn observe(cib: &Cib) -> Observation {
     let delay_ms = cib.property("transition-delay").and_then(duration::parse_ms).unwrap_or(0);
-    let settle = if has_work(cib) { SETTLE + Duration::from_millis(delay_ms) } else { Duration::ZERO };
+    let settle = if has_work(cib) { SETTLE_DELAY + Duration::from_millis(delay_ms) } else { Duration::ZERO };
     Observation {
         version: cib.version(),
         dc: node_state::dc(cib).map(str::to_owned),

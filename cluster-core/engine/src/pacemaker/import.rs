@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 /// that of every 2.1 release; the DC raises it.
 const FEATURE_SET: &str = "3.7.1";
 
+/// Sets a feature set, schema and property names that the installed Pacemaker accepts.
 pub fn prepare(mut cib: Cib) -> Cib {
     let root = cib.root();
     cib.set_attr(root, "crm_feature_set", FEATURE_SET);
@@ -37,24 +38,26 @@ fn use_former_names(cib: &mut Cib) {
     renamed.into_iter().for_each(|(pair, former)| cib.set_attr(pair, "name", former));
 }
 
+/// The reasons why Pacemaker could not run `cib` as `node`: missing agents, and errors that `crm_verify` reports.
 pub async fn obstacles(cib: Cib, node: &str) -> Result<Vec<String>> {
-    let mut found = Vec::new();
+    let mut obstacles = Vec::new();
     for (agent, resource) in agents_in_use(&cib, node) {
         if Tool::new("crm_resource", &[]).option("--show-metadata", Some(&agent)).output().await?.code
             != Some(0)
         {
-            found.push(format!("Pacemaker does not find the agent {agent} of '{resource}'"));
+            obstacles.push(format!("Pacemaker does not find the agent {agent} of '{resource}'"));
         }
     }
     let mut cib = prepare(cib);
     let status = cib.status_mut();
     cib.clear(status);
-    let verdict = Tool::new("crm_verify", &["--xml-pipe", "--verbose"]).input(cib.to_xml()).output().await?;
+    let verification =
+        Tool::new("crm_verify", &["--xml-pipe", "--verbose"]).input(cib.to_xml()).output().await?;
     // Warnings produce the same exit status as errors.
-    if verdict.code != Some(0) && verdict.reason().to_lowercase().contains("error") {
-        found.push(verdict.reason());
+    if verification.code != Some(0) && verification.reason().to_lowercase().contains("error") {
+        obstacles.push(verification.reason());
     }
-    Ok(found)
+    Ok(obstacles)
 }
 
 /// The agents that have run on a node, each with one of its resources. The embedded core has some agents built in,

@@ -43,6 +43,7 @@ impl Session {
     }
 
     fn call(&mut self, request: &str, is_cancelled: &dyn Fn() -> bool) -> Result<Document> {
+        // Ids stay within 1..=i32::MAX, because libqb stores them as a signed integer.
         self.last_id = self.last_id % i32::MAX as u32 + 1;
         let sent = frame::encode(self.last_id, request).and_then(|message| self.connection.send(&message));
         sent.map_err(|error| EngineError::Failed(format!("cannot send to {}: {error}", self.daemon.name)))?;
@@ -94,23 +95,23 @@ impl Client {
             let _ = jobs.send((request, sender)).await;
             reply.await
         };
-        within(daemon, timeout, exchange).await
+        await_response(daemon, timeout, exchange).await
     }
 }
 
 fn serve(daemon: &'static Daemon, mut queue: mpsc::Receiver<Job>) {
-    let (mut idle, mut generation) = (None::<Session>, 0);
+    let (mut open_session, mut generation) = (None::<Session>, 0);
     while let Some((request, reply)) = queue.blocking_recv() {
         let is_cancelled = || reply.is_closed();
         if is_cancelled() {
             continue;
         }
-        let session = idle.take().filter(|session| !session.connection.is_closed());
+        let session = open_session.take().filter(|session| !session.connection.is_closed());
         generation += u64::from(session.is_none());
         let result =
             session.map_or_else(|| Session::open(daemon, &is_cancelled), Ok).and_then(|mut session| {
                 let document = session.call(&request, &is_cancelled)?;
-                idle = Some(session);
+                open_session = Some(session);
                 Ok(Reply { document, generation })
             });
         let _ = reply.send(result);
@@ -135,7 +136,7 @@ pub async fn listen(
             let _ = sender.blocking_send(notification);
         }
     });
-    within(daemon, timeout, confirmed).await.map(|()| notifications)
+    await_response(daemon, timeout, confirmed).await.map(|()| notifications)
 }
 
 /// If the thread cannot be created, the caller finds its channel closed.
@@ -143,12 +144,12 @@ fn spawn(work: impl FnOnce() + Send + 'static) {
     let _ = std::thread::Builder::new().name("pacemaker-ipc".to_owned()).spawn(work);
 }
 
-async fn within<T>(
+async fn await_response<T>(
     daemon: &Daemon,
     timeout: Duration,
-    answer: impl Future<Output = std::result::Result<Result<T>, oneshot::error::RecvError>>,
+    response: impl Future<Output = std::result::Result<Result<T>, oneshot::error::RecvError>>,
 ) -> Result<T> {
-    match tokio::time::timeout(timeout, answer).await {
+    match tokio::time::timeout(timeout, response).await {
         Ok(Ok(result)) => result,
         Ok(Err(_)) => Err(EngineError::Failed(format!("there is no thread to talk to {}", daemon.name))),
         Err(_) => Err(EngineError::Unresponsive(daemon.name.to_owned(), timeout)),

@@ -2,7 +2,7 @@
 //!
 //! Its messages are not a stable interface. Errors are passed on as they are; other unknown lines are skipped.
 
-use super::events;
+use super::events::{self, OCF_ERR_GENERIC, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_SUCCESS};
 use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::time;
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,17 +20,17 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// `written` is the file's modification time in seconds since 1970. It supplies the year, which the lines lack.
-    pub fn read(&mut self, text: &str, written: i64) -> Vec<Event> {
+    /// `modified` is the file's modification time in seconds since 1970. It supplies the year, which the lines lack.
+    pub fn read(&mut self, text: &str, modified: i64) -> Vec<Event> {
         let mut events: Vec<Event> = Vec::new();
         // The index of the last diff's first event. Pacemaker 3.0.0 logs a diff before validating it, so the events
         // of a rejected diff must be removed again.
-        let mut difference = None;
+        let mut diff_start = None;
         for line in text.lines() {
             if line.contains("\tinfo: Diff: --- ") {
-                difference = Some(events.len());
+                diff_start = Some(events.len());
             } else if line.contains(": Completed cib_")
-                && let Some(begin) = difference.take()
+                && let Some(begin) = diff_start.take()
                 && !line.contains("(rc=0,")
             {
                 let since = events.split_off(begin);
@@ -40,31 +40,31 @@ impl Reader {
                         .filter(|event| !matches!(event.data(), EventData::ElementChanged { .. })),
                 );
             }
-            events.extend(self.read_line(line, written));
+            events.extend(self.read_line(line, modified));
         }
         events
     }
 
-    fn read_line(&mut self, line: &str, written: i64) -> Option<Event> {
-        let (head, rest) = line.split_once('\t')?;
+    fn read_line(&mut self, line: &str, modified: i64) -> Option<Event> {
+        let (prefix, rest) = line.split_once('\t')?;
         let (level, message) = rest.split_once(": ")?;
         let is_section = message.starts_with("++ /cib/configuration:");
         if std::mem::replace(&mut self.in_new_section, is_section)
             && let Some([_, id, _]) = capture(message, "++  * id=\"*\"*")
         {
-            return Some(Event { wall_ms: timestamp(head, written)?, ..configured(id, "added") });
+            return Some(Event { wall_ms: timestamp(prefix, modified)?, ..element_changed(id, "added") });
         }
         if level == "info" && !message.contains(" /cib/configuration") && !message.starts_with("Set DC") {
             return None;
         }
-        let wall_ms = timestamp(head, written)?;
+        let wall_ms = timestamp(prefix, modified)?;
         // The text after the bar is detail for developers.
         let (message, detail) = message.split_once(" | ").unwrap_or((message, ""));
-        let found = self
+        let event = self
             .operation(message, detail, wall_ms)
-            .or_else(|| self.membership(head, message))
-            .or_else(|| other(level, message))?;
-        Some(Event { wall_ms, ..found })
+            .or_else(|| self.membership(prefix, message))
+            .or_else(|| stateless_event(level, message))?;
+        Some(Event { wall_ms, ..event })
     }
 
     fn operation(&mut self, message: &str, detail: &str, wall_ms: u64) -> Option<Event> {
@@ -83,10 +83,11 @@ impl Reader {
             return None;
         }
         let field = |name: &str| detail.split(' ').find_map(|word| word.strip_prefix(name));
-        let rc: i32 = field("rc=").and_then(|rc| rc.parse().ok()).unwrap_or(1);
+        let rc: i32 = field("rc=").and_then(|rc| rc.parse().ok()).unwrap_or(OCF_ERR_GENERIC);
         let interval_ms = field("key=").and_then(|key| key.rsplit('_').next()?.parse::<u64>().ok());
-        let (task, target_rc) = if task == "probe" { ("monitor", 7) } else { (task, 0) };
-        let failed = rc != 0 && rc != target_rc && (task, rc) != ("monitor", 8);
+        let (task, target_rc) =
+            if task == "probe" { ("monitor", OCF_NOT_RUNNING) } else { (task, OCF_SUCCESS) };
+        let failed = rc != OCF_SUCCESS && rc != target_rc && (task, rc) != ("monitor", OCF_RUNNING_PROMOTED);
         let data = EventData::OperationDone {
             node: node.to_owned(),
             resource: resource.to_owned(),
@@ -103,14 +104,14 @@ impl Reader {
         Some(Event::new(message, data))
     }
 
-    fn membership(&mut self, head: &str, message: &str) -> Option<Event> {
-        if head.contains(" pacemakerd") && message.starts_with("Starting Pacemaker") {
+    fn membership(&mut self, prefix: &str, message: &str) -> Option<Event> {
+        if prefix.contains(" pacemakerd") && message.starts_with("Starting Pacemaker") {
             self.members.clear();
             return Some(Event::new(message, EventData::Started { incarnation: None, epoch: None }));
         }
         // Every daemon logs this message, so only the controller's copy is used.
         let [node, state] =
-            capture(message, "Node * state is now *").filter(|_| head.contains("pacemaker-controld"))?;
+            capture(message, "Node * state is now *").filter(|_| prefix.contains("pacemaker-controld"))?;
         let mut before = self.members.clone();
         if state == "member" {
             self.members.insert(node.to_owned());
@@ -123,14 +124,15 @@ impl Reader {
     }
 }
 
-fn configured(id: &str, verb: &str) -> Event {
+fn element_changed(id: &str, verb: &str) -> Event {
     Event::new(
         format!("Configuration: {id} was {verb}"),
         EventData::ElementChanged { resource: id.to_owned() },
     )
 }
 
-fn other(level: &str, message: &str) -> Option<Event> {
+/// Converts the messages whose meaning does not depend on earlier lines.
+fn stateless_event(level: &str, message: &str) -> Option<Event> {
     let with = |data| Some(Event::new(message, data));
     if let Some([name, node, _, value]) = capture(message, "Setting *[*]* -> *") {
         let value = Some(value).filter(|value| *value != "(unset)");
@@ -164,7 +166,7 @@ fn other(level: &str, message: &str) -> Option<Event> {
             _ => (events::last_id(path), "changed"),
         };
         let name = if id.is_empty() { path.strip_prefix('/')? } else { id };
-        return Some(configured(name, verb));
+        return Some(element_changed(name, verb));
     }
     match message {
         "Quorum acquired" => Some(events::quorum(true)),
@@ -182,20 +184,21 @@ fn other(level: &str, message: &str) -> Option<Event> {
 fn capture<'a, const N: usize>(text: &'a str, pattern: &str) -> Option<[&'a str; N]> {
     let mut literals = pattern.split('*');
     let mut rest = text.strip_prefix(literals.next()?)?;
-    let mut found = [""; N];
-    for (slot, literal) in found.iter_mut().zip(literals) {
+    let mut captures = [""; N];
+    for (slot, literal) in captures.iter_mut().zip(literals) {
         (*slot, rest) = if literal.is_empty() { (rest, "") } else { rest.split_once(literal)? };
     }
-    Some(found)
+    Some(captures)
 }
 
 /// Parses a line's `Dec 28 03:38:03.094 ...` into milliseconds since 1970.
-fn timestamp(head: &str, written: i64) -> Option<u64> {
-    let mut words = head.split_whitespace();
+fn timestamp(prefix: &str, modified: i64) -> Option<u64> {
+    let mut words = prefix.split_whitespace();
     let (month, day, clock) = (words.next()?, words.next()?, words.next()?);
     let month = MONTHS.iter().position(|name| *name == month)? as i8 + 1;
     let (clock, ms) = clock.split_once('.').unwrap_or((clock, "0"));
-    let last = time::civil(written, time::local_offset_s(written))?;
+    let last = time::civil(modified, time::local_offset_s(modified))?;
+    // A month after that of the last write belongs to the previous year.
     let year = last.year() - i16::from(month > last.month());
     let seconds = time::parse_local(&format!("{year}-{month}-{day} {clock}"))?;
     Some(u64::try_from(seconds).ok()? * 1000 + u64::from(ms.parse::<u16>().ok()?))

@@ -2,7 +2,7 @@
 //! from compressing a large CIB for every query.
 
 use super::cib_client::{CibClient, Header};
-use super::events::{self, State};
+use super::events::{self, CibState};
 use super::history::History;
 use crate::Result;
 use rhapsody_api::core::EventData;
@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
 /// The polling interval when IPC is not available.
-const POLL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest wait for notifications to catch up with a queried version. Beyond it, querying the CIB is cheaper.
 const LAG_MAX: Duration = Duration::from_millis(100);
 /// Removed elements stay in a document's arena until it is copied.
@@ -24,26 +24,27 @@ const PATCHES_BETWEEN_COPIES: u32 = 200;
 #[derive(Clone)]
 pub struct Mirror {
     cib: watch::Receiver<Cib>,
-    is_notified: bool,
+    has_notifications: bool,
 }
 
 impl Mirror {
     pub async fn start(client: Arc<CibClient>, history: Arc<History>) -> Result<Mirror> {
         let notifications = client.notifications().await?;
-        let is_notified = notifications.is_some();
+        let has_notifications = notifications.is_some();
         let (sender, cib) = watch::channel(client.cib().await?);
         tokio::spawn(async move {
             if let Err(error) = follow(&client, notifications, &sender, &history).await {
                 tracing::debug!("no longer following Pacemaker's CIB: {error}");
             }
         });
-        Ok(Mirror { cib, is_notified })
+        Ok(Mirror { cib, has_notifications })
     }
 
     pub fn is_alive(&self) -> bool {
         self.cib.has_changed().is_ok()
     }
 
+    /// Returns when the mirror has stopped following the CIB.
     pub async fn ended(mut self) {
         while self.cib.changed().await.is_ok() {}
     }
@@ -55,7 +56,7 @@ impl Mirror {
     /// Returns the mirrored CIB if its version is that of `header`.
     pub async fn at(mut self, header: &Header) -> Option<Cib> {
         let version = header.version();
-        let lag = if self.is_notified { LAG_MAX } else { Duration::ZERO };
+        let lag = if self.has_notifications { LAG_MAX } else { Duration::ZERO };
         let reached = tokio::time::timeout(lag, self.cib.wait_for(|cib| cib.version() >= version));
         let mut cib = reached.await.ok()?.ok().filter(|cib| cib.version() == version)?.clone();
         // The root's attributes are copied from the header, because notifications omit the author of the last change.
@@ -67,13 +68,14 @@ impl Mirror {
     }
 }
 
+/// Updates the mirror and publishes the events of each change, until the connection or the mirror is closed.
 async fn follow(
     client: &CibClient,
     mut notifications: Option<mpsc::Receiver<Document>>,
     mirror: &watch::Sender<Cib>,
     history: &History,
 ) -> Result<()> {
-    let mut state = State::of(&mirror.borrow());
+    let mut state = CibState::new(&mirror.borrow());
     let (mut patches, mut in_transition) = (0u32, false);
     while !mirror.is_closed() {
         let mut diff = None;
@@ -82,7 +84,7 @@ async fn follow(
                 let Some(notification) = notifications.recv().await else { break };
                 diff = diff_of(&notification);
             }
-            None => tokio::time::sleep(POLL).await,
+            None => tokio::time::sleep(POLL_INTERVAL).await,
         }
         let is_patched = diff.as_ref().is_some_and(|diff| mirror.send_if_modified(|cib| apply(diff, cib)));
         if !is_patched {
@@ -95,7 +97,7 @@ async fn follow(
         if patches == 0 {
             mirror.send_modify(compact);
         }
-        let next = State::of(&mirror.borrow());
+        let next = CibState::new(&mirror.borrow());
         if next.version.base() != state.version.base() {
             let header = client.header().await?;
             let user =

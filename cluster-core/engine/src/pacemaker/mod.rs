@@ -71,8 +71,8 @@ impl Pacemaker {
 
     fn conf(&self) -> anyhow::Result<Conf> {
         let path = self.paths.corosync_conf();
-        let what = || format!("cannot read {}", path.display());
-        Conf::parse(&text_file::read(&path).with_context(what)?).with_context(what)
+        let context = || format!("cannot read {}", path.display());
+        Conf::parse(&text_file::read(&path).with_context(context)?).with_context(context)
     }
 
     /// Returns the mirror, and starts it if necessary.
@@ -191,14 +191,15 @@ impl Engine for Pacemaker {
 
     fn obstacles(&self, cib: Cib, node: String) -> Pending<'_, Vec<String>> {
         Box::pin(async move {
-            let mut found = import::obstacles(cib, &node).await?;
+            let mut obstacles = import::obstacles(cib, &node).await?;
             // Corosync is stricter about its file than the embedded core, and checks the directory of its log too.
             let _ = std::fs::create_dir_all(self.paths.at(self.paths.corosync_log_directory()));
             let test = Tool::new("corosync", &["-t"]).output().await?;
             if test.code != Some(0) {
-                found.push(format!("Corosync refuses corosync.conf: {}", test.reason().replace('\n', "; ")));
+                obstacles
+                    .push(format!("Corosync refuses corosync.conf: {}", test.reason().replace('\n', "; ")));
             }
-            Ok(found)
+            Ok(obstacles)
         })
     }
 
@@ -338,16 +339,16 @@ impl Engine for Pacemaker {
             if output.code != Some(0) && output.stdout.contains("does not exist") {
                 return Ok(Vec::new());
             }
-            let answer = tools::parse(&output.success()?)?;
+            let response = tools::parse(&output.success()?)?;
             let value = |element| {
-                let host = answer
+                let host = response
                     .attr(element, "host")
                     .filter(|host| node.as_deref().is_none_or(|node| node == *host))?;
                 let value =
-                    answer.attr(element, "value").filter(|value| !value.is_empty()).map(str::to_owned);
+                    response.attr(element, "value").filter(|value| !value.is_empty()).map(str::to_owned);
                 Some(AttributeValue { node: host.to_owned(), name: name.clone(), value })
             };
-            Ok(answer.descendants(answer.root()).filter_map(value).collect())
+            Ok(response.descendants(response.root()).filter_map(value).collect())
         })
     }
 

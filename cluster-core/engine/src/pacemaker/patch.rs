@@ -73,17 +73,18 @@ fn changed_header(patch: &Document, change: Element, header: &Header) -> Option<
 /// The properties that a patch sets by a name that older Pacemakers lack, each with its former name.
 pub fn renamed_properties(text: &str) -> Vec<(String, &'static str)> {
     let Ok(patch) = Document::parse(text) else { return Vec::new() };
-    let mut found = Vec::new();
+    let mut properties = Vec::new();
     for change in patch.children_named(patch.root(), "change") {
         let path = patch.attr(change, "path").unwrap_or_default();
         for pair in patch.descendants(change).filter(|element| patch.name(*element) == "nvpair") {
             let is_property = path.contains("/crm_config")
                 || patch.parent(pair).is_some_and(|set| patch.name(set) == "cluster_property_set");
             let name = patch.attr(pair, "name").unwrap_or_default();
-            found.extend(former_name(name).filter(|_| is_property).map(|former| (name.to_owned(), former)));
+            properties
+                .extend(former_name(name).filter(|_| is_property).map(|former| (name.to_owned(), former)));
         }
     }
-    found
+    properties
 }
 
 /// Pacemaker 2's name of a property, if it differs from `name`.

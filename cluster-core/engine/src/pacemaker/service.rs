@@ -1,7 +1,7 @@
 //! Starts and stops Corosync and Pacemaker through their systemd units.
 
 use super::{Pacemaker, tools};
-use crate::systemd::{self, ANSWER_TIME, systemctl};
+use crate::systemd::{self, QUERY_TIMEOUT, systemctl};
 use crate::{Engine, EngineError, Leftovers, Pending, Result, Service};
 use anyhow::Context;
 use rhapsody_host::{Paths, Process, files, system};
@@ -15,10 +15,12 @@ const QDEVICE: &str = "corosync-qdevice.service";
 /// Pacemaker's own name for the drop-in, so that Pacemaker removes the file when it stops the unit.
 const DROP_IN: &str = "50-pacemaker.conf";
 
-const START_TIME: Duration = Duration::from_secs(120);
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 const START_POLL: Duration = Duration::from_millis(100);
 /// Resources may be slow to stop.
-const STOP_TIME: Duration = Duration::from_secs(3600);
+const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
+/// The number of journal lines that the error of a failed start includes.
+const FAILURE_LOG_LINES: usize = 6;
 
 pub fn check_installed(paths: &Paths) -> Result<()> {
     for (program, package, unit) in [
@@ -64,7 +66,7 @@ impl Service for Pacemaker {
                     return Err(start_failure(unit, &error).await);
                 }
             }
-            let deadline = Instant::now() + crate::timeout::or(START_TIME).max(START_TIME);
+            let deadline = Instant::now() + crate::timeout::or(START_TIMEOUT).max(START_TIMEOUT);
             // The fencer is started after the CIB manager, and a status needs both.
             while let Err(error) =
                 self.fence_history().await.and(self.version().await).and(self.local_node().await)
@@ -103,7 +105,7 @@ impl Service for Pacemaker {
                 daemons.iter().for_each(|daemon| daemon.signal(signal));
             }
             // Otherwise systemd would treat the kill as a crash and restart them.
-            systemctl(&["stop", PACEMAKER, COROSYNC], START_TIME).await.map(drop)
+            systemctl(&["stop", PACEMAKER, COROSYNC], START_TIMEOUT).await.map(drop)
         })
     }
 
@@ -122,12 +124,10 @@ impl Service for Pacemaker {
 
     fn set_enabled(&self, enabled: bool) -> Pending<'_, ()> {
         Box::pin(async move {
-            let units = match enabled {
-                true => self.units()?,
-                false => [COROSYNC, QDEVICE, PACEMAKER]
-                    .into_iter()
-                    .filter(|unit| systemd::is_enabled(unit))
-                    .collect(),
+            let units = if enabled {
+                self.units()?
+            } else {
+                [COROSYNC, QDEVICE, PACEMAKER].into_iter().filter(|unit| systemd::is_enabled(unit)).collect()
             };
             if units.is_empty() { Ok(()) } else { systemd::set_enabled(&units, enabled).await }
         })
@@ -155,7 +155,7 @@ impl Service for Pacemaker {
                 )
                 .with_context(|| format!("cannot write {}", path.display()))?;
             }
-            systemctl(&["daemon-reload"], ANSWER_TIME).await.map(drop)
+            systemctl(&["daemon-reload"], QUERY_TIMEOUT).await.map(drop)
         })
     }
 }
@@ -169,7 +169,7 @@ impl Pacemaker {
 
     async fn stop_unit(&self, unit: &str) -> Result<()> {
         if systemd::is_installed(&self.paths, unit) {
-            systemctl(&["stop", unit], STOP_TIME).await?;
+            systemctl(&["stop", unit], STOP_TIMEOUT).await?;
         }
         Ok(())
     }
@@ -180,14 +180,14 @@ async fn start_failure(unit: &str, error: &EngineError) -> EngineError {
     let lines: Vec<&str> = log.lines().collect();
     EngineError::Failed(format!(
         "{unit} did not start: {error}\n{}",
-        lines[lines.len().saturating_sub(6)..].join("\n")
+        lines[lines.len().saturating_sub(FAILURE_LOG_LINES)..].join("\n")
     ))
 }
 
 /// The processes of a unit whose names begin with `prefix`. The filter is needed because services that OCF agents
 /// have started are in Pacemaker's unit too.
 async fn daemons(unit: &str, prefix: &str) -> Result<Vec<Process>> {
-    let group = systemctl(&["show", "--value", "-p", "ControlGroup", unit], ANSWER_TIME).await?;
+    let group = systemctl(&["show", "--value", "-p", "ControlGroup", unit], QUERY_TIMEOUT).await?;
     if group.trim().is_empty() {
         return Ok(Vec::new());
     }

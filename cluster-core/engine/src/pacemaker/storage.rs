@@ -25,10 +25,11 @@ impl Storage for Pacemaker {
             let number = name.strip_prefix("cib-")?.strip_suffix(".raw")?.parse().ok()?;
             Some(Checkpoint { number, written: modified(&directory.join(name))? })
         };
-        let mut found: Vec<Checkpoint> = names_in(&directory).into_iter().filter_map(checkpoint).collect();
+        let mut checkpoints: Vec<Checkpoint> =
+            names_in(&directory).into_iter().filter_map(checkpoint).collect();
         // Sort by time, because the numbers wrap around.
-        found.sort_by_key(|checkpoint| (checkpoint.written, checkpoint.number));
-        Ok(found)
+        checkpoints.sort_by_key(|checkpoint| (checkpoint.written, checkpoint.number));
+        Ok(checkpoints)
     }
 
     fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>> {

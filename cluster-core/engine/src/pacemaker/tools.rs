@@ -10,7 +10,7 @@ use tokio::process::Command;
 
 /// Tools are run by their full path, because our own tools of the same names may come first in `PATH`.
 const DIRECTORY: &str = "/usr/sbin";
-const TOOL_TIME: Duration = Duration::from_secs(60);
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The exit status of Pacemaker's tools when its daemons do not run.
 const NOT_CONNECTED: i32 = 102;
 
@@ -19,6 +19,7 @@ pub fn is_installed(program: &str) -> bool {
     Path::new(DIRECTORY).join(program).symlink_metadata().is_ok_and(|file| file.is_file())
 }
 
+/// Whether one of our replacement packages has taken Pacemaker's place.
 pub fn is_replaced() -> bool {
     Path::new(DIRECTORY).join("pacemakerd").is_symlink()
 }
@@ -27,6 +28,7 @@ pub fn has_schema(name: &str) -> bool {
     Path::new("/usr/share/pacemaker").join(format!("{name}.rng")).exists()
 }
 
+/// Whether Pacemaker 2 is installed. It ships the 3.x schemas, and Pacemaker 3 adds the 4.x schemas.
 pub fn is_version_2() -> bool {
     has_schema("pacemaker-3.0") && !has_schema("pacemaker-4.0")
 }
@@ -61,7 +63,7 @@ impl Tool {
         for name in ["CIB_file", "CIB_shadow", "CIB_port", "CIB_user"] {
             command.env_remove(name);
         }
-        Tool { command, input: String::new(), timeout: TOOL_TIME }
+        Tool { command, input: String::new(), timeout: DEFAULT_TIMEOUT }
     }
 
     /// Adds `name=value` as one argument, so that the value cannot be read as an option. Adds nothing for `None`.
