@@ -15,7 +15,7 @@ use std::time::Duration;
 const BYTES_MAX: u64 = 8 << 20;
 /// The limit of lines that wait for a slow disk. Further ones are dropped.
 const LINES_MAX: usize = 256;
-const FLUSH_TIME: Duration = Duration::from_millis(500);
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 const STACK_BYTES: usize = 128 << 10;
 
 struct Log {
@@ -63,7 +63,7 @@ pub fn write_in_background() {
 pub fn flush() {
     let Some((lines, ended)) = writer().take() else { return };
     drop(lines);
-    let _ = ended.recv_timeout(FLUSH_TIME);
+    let _ = ended.recv_timeout(FLUSH_TIMEOUT);
 }
 
 /// Opens the log. `process` is the name that appears in each line.
@@ -72,9 +72,9 @@ pub fn open(directory: &Path, process: &str) {
     let identity = |stat: rustix::fs::Stat| (stat.st_dev, stat.st_ino);
     let log_file = file.file().ok().and_then(|file| rustix::fs::fstat(file).ok()).map(identity);
     let stderr = match rustix::fs::fstat(std::io::stderr()).ok().map(identity) {
-        own if own.is_some() && own == log_file => Stderr::SameFile,
+        stderr_file if stderr_file.is_some() && stderr_file == log_file => Stderr::SameFile,
         Some((device, inode))
-            if std::env::var("JOURNAL_STREAM").is_ok_and(|it| it == format!("{device}:{inode}")) =>
+            if std::env::var("JOURNAL_STREAM").is_ok_and(|stream| stream == format!("{device}:{inode}")) =>
         {
             Stderr::Journal
         }
@@ -104,6 +104,7 @@ fn write(level: &str, text: &str) {
     let to_stderr = match LOG.get().map_or(Stderr::Elsewhere, |log| log.stderr) {
         Stderr::SameFile => String::new(),
         Stderr::Journal => {
+            // The syslog priorities, as sd-daemon(3) reads them from a line prefix.
             let priority = match level {
                 "error" => 3,
                 "warning" => 4,

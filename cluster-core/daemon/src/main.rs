@@ -53,6 +53,7 @@ moves all files below DIR.
 const EXIT_NOT_RUNNING: i32 = 3;
 /// The default timeout of `stop`. Services may take long to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20 * 60);
+const DETACH_TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Arguments {
     command: Option<String>,
@@ -63,23 +64,25 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    if let [_, word, action, unit, timeout_ms] = &std::env::args().collect::<Vec<_>>()[..]
-        && word == "unit"
+    if let [_, subcommand, action, unit, timeout_ms] = &std::env::args().collect::<Vec<_>>()[..]
+        && subcommand == "unit"
     {
-        let limit = Duration::from_millis(timeout_ms.parse().unwrap_or(0));
-        return ExitCode::from(u8::try_from(systemd::unit::run(action, unit, limit)).unwrap_or(1));
+        let unit_timeout = Duration::from_millis(timeout_ms.parse().unwrap_or(0));
+        return ExitCode::from(u8::try_from(systemd::unit::run(action, unit, unit_timeout)).unwrap_or(1));
     }
     let code = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
-        [word, rest @ ..] if word == "witness" => witness::server::main(Paths::from_env(), rest).map(|()| 0),
-        [word, node, id] if word == "watchdog" => id
+        [subcommand, rest @ ..] if subcommand == "witness" => {
+            witness::server::main(Paths::from_env(), rest).map(|()| 0)
+        }
+        [subcommand, node, id] if subcommand == "watchdog" => id
             .parse()
             .map_err(anyhow::Error::new)
             .and_then(|id| feeder::run(&Paths::from_env(), node, id))
             .map(|()| 0),
-        [word, id, feeder] if word == "watchdog-standby" => {
+        [subcommand, id, feeder] if subcommand == "watchdog-standby" => {
             feeder::stand_by(&Paths::from_env(), id, feeder).map(|()| 0)
         }
-        [word] if word == "stand-in" => stand_in::run(&Paths::from_env()).map(|()| 0),
+        [subcommand] if subcommand == "stand-in" => stand_in::run(&Paths::from_env()).map(|()| 0),
         arguments => parse(arguments.iter().cloned()).map_err(anyhow::Error::msg).and_then(run),
     };
     match code {
@@ -88,16 +91,15 @@ fn main() -> ExitCode {
             let text = format!("{error:#}");
             eprintln!("Error: {text}");
             systemd::status(&text);
-            let node = std::env::args().nth(1).is_some_and(|arg| arg == "node");
-            ExitCode::from(if node { node_process::EXIT_CANNOT_START as u8 } else { 1 })
+            let is_node_process = std::env::args().nth(1).is_some_and(|arg| arg == "node");
+            ExitCode::from(if is_node_process { node_process::EXIT_CANNOT_START as u8 } else { 1 })
         }
     }
 }
 
-fn parse(args: impl Iterator<Item = String>) -> Result<Arguments, String> {
+fn parse(mut args: impl Iterator<Item = String>) -> Result<Arguments, String> {
     let mut parsed =
         Arguments { command: None, node_name: None, timeout: None, successor: false, follow: false };
-    let mut args = args;
     while let Some(arg) = args.next() {
         let mut value = || args.next().ok_or(format!("{arg} needs a value"));
         match arg.as_str() {
@@ -137,11 +139,15 @@ fn run(arguments: Arguments) -> anyhow::Result<i32> {
         }
         Some("stop") => {
             let timeout = arguments.timeout.map_or(STOP_TIMEOUT, Duration::from_secs);
-            end(&paths, Request::Stop, timeout)
+            request_exit(&paths, Request::Stop, timeout)
         }
         Some("detach") => {
             upgrade::check(&paths)?;
-            end(&paths, Request::Detach, Duration::from_secs(arguments.timeout.unwrap_or(10)))
+            request_exit(
+                &paths,
+                Request::Detach,
+                arguments.timeout.map_or(DETACH_TIMEOUT, Duration::from_secs),
+            )
         }
         Some("check-upgrade") => upgrade::check(&paths).map(|()| 0),
         Some("status") => Ok(match executor::lock::owner(&paths.core_lock()) {
@@ -166,7 +172,7 @@ fn run(arguments: Arguments) -> anyhow::Result<i32> {
 }
 
 /// Asks the core to end and waits until it has.
-fn end(paths: &Paths, request: Request, timeout: Duration) -> anyhow::Result<i32> {
+fn request_exit(paths: &Paths, request: Request, timeout: Duration) -> anyhow::Result<i32> {
     let Some(core) = executor::lock::owner(&paths.core_lock()) else {
         eprintln!("the cluster core is not running on this node");
         return Ok(0);
@@ -180,8 +186,8 @@ fn end(paths: &Paths, request: Request, timeout: Duration) -> anyhow::Result<i32
     let deadline = Instant::now() + timeout;
     let Some(watch) = core.watch() else { return Ok(0) };
     let mut wait = [rustix::event::PollFd::new(&watch, rustix::event::PollFlags::IN)];
-    let left = executor::timespec(deadline.saturating_duration_since(Instant::now()));
-    if rustix::event::poll(&mut wait, Some(&left)).is_ok_and(|n| n > 0) {
+    let remaining = executor::timespec(deadline.saturating_duration_since(Instant::now()));
+    if rustix::event::poll(&mut wait, Some(&remaining)).is_ok_and(|n| n > 0) {
         return Ok(0);
     }
     anyhow::bail!("the cluster core has not ended within {} s", timeout.as_secs())

@@ -12,10 +12,10 @@ pub enum Forked {
     Child,
 }
 
-/// Forks a process that has one thread. The child keeps `kept` and the standard descriptors only,
+/// Forks a process that has one thread. The child keeps `keep_open` and the standard descriptors only,
 /// so that it holds no lock, socket or pipe of its parent, and has a process group of its own.
-pub fn fork_single_threaded(mut kept: [RawFd; 2]) -> io::Result<Forked> {
-    kept.sort_unstable();
+pub fn fork_single_threaded(mut keep_open: [RawFd; 2]) -> io::Result<Forked> {
+    keep_open.sort_unstable();
     let threads = std::fs::read_dir("/proc/self/task")?.count();
     if threads != 1 {
         return Err(io::Error::other(format!("fork with {threads} threads")));
@@ -33,12 +33,12 @@ pub fn fork_single_threaded(mut kept: [RawFd; 2]) -> io::Result<Forked> {
     // touches again: it leaves by `exit_now`, without destructors.
     unsafe {
         libc::setpgid(0, 0);
-        let [first, last] = kept;
+        let [first, last] = keep_open;
         let gaps = [(3, first - 1), (first + 1, last - 1), (last + 1, i32::MAX)];
         if gaps.into_iter().any(|(from, to)| close_between(from, to).is_err()) {
             for entry in std::fs::read_dir("/proc/self/fd").into_iter().flatten().flatten() {
                 let fd = entry.file_name().to_string_lossy().parse::<RawFd>().unwrap_or(-1);
-                if fd > 2 && !kept.contains(&fd) {
+                if fd > 2 && !keep_open.contains(&fd) {
                     libc::close(fd);
                 }
             }
@@ -52,19 +52,19 @@ unsafe fn close_between(first: RawFd, last: RawFd) -> io::Result<()> {
     if first > last {
         return Ok(());
     }
-    let done = unsafe { libc::syscall(libc::SYS_close_range, first as u32, last as u32, 0u32) };
-    if done == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+    let result = unsafe { libc::syscall(libc::SYS_close_range, first as u32, last as u32, 0u32) };
+    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
 /// The status, as from `wait`, of a process that another has reaped. Linux keeps it from 6.15 on.
 pub fn exit_status(pidfd: &OwnedFd) -> Option<i32> {
-    let wanted = u64::from(libc::PIDFD_INFO_EXIT);
+    let mask = u64::from(libc::PIDFD_INFO_EXIT);
     // SAFETY: the structure has only integers, and the request tells the kernel its size.
     unsafe {
         let mut info: libc::pidfd_info = std::mem::zeroed();
-        info.mask = wanted;
-        let done = libc::ioctl(std::os::fd::AsRawFd::as_raw_fd(pidfd), libc::PIDFD_GET_INFO, &raw mut info);
-        (done == 0 && info.mask & wanted != 0).then_some(info.exit_code)
+        info.mask = mask;
+        let result = libc::ioctl(std::os::fd::AsRawFd::as_raw_fd(pidfd), libc::PIDFD_GET_INFO, &raw mut info);
+        (result == 0 && info.mask & mask != 0).then_some(info.exit_code)
     }
 }
 
@@ -75,12 +75,12 @@ pub fn exit_now(code: i32) -> ! {
 }
 
 /// Blocks these signals in this thread and in the threads that it starts. Returns a descriptor to read them from.
-pub fn signals(wanted: &[i32]) -> io::Result<OwnedFd> {
+pub fn signals(numbers: &[i32]) -> io::Result<OwnedFd> {
     // SAFETY: the set is initialised by sigemptyset before it is read; the descriptor is new.
     unsafe {
         let mut set = std::mem::MaybeUninit::<libc::sigset_t>::uninit();
         libc::sigemptyset(set.as_mut_ptr());
-        for signal in wanted {
+        for signal in numbers {
             libc::sigaddset(set.as_mut_ptr(), *signal);
         }
         if libc::pthread_sigmask(libc::SIG_BLOCK, set.as_ptr(), std::ptr::null_mut()) != 0 {
@@ -105,8 +105,8 @@ pub fn next_signal(fd: &OwnedFd) -> Option<i32> {
 pub fn real_time(priority: i32) -> io::Result<()> {
     let param = libc::sched_param { sched_priority: priority };
     // SAFETY: a plain system call on this thread with a valid parameter.
-    let done = unsafe { libc::sched_setscheduler(0, libc::SCHED_RR | libc::SCHED_RESET_ON_FORK, &param) };
-    if done == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+    let result = unsafe { libc::sched_setscheduler(0, libc::SCHED_RR | libc::SCHED_RESET_ON_FORK, &param) };
+    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
 /// Gives this thread the lowest nice value. Its children do not inherit that.
@@ -196,15 +196,15 @@ pub fn lock_within_limit() -> bool {
     /// A locked stack can only grow within the limit.
     const RESERVE_BYTES: u64 = 512 << 10;
     let limit = rustix::process::getrlimit(rustix::process::Resource::Memlock).current;
-    let mut room = limit.unwrap_or(u64::MAX).saturating_sub(RESERVE_BYTES);
+    let mut remaining = limit.unwrap_or(u64::MAX).saturating_sub(RESERVE_BYTES);
     let mut mappings = mappings();
     mappings.sort_unstable();
     let mut is_complete = !mappings.is_empty();
     for (_, start, bytes) in mappings {
         // SAFETY: locking neither reads nor changes the memory, and fails for a range that is no longer mapped.
-        let is_locked = bytes <= room
+        let is_locked = bytes <= remaining
             && unsafe { libc::mlock2(start as *const _, bytes as usize, libc::MLOCK_ONFAULT) } == 0;
-        room -= if is_locked { bytes } else { 0 };
+        remaining -= if is_locked { bytes } else { 0 };
         is_complete &= is_locked;
     }
     is_complete

@@ -6,7 +6,7 @@ use rhapsody_protocol::{CoreError, Request, Response};
 use serde_json::Value;
 
 fn statistics(cluster: &Cluster, node: usize) -> Value {
-    match cluster.ask(node, Request::Statistics) {
+    match cluster.request_ok(node, Request::Statistics) {
         Response::Statistics { values } => values,
         other => panic!("{other:?}"),
     }
@@ -14,7 +14,7 @@ fn statistics(cluster: &Cluster, node: usize) -> Value {
 
 /// The names of the members that are online in this node's view.
 fn online(cluster: &Cluster, node: usize) -> Vec<String> {
-    let Ok(Response::Members { members, .. }) = cluster.try_ask(node, Request::Members) else {
+    let Ok(Response::Members { members, .. }) = cluster.try_request(node, Request::Members) else {
         return vec![];
     };
     members.into_iter().filter(|member| member.online).map(|member| member.name).collect()
@@ -23,14 +23,14 @@ fn online(cluster: &Cluster, node: usize) -> Vec<String> {
 /// The version of a node's CIB, once it has stopped changing.
 fn settled_version(cluster: &Cluster, node: usize) -> Response {
     until(|| {
-        let version = cluster.ask(node, Request::Version);
+        let version = cluster.request_ok(node, Request::Version);
         let Response::Version { admin_epoch, epoch, num_updates, .. } = version else {
             panic!("{version:?}")
         };
         let cib = cluster.cib(node).version();
         let is_that_of_the_cib =
             (admin_epoch, epoch, num_updates) == (cib.admin_epoch, cib.epoch, cib.num_updates);
-        (is_that_of_the_cib && cluster.ask(node, Request::Version) == version).then_some(version)
+        (is_that_of_the_cib && cluster.request_ok(node, Request::Version) == version).then_some(version)
     })
 }
 
@@ -44,7 +44,7 @@ fn cores_find_each_other_and_notice_a_death() {
         until(|| (online(&cluster, node) == ["n1", "n2", "n3"]).then_some(()));
     }
     // Another thread publishes the state of the links, so it can trail the view.
-    let (members, local) = until(|| match cluster.ask(1, Request::Members) {
+    let (members, local) = until(|| match cluster.request_ok(1, Request::Members) {
         Response::Members { members, local, .. } => (members[1].links == [true]).then_some((members, local)),
         other => panic!("{other:?}"),
     });
@@ -97,7 +97,6 @@ fn foreign_packets_are_dropped_and_counted() {
     let dropped = |name: &str| statistics(&cluster, 1)["links"]["dropped"][name].as_u64().unwrap();
     until(|| (dropped("bad_magic") == 1 && dropped("truncated") == 1).then_some(()));
     // The second node returns with another key, so the first one rejects its packets.
-    let mut cluster = cluster;
     cluster.crash(2);
     until(|| (online(&cluster, 1).len() == 1).then_some(()));
     std::fs::write(cluster.root(2).join("etc/corosync/authkey"), [7; 128]).unwrap();
@@ -176,14 +175,14 @@ fn acls_are_enforced_by_the_core() {
 #[test]
 fn an_acknowledged_change_survives_a_power_cut() {
     let mut cluster = Cluster::new(5, 3, 1000);
-    let all = |cluster: &mut Cluster| {
+    let start_all = |cluster: &mut Cluster| {
         for node in 1..=3 {
             cluster.start(node);
         }
         until(|| (online(cluster, 1).len() == 3).then_some(()));
         until(|| cluster.cib(1).have_quorum().then_some(()));
     };
-    all(&mut cluster);
+    start_all(&mut cluster);
     until(|| cluster.set_property(2, "no-quorum-policy", "freeze").ok());
     let Response::Applied { version } = cluster.set_property(3, "cluster-delay", "61s").unwrap() else {
         panic!()
@@ -193,7 +192,7 @@ fn an_acknowledged_change_survives_a_power_cut() {
     }
     // The newest file is torn on one node.
     tear_newest(&cluster, 2);
-    all(&mut cluster);
+    start_all(&mut cluster);
     for node in 1..=3 {
         until(|| {
             let cib = cluster.cib(node);
@@ -216,7 +215,7 @@ fn an_acknowledged_change_survives_a_power_cut() {
     });
     (1..=3).for_each(|node| cluster.crash(node));
     (1..=3).for_each(|node| tear_newest(&cluster, node));
-    all(&mut cluster);
+    start_all(&mut cluster);
     until(|| cluster.cib(1).to_xml().contains("#missed-configuration").then_some(()));
 }
 
@@ -254,8 +253,8 @@ fn a_full_disk_refuses_a_change_and_loses_nothing() {
     let ballast = inside("ballast");
     let _ = std::fs::write(&ballast, vec![0; 400 << 10]);
     // This needs more space than deleting old versions can free.
-    let much = "6".repeat(100 << 10);
-    let refused = cluster.set_property(1, "cluster-delay", &much).unwrap_err();
+    let large_value = "6".repeat(100 << 10);
+    let refused = cluster.set_property(1, "cluster-delay", &large_value).unwrap_err();
     assert!(
         matches!(&refused, ClientError::Core(CoreError::NotDurable { text }) if text.contains("disk")),
         "{refused}"

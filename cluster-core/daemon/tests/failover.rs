@@ -42,6 +42,7 @@ fn install(cluster: &Cluster, nodes: usize) -> PathBuf {
     cluster.root(1).with_file_name("log")
 }
 
+/// The agent's log: the action, the node and the uptime of each line.
 fn lines(log: &Path) -> Vec<(String, String, f64)> {
     let text = std::fs::read_to_string(log).unwrap_or_default();
     let line = |line: &str| {
@@ -54,8 +55,8 @@ fn lines(log: &Path) -> Vec<(String, String, f64)> {
 /// The node of the log's last line, if that line is a completed start.
 fn started_on(log: &Path) -> Option<usize> {
     let lines = lines(log);
-    let (what, node, _) = lines.last()?;
-    (what == "started").then(|| node[1..].parse().unwrap())
+    let (action, node, _) = lines.last()?;
+    (action == "started").then(|| node[1..].parse().unwrap())
 }
 
 fn create(cluster: &Cluster, log: &Path, delay: &str, interval: &str) {
@@ -92,7 +93,7 @@ fn create(cluster: &Cluster, log: &Path, delay: &str, interval: &str) {
 }
 
 fn online(cluster: &Cluster, node: usize) -> usize {
-    match cluster.try_ask(node, Request::Members) {
+    match cluster.try_request(node, Request::Members) {
         Ok(Response::Members { members, .. }) => members.iter().filter(|member| member.online).count(),
         _ => 0,
     }
@@ -108,7 +109,7 @@ fn start_all(cluster: &mut Cluster, nodes: usize) {
 }
 
 fn dc(cluster: &Cluster, node: usize) -> Option<usize> {
-    match cluster.try_ask(node, Request::Members) {
+    match cluster.try_request(node, Request::Members) {
         Ok(Response::Members { dc, .. }) => dc?[1..].parse().ok(),
         _ => None,
     }
@@ -125,7 +126,7 @@ fn a_service_survives_the_death_of_its_node() {
     let log = install(&cluster, 3);
     start_all(&mut cluster, 3);
     create(&cluster, &log, "", "10s");
-    let first = until(|| started_on(&log));
+    until(|| started_on(&log));
     // The node that runs the resource crashes, in two successive rounds.
     for round in 0..2 {
         let node = until(|| started_on(&log));
@@ -138,7 +139,6 @@ fn a_service_survives_the_death_of_its_node() {
         cluster.start(node);
         until(|| (online(&cluster, next) == 3).then_some(()));
     }
-    let _ = first;
     // The nodes that have returned must not start the resource again.
     std::thread::sleep(Duration::from_millis(500));
     assert_eq!(lines(&log).iter().filter(|line| line.0 == "started").count(), 3, "{:?}", lines(&log));
@@ -167,8 +167,8 @@ fn killed_daemons_disturb_no_start_in_flight() {
     until(|| started_on(&log));
     // Several monitors later, it has still been started only once.
     std::thread::sleep(Duration::from_secs(3));
-    let what: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();
-    assert_eq!(what, ["starting", "started"], "{:?}", lines(&log));
+    let actions: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();
+    assert_eq!(actions, ["starting", "started"], "{:?}", lines(&log));
     for node in 1..=3 {
         let cib = cluster.cib(node).to_xml();
         assert!(cib.contains("r_start_0") && cib.contains("r_monitor_1000"), "n{node}: {cib}");
@@ -183,18 +183,18 @@ fn detached_resources_go_on_and_are_adopted() {
     start_all(&mut cluster, 1);
     create(&cluster, &log, "", "1s");
     until(|| started_on(&log));
-    cluster.ask(1, Request::Wait { timeout_ms: 10_000 });
-    cluster.ask(1, Request::Detach);
+    cluster.request_ok(1, Request::Wait { timeout_ms: 10_000 });
+    cluster.request_ok(1, Request::Detach);
     until(|| {
         (cluster.process(1, "core.pid").is_none() && cluster.process(1, "node.pid").is_none()).then_some(())
     });
     cluster.start(1);
     until(|| (online(&cluster, 1) == 1).then_some(()));
-    until(|| cluster.try_ask(1, Request::Wait { timeout_ms: 10_000 }).ok());
-    let what: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();
-    assert_eq!(what, ["starting", "started"]);
+    until(|| cluster.try_request(1, Request::Wait { timeout_ms: 10_000 }).ok());
+    let actions: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();
+    assert_eq!(actions, ["starting", "started"]);
     // A clean shutdown stops the resource.
-    cluster.ask(1, Request::Stop);
+    cluster.request_ok(1, Request::Stop);
     until(|| cluster.process(1, "core.pid").is_none().then_some(()));
     assert_eq!(lines(&log).last().unwrap().0, "stopped");
 }
@@ -211,8 +211,8 @@ fn a_node_that_shuts_down_moves_its_resources_first() {
     std::process::Command::new("kill").arg(pid.to_string()).status().unwrap();
     let next = until(|| started_on(&log).filter(|next| *next != node));
     until(|| cluster.process(node, "node.pid").is_none().then_some(()));
-    let what: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();
-    assert_eq!(what, ["starting", "started", "stopped", "starting", "started"]);
+    let actions: Vec<_> = lines(&log).into_iter().map(|line| line.0).collect();
+    assert_eq!(actions, ["starting", "started", "stopped", "starting", "started"]);
     let gap = lines(&log)[4].2 - lines(&log)[2].2;
     println!("n{node} left, n{next} took over after {:.0} ms", gap * 1000.0);
     until(|| (online(&cluster, next) == 2).then_some(()));

@@ -9,8 +9,9 @@ use serde::{Deserialize, Serialize};
 
 /// The timeout of the `meta-data` action.
 const TIMEOUT_MS: u64 = 5_000;
+const METADATA_BYTES_MAX: usize = 1 << 20;
 /// Parameters that are secret even if the metadata does not mark them as private.
-const SECRET: [&str; 2] = ["passwd", "password"];
+const SECRET_PARAMETERS: [&str; 2] = ["passwd", "password"];
 
 /// The `meta-data` call of an OCF agent. `None` if it is not installed, or for other classes, which have no
 /// parameters.
@@ -26,7 +27,7 @@ pub fn metadata_command(locations: &AgentLocations, resource: &ActionResource) -
     command.args.push("meta-data".to_owned());
     command.env.insert("OCF_ROOT".to_owned(), locations.ocf_root.to_string_lossy().into_owned());
     command.timeout_ms = TIMEOUT_MS;
-    command.stdout_bytes_max = 1 << 20;
+    command.stdout_bytes_max = METADATA_BYTES_MAX;
     Some(command)
 }
 
@@ -47,26 +48,36 @@ pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
     let Ok(doc) = Document::parse(root) else {
         return Described { agent: Agent { name, ..Agent::default() }, reload: "reload-agent".to_owned() };
     };
-    let named = |kind: &str| {
-        let all = doc.descendants(doc.root()).filter(|e| doc.name(*e) == kind).collect::<Vec<_>>();
-        all.into_iter().filter_map(|e| Some((e, doc.attr(e, "name")?))).collect::<Vec<_>>()
+    let named_elements = |kind: &str| {
+        let elements =
+            doc.descendants(doc.root()).filter(|element| doc.name(*element) == kind).collect::<Vec<_>>();
+        elements
+            .into_iter()
+            .filter_map(|element| Some((element, doc.attr(element, "name")?)))
+            .collect::<Vec<_>>()
     };
-    let (actions, parameters) = (named("action"), named("parameter"));
-    let offers = |action: &str| actions.iter().any(|(_, name)| *name == action);
+    let (actions, parameters) = (named_elements("action"), named_elements("parameter"));
+    let has_action = |action: &str| actions.iter().any(|(_, name)| *name == action);
     // Before OCF 1.1, the action was `reload`, and `unique` marked the parameters that a reload cannot change.
-    let is_fixed: Option<fn(&Document, rhapsody_cib::Element) -> bool> = if offers("reload-agent") {
-        Some(|doc, e| !matches!(doc.attr(e, "reloadable"), Some("1" | "true")))
-    } else if offers("reload") {
-        Some(|doc, e| matches!(doc.attr(e, "unique"), Some("1" | "true")))
+    let is_fixed: Option<fn(&Document, rhapsody_cib::Element) -> bool> = if has_action("reload-agent") {
+        Some(|doc, element| !matches!(doc.attr(element, "reloadable"), Some("1" | "true")))
+    } else if has_action("reload") {
+        Some(|doc, element| matches!(doc.attr(element, "unique"), Some("1" | "true")))
     } else {
         None
     };
-    let names_where = |which: &dyn Fn(rhapsody_cib::Element, &str) -> bool| -> Vec<String> {
-        parameters.iter().filter(|(e, name)| which(*e, name)).map(|(_, name)| (*name).to_owned()).collect()
+    let names_where = |predicate: &dyn Fn(rhapsody_cib::Element, &str) -> bool| -> Vec<String> {
+        parameters
+            .iter()
+            .filter(|(element, name)| predicate(*element, name))
+            .map(|(_, name)| (*name).to_owned())
+            .collect()
     };
-    let fixed = is_fixed.map(|is_fixed| names_where(&|e, _| is_fixed(&doc, e)));
-    let secret = names_where(&|e, name| SECRET.contains(&name) || doc.attr(e, "private") == Some("1"));
-    let reload = if offers("reload") && !offers("reload-agent") { "reload" } else { "reload-agent" };
+    let fixed = is_fixed.map(|is_fixed| names_where(&|element, _| is_fixed(&doc, element)));
+    let secret = names_where(&|element, name| {
+        SECRET_PARAMETERS.contains(&name) || doc.attr(element, "private") == Some("1")
+    });
+    let reload = if has_action("reload") && !has_action("reload-agent") { "reload" } else { "reload-agent" };
     Described { agent: Agent { name, fixed, secret }, reload: reload.to_owned() }
 }
 

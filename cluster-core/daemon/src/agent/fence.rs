@@ -9,13 +9,15 @@ use std::collections::BTreeMap;
 
 /// The number of final stderr lines that form the reason of a failure. The last one is often only a hint at `--help`.
 const REASON_LINES: usize = 3;
+/// The time between SIGTERM and SIGKILL for an agent that has timed out.
+const GRACE_MS: u64 = 1_000;
 
 /// Plans an operation on a stonith resource. `start` and `monitor` check that the device responds, and `stop` does
-/// nothing. Probes never get here, because the driver answers them.
+/// nothing. Probes never get here, because the driver handles them itself.
 pub fn resource(locations: &AgentLocations, operation: &Operation) -> Plan {
     let agent = &operation.resource.agent;
     match operation.task.as_str() {
-        "stop" => Plan::Answer { status: rhapsody_node::OpStatus::Done, rc: 0, reason: String::new() },
+        "stop" => Plan::Immediate { status: rhapsody_node::OpStatus::Done, rc: 0, reason: String::new() },
         "start" | "monitor" => {
             let mut params: BTreeMap<String, String> = operation.params.clone();
             let action = params.remove("pcmk_monitor_action").unwrap_or_else(|| "monitor".to_owned());
@@ -43,8 +45,10 @@ pub fn request(locations: &AgentLocations, request: &FenceRequest) -> Result<Com
     let mut params = request.params.clone();
     params.retain(|name, _| !is_cluster_parameter(name));
     local_secrets::resolve(&locations.surroundings.secrets, &request.device, &mut params)?;
-    // Older agents read `option`.
-    if let (true, Some(action)) = (params.contains_key("option"), params.get("action").cloned()) {
+    // Older agents read the action from `option`.
+    if params.contains_key("option")
+        && let Some(action) = params.get("action").cloned()
+    {
         params.insert("option".to_owned(), action);
     }
     let mut command = command(locations, &request.agent, &params, request.timeout_ms)?;
@@ -114,7 +118,7 @@ fn command(
     locations.surroundings.give_to_fence_agent(&mut command);
     command.args = leading_args;
     command.timeout_ms = timeout_ms;
-    command.grace_ms = 1_000;
+    command.grace_ms = GRACE_MS;
     // A line break in a value would inject another parameter.
     let lines = params.iter().filter(|(name, value)| !name.contains(['\n', '=']) && !value.contains('\n'));
     command.stdin = Some(lines.map(|(name, value)| format!("{name}={value}\n")).collect());
@@ -133,7 +137,7 @@ mod tests {
         let root = temp.path();
         let locations = AgentLocations {
             fence_directories: vec![],
-            own_agents: Some("/x/rhapsody-agent".into()),
+            built_in_agents: Some("/x/rhapsody-agent".into()),
             ..AgentLocations::find(&Paths::below(root))
         };
         let params = [

@@ -13,9 +13,9 @@ pub struct AgentLocations {
     /// These are searched for fence agents, in order.
     pub fence_directories: Vec<PathBuf>,
     /// `rhapsody-agent`, the one program that holds all built-in agents.
-    pub own_agents: Option<PathBuf>,
+    pub built_in_agents: Option<PathBuf>,
     /// This program, which also serves as the agent of systemd units.
-    pub own: PathBuf,
+    pub core_program: PathBuf,
     pub systemd_runs: bool,
     pub surroundings: Surroundings,
 }
@@ -30,8 +30,8 @@ impl AgentLocations {
             fence_directories: ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/sbin"]
                 .map(PathBuf::from)
                 .to_vec(),
-            own_agents: program("rhapsody-agent"),
-            own: std::env::current_exe().unwrap_or_else(|_| "/usr/sbin/rhapsody-core".into()),
+            built_in_agents: program("rhapsody-agent"),
+            core_program: std::env::current_exe().unwrap_or_else(|_| "/usr/sbin/rhapsody-core".into()),
             systemd_runs: Path::new("/run/systemd/system").is_dir(),
             surroundings: Surroundings::find(&paths.run(), &paths.log(), temporary, paths.root()),
         }
@@ -40,31 +40,31 @@ impl AgentLocations {
     /// Returns the program of an OCF agent, and the arguments that precede the action. A built-in agent is used if
     /// the distribution has none of that name.
     pub fn ocf_agent(&self, provider: &str, agent: &str) -> Option<(PathBuf, Vec<String>)> {
-        let plain = |name: &str| !name.is_empty() && !name.contains('/') && !name.starts_with('.');
-        if !plain(provider) || !plain(agent) {
+        let is_plain_name = |name: &str| !name.is_empty() && !name.contains('/') && !name.starts_with('.');
+        if !is_plain_name(provider) || !is_plain_name(agent) {
             return None;
         }
         let installed = self.ocf_root.join("resource.d").join(provider).join(agent);
         if is_program(&installed) {
             return Some((installed, Vec::new()));
         }
-        let ours = match provider {
+        let built_in = match provider {
             "rhapsody" => OWN_OCF_AGENTS.contains(&agent),
             _ => matches!(provider, "heartbeat" | "pacemaker") && matches!(agent, "IPaddr2" | "Dummy"),
         };
-        let program = self.own_agents.clone().filter(|_| ours)?;
+        let program = self.built_in_agents.clone().filter(|_| built_in)?;
         Some((program, vec![format!("ocf:rhapsody:{agent}")]))
     }
 
     /// Returns the program of a fence agent, and its leading arguments.
     pub fn fence_agent(&self, agent: &str) -> Option<(PathBuf, Vec<String>)> {
-        let plain = !agent.is_empty() && !agent.contains('/') && !agent.starts_with('.');
-        let directories = self.fence_directories.iter().filter(|_| plain);
+        let is_plain_name = !agent.is_empty() && !agent.contains('/') && !agent.starts_with('.');
+        let directories = self.fence_directories.iter().filter(|_| is_plain_name);
         let installed = directories.map(|directory| directory.join(agent)).find(|path| is_fence_agent(path));
         if let Some(program) = installed {
             return Some((program, Vec::new()));
         }
-        let program = self.own_agents.clone().filter(|_| is_own(agent))?;
+        let program = self.built_in_agents.clone().filter(|_| is_own(agent))?;
         Some((program, vec![agent.to_owned()]))
     }
 }
@@ -86,13 +86,13 @@ mod tests {
         }
         let locations = AgentLocations {
             ocf_root: directory.to_owned(),
-            own_agents: Some("/x/rhapsody-agent".into()),
+            built_in_agents: Some("/x/rhapsody-agent".into()),
             ..AgentLocations::find(&Paths::below(directory))
         };
         assert_eq!(locations.ocf_agent("heartbeat", "Dummy"), Some((provider.join("Dummy"), vec![])));
-        let ours = Some(("/x/rhapsody-agent".into(), vec!["ocf:rhapsody:IPaddr2".to_owned()]));
-        assert_eq!(locations.ocf_agent("heartbeat", "IPaddr2"), ours);
-        assert_eq!(locations.ocf_agent("rhapsody", "IPaddr2"), ours);
+        let built_in = Some(("/x/rhapsody-agent".into(), vec!["ocf:rhapsody:IPaddr2".to_owned()]));
+        assert_eq!(locations.ocf_agent("heartbeat", "IPaddr2"), built_in);
+        assert_eq!(locations.ocf_agent("rhapsody", "IPaddr2"), built_in);
         assert_eq!(locations.ocf_agent("heartbeat", "apache"), None);
         assert_eq!(locations.ocf_agent("heartbeat", "../heartbeat/Dummy"), None);
         assert!(directory.join("run/resource-agents").is_dir());

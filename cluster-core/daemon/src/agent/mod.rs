@@ -20,6 +20,8 @@ use rhapsody_agents_run::lsb;
 use rhapsody_node::{Executed, OpStatus, Operation};
 use serde::{Deserialize, Serialize};
 
+const EXIT_REASON_CHARS_MAX: usize = 1000;
+
 /// The OCF exit codes that the daemon itself produces.
 pub mod rc {
     pub const OK: i32 = 0;
@@ -35,7 +37,7 @@ pub mod rc {
 pub enum Plan {
     Run(Box<Command>),
     /// The result is known without running a program.
-    Answer {
+    Immediate {
         status: OpStatus,
         rc: i32,
         reason: String,
@@ -44,18 +46,18 @@ pub enum Plan {
 
 impl Plan {
     fn missing(reason: String) -> Plan {
-        Plan::Answer { status: OpStatus::NotInstalled, rc: rc::INSTALLED, reason }
+        Plan::Immediate { status: OpStatus::NotInstalled, rc: rc::INSTALLED, reason }
     }
 
     fn unimplemented(reason: String) -> Plan {
-        Plan::Answer { status: OpStatus::Done, rc: rc::UNIMPLEMENTED, reason }
+        Plan::Immediate { status: OpStatus::Done, rc: rc::UNIMPLEMENTED, reason }
     }
 }
 
 /// The convention by which an exit code is interpreted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Reading {
+pub enum ExitConvention {
     Ocf,
     /// An init script's `status`.
     LsbStatus,
@@ -66,51 +68,51 @@ pub enum Reading {
 }
 
 /// Returns the command for an operation, and the convention of its exit code.
-pub fn plan(locations: &AgentLocations, operation: &Operation) -> (Plan, Reading) {
+pub fn plan(locations: &AgentLocations, operation: &Operation) -> (Plan, ExitConvention) {
     match secrets::for_operation(locations, operation) {
         Ok(operation) => plan_by_class(locations, &operation),
-        Err(reason) => (Plan::missing(reason), Reading::Ocf),
+        Err(reason) => (Plan::missing(reason), ExitConvention::Ocf),
     }
 }
 
-fn plan_by_class(locations: &AgentLocations, operation: &Operation) -> (Plan, Reading) {
+fn plan_by_class(locations: &AgentLocations, operation: &Operation) -> (Plan, ExitConvention) {
     let resource = &operation.resource;
     match resource.class.as_str() {
         "ocf" if resource.provider.as_deref() == Some("pacemaker") && resource.agent == "remote" => {
-            (connection(&operation.task), Reading::Ocf)
+            (remote_connection(&operation.task), ExitConvention::Ocf)
         }
-        "ocf" => (ocf::plan(locations, operation), Reading::Ocf),
+        "ocf" => (ocf::plan(locations, operation), ExitConvention::Ocf),
         "lsb" => init::lsb(locations, operation),
         "systemd" => init::systemd(locations, operation),
         "service" => init::service(locations, operation),
-        "stonith" => (fence::resource(locations, operation), Reading::FenceMonitor),
+        "stonith" => (fence::resource(locations, operation), ExitConvention::FenceMonitor),
         class => {
             let reason = format!("resource agents of class '{class}' are not supported");
-            (Plan::missing(reason), Reading::Ocf)
+            (Plan::missing(reason), ExitConvention::Ocf)
         }
     }
 }
 
-/// Answers for the connection resource of a remote or guest node, which is not supported and so never runs. The
+/// The result for the connection resource of a remote or guest node, which is not supported and so never runs. The
 /// installed agent only provides metadata: all its actions fail, and a failed stop would be retried for ever.
-fn connection(task: &str) -> Plan {
+fn remote_connection(task: &str) -> Plan {
     let rc = match task {
         "monitor" => rc::NOT_RUNNING,
         "stop" => rc::OK,
         _ => return Plan::missing("Rhapsody cannot run remote and guest nodes yet".to_owned()),
     };
-    Plan::Answer { status: OpStatus::Done, rc, reason: String::new() }
+    Plan::Immediate { status: OpStatus::Done, rc, reason: String::new() }
 }
 
 /// Translates an agent's exit into the result of the operation.
-pub fn read(id: u64, reading: Reading, finished: &Finished, queue_ms: u64) -> Executed {
+pub fn read(id: u64, convention: ExitConvention, finished: &Finished, queue_ms: u64) -> Executed {
     let printed_reason = finished.exit_reason().map(str::to_owned);
     let (status, rc, reason) = match &finished.end {
         End::Exited(code) => {
-            let rc = translate(reading, *code);
-            let reason = match (printed_reason, reading) {
+            let rc = to_ocf_code(convention, *code);
+            let reason = match (printed_reason, convention) {
                 (Some(printed_reason), _) => printed_reason,
-                (None, Reading::Ocf) => String::new(),
+                (None, ExitConvention::Ocf) => String::new(),
                 (None, _) if rc != rc::OK && rc != rc::NOT_RUNNING => last_line(finished),
                 (None, _) => String::new(),
             };
@@ -134,12 +136,12 @@ pub fn read(id: u64, reading: Reading, finished: &Finished, queue_ms: u64) -> Ex
     Executed { id, status, rc, exit_reason, stderr, exec_ms: finished.elapsed_ms, queue_ms }
 }
 
-fn translate(reading: Reading, code: i32) -> i32 {
-    match reading {
-        Reading::Ocf => code,
-        Reading::LsbStatus => lsb::status_rc(code),
-        Reading::Lsb => lsb::action_rc(code),
-        Reading::FenceMonitor => match code {
+fn to_ocf_code(convention: ExitConvention, code: i32) -> i32 {
+    match convention {
+        ExitConvention::Ocf => code,
+        ExitConvention::LsbStatus => lsb::status_rc(code),
+        ExitConvention::Lsb => lsb::action_rc(code),
+        ExitConvention::FenceMonitor => match code {
             0 => rc::OK,
             _ => rc::GENERIC,
         },
@@ -157,7 +159,7 @@ pub fn last_line(finished: &Finished) -> String {
 fn one_line(text: &str) -> String {
     text.chars()
         .map(|c| if c.is_control() { ' ' } else { c })
-        .take(1000)
+        .take(EXIT_REASON_CHARS_MAX)
         .collect::<String>()
         .trim()
         .to_owned()
@@ -171,18 +173,18 @@ pub mod tests {
         Finished { end, stdout: stdout.into(), stderr: stderr.into(), cut: false, elapsed_ms: 3 }
     }
 
-    fn check(reading: Reading, end: End, stdout: &str, stderr: &str) -> (OpStatus, i32, String) {
-        let executed = read(1, reading, &finished(end, stdout, stderr), 0);
+    fn check(convention: ExitConvention, end: End, stdout: &str, stderr: &str) -> (OpStatus, i32, String) {
+        let executed = read(1, convention, &finished(end, stdout, stderr), 0);
         (executed.status, executed.rc, executed.exit_reason)
     }
 
     #[test]
     fn a_connection_to_a_remote_node_is_never_up_and_always_stopped() {
         let locations = AgentLocations::find(&rhapsody_host::Paths::below("/nonexistent"));
-        for (task, want) in [("monitor", rc::NOT_RUNNING), ("stop", rc::OK), ("start", rc::INSTALLED)] {
+        for (task, expected) in [("monitor", rc::NOT_RUNNING), ("stop", rc::OK), ("start", rc::INSTALLED)] {
             let operation = ocf::tests::operation("ocf", Some("pacemaker"), "remote", task);
             assert!(
-                matches!(plan(&locations, &operation), (Plan::Answer { rc, .. }, _) if rc == want),
+                matches!(plan(&locations, &operation), (Plan::Immediate { rc, .. }, _) if rc == expected),
                 "{task}"
             );
         }
@@ -191,7 +193,7 @@ pub mod tests {
     #[test]
     fn stderr_is_passed_on_without_the_exit_reason() {
         let ended = finished(End::Exited(1), "out", "one\nocf-exit-reason:why\ntwo\n");
-        let executed = read(1, Reading::Ocf, &ended, 0);
+        let executed = read(1, ExitConvention::Ocf, &ended, 0);
         assert_eq!((executed.exit_reason.as_str(), executed.stderr.as_str()), ("why", "one\ntwo"));
     }
 
@@ -199,20 +201,20 @@ pub mod tests {
     fn exits_are_translated_into_ocf_results() {
         use OpStatus::{Done, NotInstalled, Timeout};
         let table = [
-            (Reading::Ocf, End::Exited(8), "", "", (Done, 8, "")),
-            (Reading::Ocf, End::Exited(190), "", "ocf-exit-reason:a\u{7}b", (Done, 190, "a b")),
-            (Reading::Ocf, End::Exited(1), "", "noise", (Done, 1, "")),
-            (Reading::Ocf, End::TimedOut, "", "", (Timeout, 1, "agent did not finish in time")),
-            (Reading::Ocf, End::Missing("x".into()), "", "", (NotInstalled, 5, "x")),
-            (Reading::Ocf, End::NotStarted("y".into()), "", "", (Done, 1, "y")),
-            (Reading::LsbStatus, End::Exited(3), "", "", (Done, 7, "")),
-            (Reading::LsbStatus, End::Exited(4), "what\n", "", (Done, 1, "what")),
-            (Reading::Lsb, End::Exited(6), "", "no\nconfig\n", (Done, 6, "config")),
-            (Reading::Lsb, End::Exited(99), "", "", (Done, 1, "")),
+            (ExitConvention::Ocf, End::Exited(8), "", "", (Done, 8, "")),
+            (ExitConvention::Ocf, End::Exited(190), "", "ocf-exit-reason:a\u{7}b", (Done, 190, "a b")),
+            (ExitConvention::Ocf, End::Exited(1), "", "noise", (Done, 1, "")),
+            (ExitConvention::Ocf, End::TimedOut, "", "", (Timeout, 1, "agent did not finish in time")),
+            (ExitConvention::Ocf, End::Missing("x".into()), "", "", (NotInstalled, 5, "x")),
+            (ExitConvention::Ocf, End::NotStarted("y".into()), "", "", (Done, 1, "y")),
+            (ExitConvention::LsbStatus, End::Exited(3), "", "", (Done, 7, "")),
+            (ExitConvention::LsbStatus, End::Exited(4), "what\n", "", (Done, 1, "what")),
+            (ExitConvention::Lsb, End::Exited(6), "", "no\nconfig\n", (Done, 6, "config")),
+            (ExitConvention::Lsb, End::Exited(99), "", "", (Done, 1, "")),
         ];
-        for (reading, end, stdout, stderr, (status, rc, reason)) in table {
-            let name = format!("{reading:?} {end:?}");
-            assert_eq!(check(reading, end, stdout, stderr), (status, rc, reason.to_owned()), "{name}");
+        for (convention, end, stdout, stderr, (status, rc, reason)) in table {
+            let name = format!("{convention:?} {end:?}");
+            assert_eq!(check(convention, end, stdout, stderr), (status, rc, reason.to_owned()), "{name}");
         }
     }
 }

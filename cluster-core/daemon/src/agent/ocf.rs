@@ -43,15 +43,15 @@ pub fn plan(locations: &AgentLocations, operation: &Operation) -> Plan {
             command.env.insert(name.clone(), value.clone());
         }
     }
-    let reskey = |name: &str| format!("OCF_RESKEY_CRM_meta_{name}");
+    let meta_variable = |name: &str| format!("OCF_RESKEY_CRM_meta_{name}");
     // `ocf_promotion_score` of resource-agents needs this variable.
     let feature_set = || rhapsody_cib::CRM_FEATURE_SET.to_owned();
     command.env.entry("OCF_RESKEY_crm_feature_set".to_owned()).or_insert_with(feature_set);
-    command.env.entry(reskey("on_node")).or_insert_with(|| operation.node.clone());
-    command.env.entry(reskey("name")).or_insert_with(|| operation.task.clone());
-    command.env.entry(reskey("timeout")).or_insert_with(|| operation.timeout_ms.to_string());
+    command.env.entry(meta_variable("on_node")).or_insert_with(|| operation.node.clone());
+    command.env.entry(meta_variable("name")).or_insert_with(|| operation.task.clone());
+    command.env.entry(meta_variable("timeout")).or_insert_with(|| operation.timeout_ms.to_string());
     if operation.interval_ms > 0 {
-        command.env.insert(reskey("interval"), operation.interval_ms.to_string());
+        command.env.insert(meta_variable("interval"), operation.interval_ms.to_string());
     }
     Plan::Run(Box::new(command))
 }
@@ -96,7 +96,7 @@ pub mod tests {
         let root = temp.path();
         let locations = AgentLocations {
             ocf_root: "/nowhere".into(),
-            own_agents: Some("/x/rhapsody-agent".into()),
+            built_in_agents: Some("/x/rhapsody-agent".into()),
             ..AgentLocations::find(&Paths::below(root))
         };
         let Plan::Run(command) = plan(&locations, &operation("ocf", Some("heartbeat"), "IPaddr2", "monitor"))
@@ -104,7 +104,7 @@ pub mod tests {
             panic!("not found")
         };
         assert_eq!(command.args, ["ocf:rhapsody:IPaddr2", "monitor"]);
-        let wanted = [
+        let expected = [
             ("OCF_RESOURCE_INSTANCE", "vip"),
             ("OCF_RESOURCE_TYPE", "IPaddr2"),
             ("OCF_RESOURCE_PROVIDER", "heartbeat"),
@@ -117,14 +117,14 @@ pub mod tests {
             ("OCF_RA_VERSION_MAJOR", "1"),
             ("RHAPSODY_ROOT", root.to_str().unwrap()),
         ];
-        for (name, value) in wanted {
+        for (name, value) in expected {
             assert_eq!(command.env.get(name).map(String::as_str), Some(value), "{name}");
         }
         assert!(command.env["PATH"].starts_with(locations.surroundings.tools.to_str().unwrap()));
         assert!(!command.env.keys().any(|name| name.contains('=')));
         let missing = plan(&locations, &operation("ocf", Some("heartbeat"), "apache", "start"));
         assert!(
-            matches!(missing, Plan::Answer { rc: 5, reason, .. } if reason.contains("ocf:heartbeat:apache"))
+            matches!(missing, Plan::Immediate { rc: 5, reason, .. } if reason.contains("ocf:heartbeat:apache"))
         );
     }
 }

@@ -8,7 +8,8 @@ use rhapsody_node::Operation;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-pub fn any(params: &BTreeMap<String, String>) -> bool {
+/// Whether a parameter refers to a local secret.
+pub fn has_placeholder(params: &BTreeMap<String, String>) -> bool {
     params.values().any(|value| value == PLACEHOLDER)
 }
 
@@ -17,7 +18,7 @@ pub(super) fn for_operation<'a>(
     locations: &AgentLocations,
     operation: &'a Operation,
 ) -> Result<Cow<'a, Operation>, String> {
-    if !any(&operation.params) {
+    if !has_placeholder(&operation.params) {
         return Ok(Cow::Borrowed(operation));
     }
     let mut operation = operation.clone();

@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// This bit is set in the run numbers of alerts. Fence agents use the bit above it, and operations neither.
 const RUN_NUMBER_BIT: u64 = 1 << 62;
 /// The time for which a running agent delays the next one of the same recipient.
-const HOLD_UP_MS: u64 = 10_000;
+const HEAD_OF_LINE_TIMEOUT_MS: u64 = 10_000;
 /// The limit of concurrent agents for one recipient.
 const RUNNING_MAX: usize = 8;
 /// The limit of queued alerts for one recipient. Further ones are dropped.
@@ -29,10 +29,13 @@ pub struct Alerts {
     /// The members of the last view.
     members: Option<BTreeSet<String>>,
     /// The action of each fencing that was started on this node, by target.
-    fencings: BTreeMap<String, String>,
+    fence_actions: BTreeMap<String, String>,
+    /// The last `CRM_alert_node_sequence`.
     sequence: u64,
     last_run: u64,
+    /// The queue of each recipient, by its id.
     queues: BTreeMap<String, Queue>,
+    /// The recipient of each running agent, by run number.
     running: BTreeMap<u64, String>,
     /// The node attributes that show how the latest runs ended, until they are published.
     pub notices: BTreeMap<String, Option<String>>,
@@ -50,7 +53,8 @@ struct Alert {
     kind: Kind,
     /// The attribute that changed.
     name: Option<String>,
-    facts: Vec<(&'static str, String)>,
+    /// The `CRM_alert_*` variables, without that prefix.
+    variables: Vec<(&'static str, String)>,
 }
 
 impl Alerts {
@@ -58,7 +62,7 @@ impl Alerts {
         Alerts {
             surroundings,
             members: None,
-            fencings: BTreeMap::new(),
+            fence_actions: BTreeMap::new(),
             sequence: 0,
             // These numbers differ from those of earlier node processes, whose runs may still be in progress.
             last_run: RUN_NUMBER_BIT | (incarnation << 20 & (RUN_NUMBER_BIT - 1)),
@@ -68,9 +72,9 @@ impl Alerts {
         }
     }
 
-    /// Queues the alerts for an event of the journal. `ids` maps the name of a node to its id.
-    pub fn on_event(&mut self, event: &Event, cib: &Cib, ids: impl Fn(&str) -> Option<u32>) {
-        for alert in self.alerts_of(event, ids) {
+    /// Queues the alerts for an event of the journal. `node_id_of` maps the name of a node to its id.
+    pub fn on_event(&mut self, event: &Event, cib: &Cib, node_id_of: impl Fn(&str) -> Option<u32>) {
+        for alert in self.alerts_of(event, node_id_of) {
             let wall_s = i64::try_from(event.wall_ms / 1000).unwrap_or(0);
             for target in targets(cib, alert.kind, alert.name.as_deref(), wall_s) {
                 let command = self.command(&target, &alert, event.wall_ms);
@@ -82,9 +86,9 @@ impl Alerts {
         }
     }
 
-    fn alerts_of(&mut self, event: &Event, ids: impl Fn(&str) -> Option<u32>) -> Vec<Alert> {
-        let node_id = |node: &str| ids(node).map(|id| id.to_string()).unwrap_or_default();
-        let one = |kind, facts| vec![Alert { kind, name: None, facts }];
+    fn alerts_of(&mut self, event: &Event, node_id_of: impl Fn(&str) -> Option<u32>) -> Vec<Alert> {
+        let node_id = |node: &str| node_id_of(node).map(|id| id.to_string()).unwrap_or_default();
+        let single = |kind, variables| vec![Alert { kind, name: None, variables }];
         match event.data() {
             _ if event.is_elsewhere() => Vec::new(),
             EventData::ViewInstalled { members, anew, .. } => {
@@ -94,7 +98,7 @@ impl Alerts {
                 let alert = |node: &String, state: &str| Alert {
                     kind: Kind::Node,
                     name: None,
-                    facts: vec![
+                    variables: vec![
                         ("node", node.clone()),
                         ("nodeid", node_id(node)),
                         ("desc", state.to_owned()),
@@ -120,7 +124,7 @@ impl Alerts {
                 if is_probe && Some(rc) == target_rc {
                     return Vec::new();
                 }
-                one(
+                single(
                     Kind::Resource,
                     vec![
                         ("node", node),
@@ -136,32 +140,32 @@ impl Alerts {
                 )
             }
             EventData::FenceStarted { node, action, .. } => {
-                self.fencings.insert(node, action);
+                self.fence_actions.insert(node, action);
                 Vec::new()
             }
             EventData::FenceFailed { node, action, reason, .. } => {
-                one(Kind::Fencing, fencing(&node, &or_empty(action), "1", &or_empty(reason)))
+                single(Kind::Fencing, fencing(&node, &or_empty(action), "1", &or_empty(reason)))
             }
             EventData::FenceDeviceFailed { node, reason, .. } => {
-                one(Kind::Fencing, fencing(&node, "", "1", &reason))
+                single(Kind::Fencing, fencing(&node, "", "1", &reason))
             }
             // All members receive any other success as `Fenced`.
             EventData::FenceSucceeded { node, action, .. } if action == "on" => {
-                one(Kind::Fencing, fencing(&node, &action, "0", ""))
+                single(Kind::Fencing, fencing(&node, &action, "0", ""))
             }
             EventData::Fenced { node } => {
-                let action = self.fencings.remove(&node).unwrap_or_else(|| "reboot".to_owned());
-                one(Kind::Fencing, fencing(&node, &action, "0", ""))
+                let action = self.fence_actions.remove(&node).unwrap_or_else(|| "reboot".to_owned());
+                single(Kind::Fencing, fencing(&node, &action, "0", ""))
             }
             // An alert about the failure of an alert could repeat for ever.
             EventData::Attribute { node, name, value, .. } if !name.starts_with(ALERT_FAILED) => {
-                let facts = vec![
+                let variables = vec![
                     ("nodeid", node_id(&node)),
                     ("node", node),
                     ("attribute_name", name.clone()),
                     ("attribute_value", or_empty(value)),
                 ];
-                vec![Alert { kind: Kind::Attribute, name: Some(name), facts }]
+                vec![Alert { kind: Kind::Attribute, name: Some(name), variables }]
             }
             _ => Vec::new(),
         }
@@ -176,14 +180,14 @@ impl Alerts {
             ));
         }
         let seconds = wall_ms / 1000;
-        let facts = alert.facts.iter().map(|(name, value)| (*name, value.clone())).chain([
+        let variables = alert.variables.iter().map(|(name, value)| (*name, value.clone())).chain([
             ("kind", alert.kind.word().to_owned()),
             ("node_sequence", self.sequence.to_string()),
             ("timestamp", sys::local_time(&target.timestamp, wall_ms)),
             ("timestamp_epoch", seconds.to_string()),
             ("timestamp_usec", (wall_ms % 1000 * 1000).to_string()),
         ]);
-        target.command(&self.surroundings, facts)
+        target.command(&self.surroundings, variables)
     }
 
     /// Returns the runs that can start.
@@ -220,7 +224,7 @@ impl Alerts {
     pub fn deadline(&self) -> Option<u64> {
         let waiting =
             self.queues.values().filter(|queue| !queue.waiting.is_empty() && queue.running < RUNNING_MAX);
-        waiting.map(|queue| queue.started_mono_ms + HOLD_UP_MS).min()
+        waiting.map(|queue| queue.started_mono_ms + HEAD_OF_LINE_TIMEOUT_MS).min()
     }
 
     /// Records the end of a run. Returns false if the run was not an alert.
@@ -240,7 +244,7 @@ impl Alerts {
 
 impl Queue {
     fn is_ready(&self, now_mono_ms: u64) -> bool {
-        let is_late = now_mono_ms >= self.started_mono_ms + HOLD_UP_MS;
+        let is_late = now_mono_ms >= self.started_mono_ms + HEAD_OF_LINE_TIMEOUT_MS;
         self.running == 0 || (is_late && self.running < RUNNING_MAX)
     }
 }
@@ -249,17 +253,19 @@ fn or_empty(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }
 
+/// The `CRM_alert_*` variables of a fencing alert. `rc` is "0" for a success.
 fn fencing(node: &str, action: &str, rc: &str, reason: &str) -> Vec<(&'static str, String)> {
-    let end = if rc == "0" { "OK".to_owned() } else { format!("Error occurred ({reason})") };
+    let outcome = if rc == "0" { "OK".to_owned() } else { format!("Error occurred ({reason})") };
     vec![
         ("node", node.to_owned()),
         ("task", "st_notify_fence".to_owned()),
         ("rc", rc.to_owned()),
-        ("desc", format!("Operation {action} of {node} by the cluster for rhapsody: {end}")),
+        ("desc", format!("Operation {action} of {node} by the cluster for rhapsody: {outcome}")),
     ]
 }
 
-/// Pacemaker's description of an operation's result.
+/// Pacemaker's description of an operation's result. `status` is the `op-status`. Only if that is 0 (done), the OCF
+/// exit code `rc` is meaningful.
 fn result_text(status: i32, rc: i32) -> &'static str {
     match (status, rc) {
         (0, 0) => "ok",

@@ -146,8 +146,8 @@ fn alerts_are_ordered_per_recipient_and_a_hung_agent_blocks_no_other() {
     let second = alerts.next(20);
     assert_eq!(started(&second), ["two 2"]);
     assert!(alerts.next(5000).is_empty(), "a slow agent, such as one that sends mail, is awaited");
-    assert_eq!(alerts.deadline(), Some(HOLD_UP_MS));
-    assert_eq!(started(&alerts.next(HOLD_UP_MS)), ["one 2"]);
+    assert_eq!(alerts.deadline(), Some(HEAD_OF_LINE_TIMEOUT_MS));
+    assert_eq!(started(&alerts.next(HEAD_OF_LINE_TIMEOUT_MS)), ["one 2"]);
     assert!(alerts.finished(second[0].id, &ended(0)) && !alerts.finished(7, &ended(0)));
-    assert_eq!(started(&alerts.next(HOLD_UP_MS)), ["two 3"]);
+    assert_eq!(started(&alerts.next(HEAD_OF_LINE_TIMEOUT_MS)), ["two 3"]);
 }

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Blocks until no core runs. Returns true if the last one has shut down cleanly.
-pub fn until_over(paths: &Paths) -> anyhow::Result<bool> {
+pub fn follow_until_exit(paths: &Paths) -> anyhow::Result<bool> {
     let lock = paths.core_lock();
     let Some(mut core) = lock::owner(&lock) else { return Ok(false) };
     let signals = sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP])?;
@@ -23,6 +23,7 @@ pub fn until_over(paths: &Paths) -> anyhow::Result<bool> {
         wait_for(core, &signals);
         let deadline = Instant::now() + SUCCESSOR_TIMEOUT;
         core = loop {
+            // A clean shutdown empties the pid file.
             if std::fs::read_to_string(&lock).is_ok_and(|text| text.is_empty()) {
                 return Ok(true);
             }
@@ -35,12 +36,13 @@ pub fn until_over(paths: &Paths) -> anyhow::Result<bool> {
     }
 }
 
+/// Forwards signals to the core until it exits.
 fn wait_for(core: Process, signals: &std::os::fd::OwnedFd) {
     let Some(watch) = core.watch() else { return };
     loop {
-        let mut waits = [PollFd::new(&watch, PollFlags::IN), PollFd::new(signals, PollFlags::IN)];
-        let _ = poll(&mut waits, None);
-        let has_exited = !waits[0].revents().is_empty();
+        let mut poll_fds = [PollFd::new(&watch, PollFlags::IN), PollFd::new(signals, PollFlags::IN)];
+        let _ = poll(&mut poll_fds, None);
+        let has_exited = !poll_fds[0].revents().is_empty();
         while let Some(signal) = sys::next_signal(signals) {
             let forwarded = if signal == libc::SIGHUP { Signal::HUP } else { Signal::TERM };
             if let Some(pid) = Pid::from_raw(core.pid as i32) {

@@ -45,7 +45,7 @@ impl Link {
     /// Returns the messages that have arrived. An error means that the connection has ended after those messages.
     pub fn receive(&mut self) -> (Vec<ToExecutor>, anyhow::Result<()>) {
         let mut chunk = [0; 16 << 10];
-        let end = loop {
+        let read_result = loop {
             match self.stream.read(&mut chunk) {
                 Ok(0) => break Err(anyhow::anyhow!("closed")),
                 Ok(n) => self.incoming.extend_from_slice(&chunk[..n]),
@@ -55,22 +55,22 @@ impl Link {
             }
         };
         let mut messages = Vec::new();
-        let mut used = 0;
-        let broken = loop {
-            let rest = &self.incoming[used..];
-            let Some((head, body)) = rest.split_first_chunk::<4>() else { break Ok(()) };
-            let length = u32::from_be_bytes(*head) as usize;
+        let mut consumed = 0;
+        let parse_result = loop {
+            let rest = &self.incoming[consumed..];
+            let Some((length_prefix, body)) = rest.split_first_chunk::<4>() else { break Ok(()) };
+            let length = u32::from_be_bytes(*length_prefix) as usize;
             if length > FRAME_BYTES_MAX {
                 break Err(anyhow::anyhow!("a frame of {length} bytes"));
             }
             let Some(body) = body.get(..length) else { break Ok(()) };
-            used += 4 + length;
+            consumed += 4 + length;
             match serde_json::from_slice(body) {
                 Ok(message) => messages.push(message),
                 Err(error) => break Err(anyhow::anyhow!("not understood: {error}")),
             }
         };
-        self.incoming.drain(..used);
-        (messages, end.and(broken))
+        self.incoming.drain(..consumed);
+        (messages, read_result.and(parse_result))
     }
 }

@@ -37,9 +37,9 @@ impl Lock {
             std::thread::sleep(Duration::from_millis(2));
         }
         // The file must never be empty here, because that would mean that the last owner has shut down cleanly.
-        let (mut file, me) = (open(path, 0o644)?, format!("{}\n", Process::current()));
-        file.write_all(me.as_bytes())
-            .and_then(|()| file.set_len(me.len() as u64))
+        let (mut file, identity) = (open(path, 0o644)?, format!("{}\n", Process::current()));
+        file.write_all(identity.as_bytes())
+            .and_then(|()| file.set_len(identity.len() as u64))
             .with_context(|| format!("cannot write {}", path.display()))?;
         Ok(Lock { path: path.to_owned(), _file: lock })
     }

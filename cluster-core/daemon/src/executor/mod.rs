@@ -68,14 +68,18 @@ struct Executor {
     connect_by: Option<Instant>,
     restart_at: Option<Instant>,
     restart_delay: Duration,
-    greeted_once: bool,
+    /// A node process has started successfully, so a later failure to start is retried instead of being fatal.
+    has_started_once: bool,
     operations: BTreeMap<u64, Supervised>,
     remembered: remembered::Remembered,
+    /// SIGTERM or SIGINT has arrived.
     terminate: bool,
     leaving: Option<Leaving>,
+    /// The exit status of reaped node processes, by pid.
     reaped: HashMap<u32, WaitStatus>,
 }
 
+/// The node process has announced its exit. It is killed if it is still alive at `deadline`.
 struct Leaving {
     detach: bool,
     deadline: Instant,
@@ -93,7 +97,7 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
     std::fs::create_dir_all(&run).with_context(|| format!("cannot make {}", run.display()))?;
     files::private_folder(&directory).with_context(|| format!("cannot make {}", directory.display()))?;
     let _ = files::private_folder(&options.paths.log());
-    if options.follow && follow::until_over(&options.paths)? {
+    if options.follow && follow::follow_until_exit(&options.paths)? {
         return Ok(0);
     }
     let lock_timeout = if options.successor { Duration::from_millis(500) } else { Duration::ZERO };
@@ -121,7 +125,7 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
         restart_at: Some(Instant::now()),
         restart_delay: Duration::ZERO,
         // A successor retries a failed start: the port of a node process that was just killed will soon be free.
-        greeted_once: options.successor,
+        has_started_once: options.successor,
         operations: BTreeMap::new(),
         terminate: false,
         leaving: None,
@@ -154,7 +158,7 @@ impl Executor {
             self.node = Some(NodeProcess { process, watch, since: Instant::now() });
             self.connect_by = Some(Instant::now() + CONNECT_TIMEOUT);
             self.restart_at = None;
-            self.greeted_once = true;
+            self.has_started_once = true;
         }
     }
 
@@ -211,8 +215,8 @@ impl Executor {
 
     fn accept(&mut self, stream: UnixStream) {
         let peer = rustix::net::sockopt::socket_peercred(&stream);
-        let own = rustix::process::geteuid();
-        if !peer.is_ok_and(|peer| peer.uid == own) {
+        let our_uid = rustix::process::geteuid();
+        if !peer.is_ok_and(|peer| peer.uid == our_uid) {
             return;
         }
         // The last messages of the previous connection still count.
@@ -254,11 +258,11 @@ impl Executor {
         match message {
             ToExecutor::Hello { pid } => {
                 self.connect_by = None;
-                self.greeted_once = true;
+                self.has_started_once = true;
                 if self.node.as_ref().is_none_or(|node| node.process.pid != pid) {
                     log::warning(format!("process {pid} speaks as node process"));
                 }
-                let operations = self.operations.values().map(known).collect();
+                let operations = self.operations.values().map(to_known_operation).collect();
                 let remembered = self.remembered.values.clone();
                 self.send(&ToNode::Hello { remembered, operations });
                 if self.terminate {
@@ -281,7 +285,7 @@ impl Executor {
             }
             ToExecutor::Remember { key, value } => self.remembered.set(key, value),
             ToExecutor::Leave { detach } => {
-                self.remembered.write_missing();
+                self.remembered.retry_failed_writes();
                 self.leaving = Some(Leaving { detach, deadline: Instant::now() + GRACE });
             }
         }
@@ -298,6 +302,7 @@ impl Executor {
             return;
         }
         let operation = if self.operations.len() >= OPERATIONS_MAX {
+            // A start deadline in the past creates the record without forking.
             let mut refused =
                 Supervised::start(&self.directory, Run { start_before_mono_ms: Some(0), ..run });
             refused.result = Some(OperationResult::refused("too many operations at once"));
@@ -313,7 +318,8 @@ impl Executor {
     }
 
     fn ended_operations(&self) -> Vec<u64> {
-        let ended = |operation: &&Supervised| operation.watch.as_ref().is_some_and(|fd| readable(fd.as_fd()));
+        let ended =
+            |operation: &&Supervised| operation.watch.as_ref().is_some_and(|fd| is_readable(fd.as_fd()));
         self.operations.values().filter(ended).map(|operation| operation.id).collect()
     }
 
@@ -334,22 +340,23 @@ impl Executor {
             return;
         }
         for operation in self.operations.values_mut() {
+            // The first call sends SIGTERM, and the second SIGKILL.
             operation.cancel(Duration::ZERO);
             operation.cancel(Duration::ZERO);
             operation.forget();
         }
-        self.remembered.leave_only(rhapsody_node::KEPT);
+        self.remembered.retain_files(rhapsody_node::KEPT);
     }
 
     fn wait(&mut self) -> anyhow::Result<()> {
-        let mut waits =
+        let mut poll_fds =
             vec![PollFd::new(&self.signals, PollFlags::IN), PollFd::new(&self.listener, PollFlags::IN)];
         if let Some(link) = &self.link {
             let out = if link.wants_to_write() { PollFlags::OUT } else { PollFlags::empty() };
-            waits.push(PollFd::new(&link.stream, PollFlags::IN | out));
+            poll_fds.push(PollFd::new(&link.stream, PollFlags::IN | out));
         }
-        waits.extend(self.node.iter().map(|node| PollFd::new(&node.watch, PollFlags::IN)));
-        waits.extend(
+        poll_fds.extend(self.node.iter().map(|node| PollFd::new(&node.watch, PollFlags::IN)));
+        poll_fds.extend(
             self.operations.values().filter_map(|o| Some(PollFd::new(o.watch.as_ref()?, PollFlags::IN))),
         );
         let deadline = [self.connect_by, self.restart_at, self.leaving.as_ref().map(|l| l.deadline)]
@@ -358,18 +365,18 @@ impl Executor {
             .flatten()
             .min();
         let timeout = deadline.map(|at| timespec(at.saturating_duration_since(Instant::now())));
-        match poll(&mut waits, timeout.as_ref()) {
+        match poll(&mut poll_fds, timeout.as_ref()) {
             Ok(_) | Err(rustix::io::Errno::INTR) => Ok(()),
             Err(error) => Err(error).context("poll"),
         }
     }
 }
 
-fn known(operation: &Supervised) -> KnownOperation {
+fn to_known_operation(operation: &Supervised) -> KnownOperation {
     KnownOperation { id: operation.id, tag: operation.tag.clone(), result: operation.result.clone() }
 }
 
-fn readable(fd: BorrowedFd<'_>) -> bool {
+fn is_readable(fd: BorrowedFd<'_>) -> bool {
     let mut wait = [PollFd::from_borrowed_fd(fd, PollFlags::IN)];
     let now = timespec(Duration::ZERO);
     poll(&mut wait, Some(&now)).is_ok_and(|n| n > 0)

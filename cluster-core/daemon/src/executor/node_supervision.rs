@@ -1,6 +1,6 @@
 //! Supervises the node process: starts it, and restarts it after a crash or a hang.
 
-use super::{Executor, GRACE, NodeProcess, readable};
+use super::{Executor, GRACE, NodeProcess, is_readable};
 use crate::log;
 use crate::node_process::EXIT_CANNOT_START;
 use anyhow::Context;
@@ -13,9 +13,12 @@ use std::time::{Duration, Instant};
 
 /// The longest delay before the restart of a node process that keeps crashing.
 const RESTART_DELAY_MAX: Duration = Duration::from_secs(2);
+const RESTART_DELAY_MIN: Duration = Duration::from_millis(50);
+/// A node process that has run for longer than this is restarted without a delay.
+const STABLE_UPTIME: Duration = Duration::from_secs(1);
 
-/// A new node process reads its files and arms the watchdog before it connects. On a slow machine, another would be
-/// no faster.
+/// A new node process reads its files and arms the watchdog before it connects. The timeout is generous, because on
+/// a slow machine a replacement would be no faster.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Executor {
@@ -35,7 +38,7 @@ impl Executor {
                 self.node = Some(NodeProcess { process, watch, since: Instant::now() });
                 self.connect_by = Some(Instant::now() + START_TIMEOUT);
             }
-            Err(error) if !self.greeted_once => {
+            Err(error) if !self.has_started_once => {
                 return Err(error.context(format!("cannot start {} node", self.program.display())));
             }
             Err(error) => {
@@ -48,17 +51,17 @@ impl Executor {
 
     fn restart_later(&mut self) {
         self.restart_at = Some(Instant::now() + self.restart_delay);
-        self.restart_delay = (self.restart_delay * 2).clamp(Duration::from_millis(50), RESTART_DELAY_MAX);
+        self.restart_delay = (self.restart_delay * 2).clamp(RESTART_DELAY_MIN, RESTART_DELAY_MAX);
     }
 
     /// Kills a node process that does not respond, and handles its exit. Returns the executor's exit code after a
     /// shutdown or a refused configuration. After a crash it schedules a restart.
     pub(super) fn watch_node(&mut self, now: Instant) -> Option<i32> {
         let node = self.node.as_ref()?;
-        if !readable(node.watch.as_fd()) {
-            let late = self.connect_by.is_some_and(|at| now >= at)
+        if !is_readable(node.watch.as_fd()) {
+            let is_overdue = self.connect_by.is_some_and(|at| now >= at)
                 || self.leaving.as_ref().is_some_and(|leaving| now >= leaving.deadline);
-            if late {
+            if is_overdue {
                 log::error(format!("the node process {} does not answer; it is killed", node.process.pid));
                 node.process.signal_group(Signal::KILL);
                 self.connect_by = None;
@@ -82,10 +85,10 @@ impl Executor {
             return Some(0);
         }
         let code = status.and_then(WaitStatus::exit_status);
-        if code == Some(EXIT_CANNOT_START) && !self.greeted_once {
+        if code == Some(EXIT_CANNOT_START) && !self.has_started_once {
             return Some(1);
         }
-        if node.since.elapsed() > Duration::from_secs(1) {
+        if node.since.elapsed() > STABLE_UPTIME {
             self.restart_delay = Duration::ZERO;
         }
         log::error(format!(

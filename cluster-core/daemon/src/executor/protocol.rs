@@ -80,6 +80,7 @@ pub struct KnownOperation {
     pub result: Option<OperationResult>,
 }
 
+/// The outcome of a [`Run`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct OperationResult {
     pub finished: exec::Finished,
@@ -95,10 +96,10 @@ pub struct OperationResult {
 
 impl OperationResult {
     /// The result of a command that could not be started.
-    pub fn not_started(why: &str) -> OperationResult {
+    pub fn not_started(reason: &str) -> OperationResult {
         OperationResult {
             finished: exec::Finished {
-                end: exec::End::NotStarted(why.to_owned()),
+                end: exec::End::NotStarted(reason.to_owned()),
                 stdout: String::new(),
                 stderr: String::new(),
                 cut: false,
@@ -111,7 +112,7 @@ impl OperationResult {
         }
     }
 
-    pub fn refused(why: &str) -> OperationResult {
-        OperationResult { refused: true, ..OperationResult::not_started(why) }
+    pub fn refused(reason: &str) -> OperationResult {
+        OperationResult { refused: true, ..OperationResult::not_started(reason) }
     }
 }

@@ -12,11 +12,12 @@ use std::path::{Path, PathBuf};
 /// because they contain the names of resources.
 const NAME_MAX: usize = 220;
 /// The suffix of a file whose key is too long for its name, and is in its first line instead.
-const LONG: &str = ".long";
+const LONG_KEY_SUFFIX: &str = ".long";
 
 pub struct Remembered {
     directory: PathBuf,
     pub values: BTreeMap<String, String>,
+    /// The keys whose files could not be written.
     unwritten: BTreeSet<String>,
 }
 
@@ -33,7 +34,7 @@ impl Remembered {
 
     /// Sets or deletes a value. If /run is full, the value is still kept in memory.
     pub fn set(&mut self, key: String, value: Option<String>) {
-        let (path, head) = self.location(&key);
+        let (path, key_line) = self.location(&key);
         let Some(value) = value else {
             let _ = fs::remove_file(&path);
             self.values.remove(&key);
@@ -42,7 +43,7 @@ impl Remembered {
         // Each operation sets several values, so the usual case makes no needless system calls.
         let directory = if self.directory.is_dir() { Ok(()) } else { files::private_folder(&self.directory) };
         let written =
-            directory.and_then(|()| files::write_volatile(&path, (head + &value).as_bytes(), 0o600));
+            directory.and_then(|()| files::write_volatile(&path, (key_line + &value).as_bytes(), 0o600));
         if let Err(error) = written {
             log::warning(format!("cannot write {}: {error}", path.display()));
             self.unwritten.insert(key.clone());
@@ -51,14 +52,14 @@ impl Remembered {
     }
 
     /// Retries the writes that have failed.
-    pub fn write_missing(&mut self) {
+    pub fn retry_failed_writes(&mut self) {
         for key in std::mem::take(&mut self.unwritten) {
             self.set(key.clone(), self.values.get(&key).cloned());
         }
     }
 
     /// Deletes the files of all keys without this prefix, so that the next executor does not find them.
-    pub fn leave_only(&self, prefix: &str) {
+    pub fn retain_files(&self, prefix: &str) {
         for key in self.values.keys().filter(|key| !key.starts_with(prefix)) {
             let _ = fs::remove_file(self.location(key).0);
         }
@@ -71,13 +72,17 @@ impl Remembered {
         if name.len() <= NAME_MAX {
             return (self.directory.join(name), String::new());
         }
-        (self.directory.join(BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(key)) + LONG), name + "\n")
+        (
+            self.directory.join(BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(key)) + LONG_KEY_SUFFIX),
+            name + "\n",
+        )
     }
 }
 
 fn read(path: &Path) -> Option<(String, String)> {
     let (name, text) = (path.file_name()?.to_str()?, fs::read_to_string(path).ok()?);
-    let (key, value) = if name.ends_with(LONG) { text.split_once('\n')? } else { (name, text.as_str()) };
+    let (key, value) =
+        if name.ends_with(LONG_KEY_SUFFIX) { text.split_once('\n')? } else { (name, text.as_str()) };
     Some((String::from_utf8(BASE64_URL_SAFE_NO_PAD.decode(key).ok()?).ok()?, value.to_owned()))
 }
 
@@ -96,7 +101,7 @@ mod tests {
         first.set("k".repeat(166), None);
         assert_eq!(first.values.len(), 3);
         assert_eq!(Remembered::load(directory.clone()).values, first.values);
-        first.leave_only("kk");
+        first.retain_files("kk");
         assert_eq!(Remembered::load(directory.clone()).values.len(), 2);
     }
 
@@ -108,7 +113,7 @@ mod tests {
         let mut first = Remembered::load(directory.clone());
         first.set("key".to_owned(), Some("value".to_owned()));
         fs::remove_file(&directory).unwrap();
-        first.write_missing();
+        first.retry_failed_writes();
         assert_eq!(Remembered::load(directory.clone()).values, first.values);
     }
 }

@@ -54,7 +54,7 @@ pub struct Supervised {
     pub kill_at: Option<Instant>,
     directory: PathBuf,
     /// An in-memory copy of the result, so that a full /run does not lose it.
-    memory: Option<File>,
+    result_memfd: Option<File>,
 }
 
 fn file(directory: &Path, id: u64, suffix: &str) -> PathBuf {
@@ -63,8 +63,8 @@ fn file(directory: &Path, id: u64, suffix: &str) -> PathBuf {
 
 impl Supervised {
     fn new(directory: &Path, id: u64, tag: String, label: String) -> Supervised {
-        let (watch, result, kill_at, memory) = (None, None, None, None);
-        Supervised { id, tag, label, watch, result, kill_at, directory: directory.to_owned(), memory }
+        let (watch, result, kill_at, result_memfd) = (None, None, None, None);
+        Supervised { id, tag, label, watch, result, kill_at, directory: directory.to_owned(), result_memfd }
     }
 
     /// Starts the operation. If that is not possible, the result is set at once.
@@ -92,16 +92,16 @@ impl Supervised {
         }
         let lock = File::open(&path)?;
         rustix::fs::flock(&lock, FlockOperation::NonBlockingLockExclusive)?;
-        let memory = File::from(memfd_create("result", MemfdFlags::CLOEXEC).context("no memory")?);
-        let kept = [lock.as_raw_fd(), memory.as_raw_fd()];
-        let child = match sys::fork_single_threaded(kept).context("cannot fork")? {
+        let result_memfd = File::from(memfd_create("result", MemfdFlags::CLOEXEC).context("no memory")?);
+        let inherited_fds = [lock.as_raw_fd(), result_memfd.as_raw_fd()];
+        let child = match sys::fork_single_threaded(inherited_fds).context("cannot fork")? {
             sys::Forked::Child => {
-                supervise(&self.directory, self.id, command, &memory);
+                supervise(&self.directory, self.id, command, &result_memfd);
                 sys::exit_now(0)
             }
             sys::Forked::Parent { child } => child,
         };
-        self.memory = Some(memory);
+        self.result_memfd = Some(result_memfd);
         let pid = rustix::process::Pid::from_raw(child as i32).context("no pid")?;
         // This frees a descriptor, so that a shortage cannot leave the child without a watch.
         drop(lock);
@@ -111,19 +111,19 @@ impl Supervised {
 
     /// Finds the operations of an earlier executor.
     pub fn adopt_all(directory: &Path) -> Vec<Supervised> {
-        let mut found = Vec::new();
+        let mut operations = Vec::new();
         for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.extension().is_none_or(|suffix| suffix != "run") {
                 continue;
             }
             match fs::read(&path).map(|bytes| serde_json::from_slice::<RunFile>(&bytes)) {
-                Ok(Ok(run_file)) => found.push(Supervised::adopt(directory, run_file)),
+                Ok(Ok(run_file)) => operations.push(Supervised::adopt(directory, run_file)),
                 _ => log::error(format!("{}: not readable, ignored", path.display())),
             }
         }
-        found.sort_by_key(|operation| operation.id);
-        found
+        operations.sort_by_key(|operation| operation.id);
+        operations
     }
 
     fn adopt(directory: &Path, run_file: RunFile) -> Supervised {
@@ -151,6 +151,7 @@ impl Supervised {
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive).is_err()
     }
 
+    /// The supervisor and the agent, as far as the `pid` file names them.
     fn processes(&self) -> (Option<Process>, Option<Process>) {
         let text = fs::read_to_string(file(&self.directory, self.id, "pid")).unwrap_or_default();
         let mut lines = text.lines().map(|line| line.parse().ok());
@@ -161,9 +162,13 @@ impl Supervised {
         self.processes().0
     }
 
+    fn agent(&self) -> Option<Process> {
+        self.processes().1
+    }
+
     /// Sends SIGTERM to the agent's process group, or SIGKILL on the second call.
     pub fn cancel(&mut self, grace: Duration) {
-        let Some(agent) = self.processes().1 else {
+        let Some(agent) = self.agent() else {
             // The agent has not started yet, so it needs no grace period. Check again soon.
             self.kill_at = self.result.is_none().then(|| Instant::now() + START_POLL);
             return;
@@ -187,17 +192,17 @@ impl Supervised {
         self.kill_at = None;
         let done = fs::read(file(&self.directory, self.id, "done"));
         let read = |bytes: Vec<u8>| serde_json::from_slice(&bytes).ok();
-        let memory = self.memory.take();
-        let result = done.ok().and_then(read).or_else(|| read(in_memory(memory?).ok()?));
+        let result_memfd = self.result_memfd.take();
+        let result = done.ok().and_then(read).or_else(|| read(read_from_start(result_memfd?).ok()?));
         self.result = Some(result.unwrap_or_else(|| {
-            if let Some(agent) = self.processes().1 {
+            if let Some(agent) = self.agent() {
                 // The group may outlive its leader. The leader's pid is not reused while the group exists.
                 if agent.is_alive() || Process::of(agent.pid).is_none() {
                     agent.signal_group(Signal::KILL);
                 }
             }
-            let why = "its supervisor was killed, so it was killed as well";
-            OperationResult { lost: true, ..OperationResult::not_started(why) }
+            let reason = "its supervisor was killed, so it was killed as well";
+            OperationResult { lost: true, ..OperationResult::not_started(reason) }
         }));
     }
 
@@ -209,7 +214,7 @@ impl Supervised {
     }
 }
 
-fn in_memory(mut file: File) -> std::io::Result<Vec<u8>> {
+fn read_from_start(mut file: File) -> std::io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.rewind()?;
     file.read_to_end(&mut bytes)?;
@@ -217,20 +222,20 @@ fn in_memory(mut file: File) -> std::io::Result<Vec<u8>> {
 }
 
 /// The body of a supervisor process.
-fn supervise(directory: &Path, id: u64, command: &exec::Command, mut memory: &File) {
-    let me = Process::current();
+fn supervise(directory: &Path, id: u64, command: &exec::Command, mut result_memfd: &File) {
+    let supervisor = Process::current();
     let pid_file = file(directory, id, "pid");
-    let _ = files::write_volatile(&pid_file, format!("{me}\n").as_bytes(), 0o600);
+    let _ = files::write_volatile(&pid_file, format!("{supervisor}\n").as_bytes(), 0o600);
     let started_mono_ms = clock::mono_ms();
     let started_wall_ms = clock::wall_ms();
     let finished = exec::run_announced(command, |pid| {
         if let Some(agent) = Process::of(pid) {
-            let _ = files::write_volatile(&pid_file, format!("{me}\n{agent}\n").as_bytes(), 0o600);
+            let _ = files::write_volatile(&pid_file, format!("{supervisor}\n{agent}\n").as_bytes(), 0o600);
         }
     });
     let result = OperationResult { finished, started_mono_ms, started_wall_ms, lost: false, refused: false };
     if let Ok(bytes) = serde_json::to_vec(&result) {
-        let _ = memory.write_all(&bytes);
+        let _ = result_memfd.write_all(&bytes);
         let _ = files::write_volatile(&file(directory, id, "done"), &bytes, 0o600);
     }
 }

@@ -18,9 +18,9 @@ use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::{Duration, Instant};
 
 /// How long the remaining disks are awaited once a majority has responded.
-const ALL_DISKS_TIME: Duration = Duration::from_millis(1500);
+const ALL_DISKS_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Storage may appear some time after the boot. `cluster start` must still be waiting, to show the error.
-const MAJORITY_TIME: Duration = Duration::from_secs(8);
+const MAJORITY_TIMEOUT: Duration = Duration::from_secs(8);
 /// The last feeder may still be closing the device.
 const BUSY_TRIES: u32 = 5;
 const TICK: Duration = Duration::from_millis(timing::TICK_MS);
@@ -29,6 +29,7 @@ pub struct Armed {
     pub device: Device,
     /// The timeout that the device reports.
     pub timeout_s: u32,
+    /// The indexes of the disks that had not responded when the watchdog was armed.
     pub late_disks: BTreeSet<usize>,
 }
 
@@ -52,40 +53,43 @@ impl Refused {
     }
 }
 
-/// After an error the device is disarmed. If it cannot be, it is stored in `refused`, and the next call reuses it.
+/// Opens the watchdog and sets its timeout. After an error the device is disarmed. If it cannot be, it is stored in
+/// `refused`, and the next call reuses it.
 pub fn arm(
     paths: &Paths,
     settings: &Settings,
     readers: &Readers,
     refused: &mut Option<Refused>,
 ) -> anyhow::Result<Armed> {
-    if let Some(other) = refused.as_ref().filter(|it| it.path != settings.watchdog) {
+    if let Some(other) = refused.as_ref().filter(|refused| refused.path != settings.watchdog) {
         bail!("{} is armed with nowayout; reboot to use another watchdog", other.path);
     }
     let headers = await_disks(settings, readers)?;
     readers.is_armed.store(true, Ordering::SeqCst);
-    let fit = |timeout_s| {
+    let check_timeout = |timeout_s| {
         let checked =
             headers.values().try_for_each(|header| timing::check_msgwait(header.msgwait_s, timeout_s));
         checked.map(|()| timeout_s).map_err(io::Error::other)
     };
-    let wanted_s =
-        fit(headers.values().map(|header| header.watchdog_s.max(1)).min().unwrap_or(settings.timeout_s))?;
+    let requested_s = check_timeout(
+        headers.values().map(|header| header.watchdog_s.max(1)).min().unwrap_or(settings.timeout_s),
+    )?;
     let device = match refused.take() {
         Some(refused) => refused.device,
         None => open(&paths.at(&settings.watchdog)).with_context(|| settings.watchdog.clone())?,
     };
-    match device.set_timeout(wanted_s).and_then(fit) {
+    match device.set_timeout(requested_s).and_then(check_timeout) {
         Ok(timeout_s) => {
             let late_disks = (0..settings.disks.len()).filter(|disk| !headers.contains_key(disk)).collect();
             Ok(Armed { device, timeout_s, late_disks })
         }
-        Err(why) => {
-            match device.can_be_disarmed() {
-                true => device.disarm()?,
-                false => *refused = Some(Refused::feed(settings.watchdog.clone(), device)?),
+        Err(error) => {
+            if device.can_be_disarmed() {
+                device.disarm()?;
+            } else {
+                *refused = Some(Refused::feed(settings.watchdog.clone(), device)?);
             }
-            bail!("{}: {why}", settings.watchdog)
+            bail!("{}: {error}", settings.watchdog)
         }
     }
 }
@@ -100,17 +104,20 @@ fn open(path: &Path) -> io::Result<Device> {
     Device::open(path)
 }
 
+/// Waits until all disks, or at least a majority, have been read. Returns the timeouts in their headers, by disk.
 fn await_disks(settings: &Settings, readers: &Readers) -> anyhow::Result<BTreeMap<usize, Timeouts>> {
     let (begun, count) = (Instant::now(), settings.disks.len());
     let mut results: BTreeMap<usize, Result<Timeouts, String>> =
         settings.disks.iter().map(|path| Err(format!("{path} does not answer"))).enumerate().collect();
     loop {
         let headers: BTreeMap<_, _> =
-            results.iter().filter_map(|(disk, it)| Some((*disk, *it.as_ref().ok()?))).collect();
-        if headers.len() == count || (headers.len() >= majority(count) && begun.elapsed() >= ALL_DISKS_TIME) {
+            results.iter().filter_map(|(disk, result)| Some((*disk, *result.as_ref().ok()?))).collect();
+        if headers.len() == count
+            || (headers.len() >= majority(count) && begun.elapsed() >= ALL_DISKS_TIMEOUT)
+        {
             return Ok(headers);
         }
-        if begun.elapsed() >= MAJORITY_TIME {
+        if begun.elapsed() >= MAJORITY_TIMEOUT {
             bail!(results.into_values().filter_map(Result::err).collect::<Vec<_>>().join("; "));
         }
         let Ok(reading) = readers.readings.recv_timeout(TICK) else {

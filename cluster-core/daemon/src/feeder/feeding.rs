@@ -1,9 +1,9 @@
 //! The feeder's loop: it feeds the armed watchdog, and takes the machine down when that should fire.
 
-use super::Shell;
+use super::FeederContext;
 use super::readers::Readers;
 use super::shared::{self, State};
-use super::standby::{self, Holders};
+use super::standby::{self, DeviceLock};
 use crate::{clock, sys};
 use rhapsody_watchdog::device::Device;
 use rhapsody_watchdog::feeder::{Action, Feeder, Lease, Memory, Reset};
@@ -16,11 +16,11 @@ use std::path::Path;
 use std::time::Duration;
 
 /// A shorter pause in feeding is not logged, because every join has one.
-const QUIET_MS: u64 = 500;
+const PAUSE_LOG_THRESHOLD_MS: u64 = 500;
 /// A timeout action other than a reset must be this far ahead of the watchdog.
 const LEAD_MS: u64 = 500;
 /// The time allowed for a last line to reach the log, and again for a flush.
-const WRITE_TIME: Duration = Duration::from_millis(50);
+const WRITE_GRACE: Duration = Duration::from_millis(50);
 
 pub(super) struct Watchdog {
     pub settings: Settings,
@@ -28,29 +28,32 @@ pub(super) struct Watchdog {
     /// `None` after both a feeder and its standby have died, until the watchdog may be fed again.
     pub device: Option<Device>,
     pub readers: Readers,
+    /// The state that a successor of this feeder continues from.
     pub memory: Memory,
+    /// A poison pill has been read.
     pub fenced: bool,
 }
 
 impl Watchdog {
     /// Returns when the watchdog is disarmed.
-    pub fn serve(mut self, shell: &Shell, holders: &Holders) -> io::Result<()> {
-        lock_memory(shell);
-        let path = shell.paths.at(&self.settings.watchdog);
-        let kernel = Kernel::behind(&shell.paths, &path);
-        let lead_ms = if shell.policy.timeout_action == Command::Reset { 0 } else { LEAD_MS };
+    pub fn serve(mut self, context: &FeederContext, device_lock: &DeviceLock) -> io::Result<()> {
+        lock_memory(context);
+        let path = context.paths.at(&self.settings.watchdog);
+        let kernel = Kernel::behind(&context.paths, &path);
+        let lead_ms = if context.policy.timeout_action == Command::Reset { 0 } else { LEAD_MS };
         let mut feeder = Feeder::resume(&self.armed, self.memory.clone());
         let armed = Some((self.settings.clone(), self.armed.clone()));
         let mut state = State { armed, fenced: self.fenced, version: shared::VERSION, ..State::default() };
         let (mut grant, mut written, mut has_standby) = (None, State::default(), false);
-        let mut pauses = Pauses { fed_at: clock::mono_ms(), logged: None };
+        let mut pauses = PauseLog { fed_at: clock::mono_ms(), logged: None };
+        // No disk is reported as lost before every reader has had time for its first read.
         let all_read_by = clock::mono_ms() + timing::disk_lease_ms(self.armed.timeout_s);
         loop {
             self.handle_readings(&mut feeder);
             // The process is checked before the grant is read, so that the last grant of an ended process is not
             // missed.
-            let ended = state.serves.filter(|process| !process.is_alive());
-            grant = shell.grants.read().or(grant);
+            let dead_process = state.serves.filter(|process| !process.is_alive());
+            grant = context.grants.read().or(grant);
             state.serves = grant.map(|grant| grant.by);
             let mut lease = grant.map_or(Lease::default(), |grant| grant.lease);
             lease.reset |= state.fenced;
@@ -58,35 +61,39 @@ impl Watchdog {
                 lease.quorate_until = 0;
             }
             let now = clock::mono_ms();
-            let action = feeder.decide(now, &lease, state.serves != ended);
+            let action = feeder.decide(now, &lease, state.serves != dead_process);
             let problem = match action {
                 Action::Starve(cause) => Some(cause.to_string()),
                 // A shorter timeout would cut off a power-off or a crash dump.
                 Action::Hasten(pill) if state.fenced || (kernel.is_some() && pill != Command::Reset) => None,
-                _ => self.carry_out(action, &path).err().map(|error| format!("{}: {error}", path.display())),
+                _ => self
+                    .apply_to_device(action, &path)
+                    .err()
+                    .map(|error| format!("{}: {error}", path.display())),
             };
             if action == Action::Disarm && problem.is_none() && self.device.is_none() {
-                shell.states.write(&State::default())?;
+                context.states.write(&State::default())?;
                 // The device is closed when this process ends, which must not wait for the log's disk.
-                shell.log.warn("the watchdog is disarmed".to_owned());
-                std::thread::sleep(WRITE_TIME);
+                context.log.warn("the watchdog is disarmed".to_owned());
+                std::thread::sleep(WRITE_GRACE);
                 return Ok(());
             }
-            pauses.log(shell, now, problem);
+            pauses.log(context, now, problem);
             let reset = feeder.reset_due(now + lead_ms);
             state.fenced |= matches!(reset, Some(Reset::Pill(_)));
             state.memory.clone_from(feeder.memory());
             let disks = self.settings.disks.iter().enumerate();
             let lost = disks.filter(|(disk, _)| now >= all_read_by && feeder.is_disk_lost(*disk, now));
             state.lost_disks = lost.map(|(_, path)| path.clone()).collect();
-            if state != written && shell.states.write(&state).is_ok() {
+            if state != written && context.states.write(&state).is_ok() {
                 written = state.clone();
             }
             if let Some((kernel, reset)) = kernel.as_ref().zip(reset) {
-                self.go_down(shell, kernel, reset);
+                self.go_down(context, kernel, reset);
             }
             if let Some(device) = self.device.as_ref().filter(|_| !has_standby) {
-                has_standby = standby::start(device, holders, shell.node_id, shell.log.clone()).is_ok();
+                has_standby =
+                    standby::start(device, device_lock, context.node_id, context.log.clone()).is_ok();
             }
             std::thread::sleep(Duration::from_millis(timing::TICK_MS));
         }
@@ -103,7 +110,7 @@ impl Watchdog {
         }
     }
 
-    fn carry_out(&mut self, action: Action, path: &Path) -> io::Result<()> {
+    fn apply_to_device(&mut self, action: Action, path: &Path) -> io::Result<()> {
         let device = match self.device.take() {
             Some(device) => device,
             None => {
@@ -119,44 +126,45 @@ impl Watchdog {
         }
     }
 
-    fn go_down(&self, shell: &Shell, kernel: &Kernel, reset: Reset) {
-        let (action, why) = match reset {
+    /// Resets, powers off or crashes the machine through the kernel, without waiting for the watchdog.
+    fn go_down(&self, context: &FeederContext, kernel: &Kernel, reset: Reset) {
+        let (action, reason) = match reset {
             Reset::Pill(pill) => (pill, "this node is fenced"),
-            Reset::Timeout => (shell.policy.timeout_action, "the watchdog's timeout is over"),
+            Reset::Timeout => (context.policy.timeout_action, "the watchdog's timeout is over"),
         };
-        shell.log.warn(format!("{why}: {} through the kernel", action.name()));
-        if shell.policy.flushes {
-            std::thread::sleep(WRITE_TIME);
+        context.log.warn(format!("{reason}: {} through the kernel", action.name()));
+        if context.policy.flushes {
+            std::thread::sleep(WRITE_GRACE);
             kernel.flush();
-            std::thread::sleep(WRITE_TIME);
+            std::thread::sleep(WRITE_GRACE);
         }
-        kernel.go_down(action, self.device.as_ref(), shell.policy.dump_timeout_s);
+        kernel.go_down(action, self.device.as_ref(), context.policy.dump_timeout_s);
     }
 }
 
-fn lock_memory(shell: &Shell) {
+fn lock_memory(context: &FeederContext) {
     if !sys::lock_memory() && !sys::lock_within_limit() {
         let text = "RLIMIT_MEMLOCK leaves some memory unlocked, so heavy paging can reset this machine";
-        shell.log.warn(text.to_owned());
+        context.log.warn(text.to_owned());
     }
     // This runs on another thread, because it reads the program from the disk.
     let _ = super::spawn("lock", sys::lock_code);
 }
 
 /// Logs why the watchdog is not fed, and when it is fed again.
-struct Pauses {
+struct PauseLog {
     fed_at: u64,
     logged: Option<String>,
 }
 
-impl Pauses {
-    fn log(&mut self, shell: &Shell, now: u64, problem: Option<String>) {
+impl PauseLog {
+    fn log(&mut self, context: &FeederContext, now: u64, problem: Option<String>) {
         if problem.is_none() {
             self.fed_at = now;
         }
-        if problem != self.logged && (problem.is_none() || now >= self.fed_at + QUIET_MS) {
-            let text = problem.as_ref().map_or("fed again".to_owned(), |why| format!("not fed: {why}"));
-            shell.log.warn(format!("the watchdog is {text}"));
+        if problem != self.logged && (problem.is_none() || now >= self.fed_at + PAUSE_LOG_THRESHOLD_MS) {
+            let text = problem.as_ref().map_or("fed again".to_owned(), |reason| format!("not fed: {reason}"));
+            context.log.warn(format!("the watchdog is {text}"));
             self.logged = problem;
         }
     }

@@ -23,15 +23,15 @@ use rhapsody_watchdog::policy::Policy;
 use rhapsody_watchdog::sysconfig::Settings;
 use rhapsody_watchdog::{Announcement, timing};
 use shared::{Grant, Record, State};
-use standby::Holders;
+use standby::DeviceLock;
 use std::io;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::Duration;
 
-const PRIORITY: i32 = 50;
+const REAL_TIME_PRIORITY: i32 = 50;
 const STACK_BYTES: usize = 128 << 10;
 /// The time for the last threads of a dead feeder to release its lock.
-const LOCK_TIME: Duration = Duration::from_secs(2);
+const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Logs from another thread, because the log's disk may hang.
 #[derive(Clone)]
@@ -49,10 +49,11 @@ fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
 
 /// Raises the priority of this thread. Returns false if it does not get real-time priority.
 fn raise_priority() -> bool {
-    sys::real_time(PRIORITY).inspect_err(|_| sys::highest_ordinary_priority()).is_ok()
+    sys::real_time(REAL_TIME_PRIORITY).inspect_err(|_| sys::highest_ordinary_priority()).is_ok()
 }
 
-struct Shell {
+/// The settings and files that both the feeder and its standby use.
+struct FeederContext {
     paths: Paths,
     node_id: u32,
     policy: Policy,
@@ -61,16 +62,17 @@ struct Shell {
     log: Log,
 }
 
+/// Arms or takes over the watchdog, and feeds it until it is disarmed.
 pub fn run(paths: &Paths, node: &str, node_id: u32) -> anyhow::Result<()> {
-    let shell = Shell::new(paths, node_id)?;
-    let holders = Holders::lock(paths)?;
+    let context = FeederContext::new(paths, node_id)?;
+    let device_lock = DeviceLock::lock(paths)?;
     let lock = Lock::take(&paths.watchdog("pid"), Duration::ZERO)?;
-    let watchdog = match shell.inherit(None)? {
-        None => shell.arm_or_report(node)?,
+    let watchdog = match context.inherit(None)? {
+        None => context.arm_or_report(node)?,
         inherited => inherited,
     };
     if let Some(watchdog) = watchdog {
-        watchdog.serve(&shell, &holders)?;
+        watchdog.serve(&context, &device_lock)?;
     }
     lock.release();
     Ok(())
@@ -79,20 +81,20 @@ pub fn run(paths: &Paths, node: &str, node_id: u32) -> anyhow::Result<()> {
 /// `rhapsody-core watchdog-standby`; see [`standby`].
 pub fn stand_by(paths: &Paths, node_id: &str, feeder: &str) -> anyhow::Result<()> {
     let feeder = feeder.parse().ok().context("only the feeder starts its standby")?;
-    let shell = Shell::new(paths, node_id.parse()?)?;
+    let context = FeederContext::new(paths, node_id.parse()?)?;
     sys::lock_memory();
-    let (device, holders) = standby::await_end(feeder)?;
-    if let Some(watchdog) = shell.inherit(Some(device))? {
-        let lock = Lock::take(&paths.watchdog("pid"), LOCK_TIME)?;
-        shell.log.warn("the watchdog's feeder has ended; its standby takes over".to_owned());
-        watchdog.serve(&shell, &holders)?;
+    let (device, device_lock) = standby::await_end(feeder)?;
+    if let Some(watchdog) = context.inherit(Some(device))? {
+        let lock = Lock::take(&paths.watchdog("pid"), LOCK_TIMEOUT)?;
+        context.log.warn("the watchdog's feeder has ended; its standby takes over".to_owned());
+        watchdog.serve(&context, &device_lock)?;
         lock.release();
     }
     Ok(())
 }
 
-impl Shell {
-    fn new(paths: &Paths, node_id: u32) -> anyhow::Result<Shell> {
+impl FeederContext {
+    fn new(paths: &Paths, node_id: u32) -> anyhow::Result<FeederContext> {
         sys::lean_malloc();
         sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
         let _ = std::fs::write("/proc/self/oom_score_adj", "-1000");
@@ -103,7 +105,7 @@ impl Shell {
         if !raise_priority() {
             log::warning("real-time priority is refused, so heavy load can reset this machine");
         }
-        Ok(Shell {
+        Ok(FeederContext {
             paths: paths.clone(),
             node_id,
             policy: Policy::read(paths),
@@ -122,7 +124,8 @@ impl Shell {
         Ok(Some(Watchdog { settings, armed, device, readers, memory, fenced }))
     }
 
-    /// While a refused device has to be fed, this process stays and tries again for each new node process.
+    /// Arms the watchdog, or reports the error to the node process. While a refused device has to be fed, this process
+    /// stays and tries again for each new node process.
     fn arm_or_report(&self, node: &str) -> io::Result<Option<Watchdog>> {
         // Allocates the file's space before there is any state that must be recorded.
         self.states.write(&State::default())?;

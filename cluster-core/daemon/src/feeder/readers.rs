@@ -13,10 +13,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::Duration;
 
+/// The pause after a failed read.
 const RETRY_MS: u64 = 500;
+const SLOTS_PER_DISK: u32 = 255;
 
+/// The result of one read of this node's slot.
 pub struct Reading {
     pub disk: usize,
+    /// When the read began, in milliseconds on the monotonic clock.
     pub started: u64,
     /// A pill may have been cleared since the last read that succeeded.
     pub cleared: bool,
@@ -31,13 +35,15 @@ pub struct Readers {
 
 struct Reader {
     path: String,
-    name: String,
+    slot_name: String,
     preferred_slot: u8,
+    /// The open disk, and the index of this node's slot on it.
     open: Option<(Disk, u8)>,
     /// The disk has not been read in this boot, so a pill on it is cleared.
     is_new: bool,
     cleared: bool,
     is_armed: Arc<AtomicBool>,
+    /// `SBD_STARTMODE=clean`: a pill that is found at the start is not cleared, and prevents the start.
     needs_clear_slot: bool,
     log: Log,
 }
@@ -45,7 +51,7 @@ struct Reader {
 /// Starts the threads. `inherited` is the state of a crashed feeder.
 pub fn start(
     settings: &Settings,
-    name: &str,
+    slot_name: &str,
     node_id: u32,
     inherited: Option<&Memory>,
     log: &Log,
@@ -56,9 +62,9 @@ pub fn start(
         let was_late = inherited.map(|memory| memory.late_disks.contains(&disk));
         let reader = Reader {
             path: path.clone(),
-            name: name.to_owned(),
+            slot_name: slot_name.to_owned(),
             // Nodes that start together should not compete for one slot.
-            preferred_slot: (node_id.wrapping_sub(1) % 255) as u8,
+            preferred_slot: (node_id.wrapping_sub(1) % SLOTS_PER_DISK) as u8,
             open: None,
             is_new: was_late != Some(false),
             cleared: was_late == Some(true),
@@ -101,21 +107,21 @@ impl Reader {
             Some(open) => open,
             None => {
                 let disk = Disk::open(&self.path)?;
-                let index = disk.allocate(&self.name, self.preferred_slot)?;
+                let index = disk.allocate(&self.slot_name, self.preferred_slot)?;
                 (disk, index)
             }
         };
         let timeouts = disk.header()?.timeouts;
-        let slot = disk.slot(index)?.filter(|slot| slot.belongs_to(&self.name));
+        let slot = disk.slot(index)?.filter(|slot| slot.belongs_to(&self.slot_name));
         let slot = slot.ok_or_else(|| io::Error::other("this node's slot was overwritten"))?;
         let mut command =
             slot.command.ok_or_else(|| io::Error::other("this node's slot has an unknown message"))?;
         if command != Command::Clear {
             self.log.warn(format!("{} has the message '{}' from {}", self.path, command.name(), slot.sender));
-            let is_old =
+            let is_stale_pill =
                 if self.is_armed.load(Ordering::SeqCst) { self.is_new } else { !self.needs_clear_slot };
             // `exit` is not obeyed: the other nodes would still rely on this watchdog.
-            if !command.is_pill() || is_old {
+            if !command.is_pill() || is_stale_pill {
                 self.cleared |= command.is_pill();
                 disk.clear(index)?;
                 command = Command::Clear;

@@ -23,6 +23,7 @@ const RECORD_BYTES: usize = 4096;
 /// Written by the node process.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Grant {
+    /// The node process that granted the lease.
     pub by: Process,
     pub lease: Lease,
 }
@@ -38,12 +39,15 @@ pub struct State {
     /// The reason why the feeder could not arm the watchdog.
     pub error: Option<String>,
     pub lost_disks: Vec<String>,
+    /// A poison pill has been read.
     pub fenced: bool,
+    /// The state that a successor of this feeder continues from.
     pub memory: Memory,
     /// 0 from a feeder that closes the device and never asks the kernel for a reset.
     pub version: u32,
 }
 
+/// A file that holds one value as JSON, with a checksum that reveals a torn write.
 pub struct Record<T>(File, PhantomData<T>);
 
 pub fn open(paths: &Paths) -> io::Result<(Record<Grant>, Record<State>)> {

@@ -18,30 +18,30 @@ use std::time::Duration;
 const RESTART_PAUSE: Duration = Duration::from_millis(200);
 
 /// A lock that both processes hold, so that no new feeder starts while one of them has the device.
-pub struct Holders(OwnedFd);
+pub struct DeviceLock(OwnedFd);
 
-impl Holders {
-    pub fn lock(paths: &Paths) -> io::Result<Holders> {
+impl DeviceLock {
+    pub fn lock(paths: &Paths) -> io::Result<DeviceLock> {
         let file = File::create(paths.watchdog("holders.lock"))?;
         flock(&file, FlockOperation::NonBlockingLockExclusive)?;
-        Ok(Holders(file.into()))
+        Ok(DeviceLock(file.into()))
     }
 }
 
 /// Keeps a standby running for as long as this process lives.
-pub(super) fn start(device: &Device, holders: &Holders, node_id: u32, log: Log) -> io::Result<()> {
+pub(super) fn start(device: &Device, device_lock: &DeviceLock, node_id: u32, log: Log) -> io::Result<()> {
     // Runs this same executable, because the installed program may have been upgraded.
     let mut command = Command::new("/proc/self/exe");
     command.arg0("rhapsody-core").process_group(0);
     command.args(["watchdog-standby", &node_id.to_string(), &Process::current().to_string()]);
-    command.stdin(device.as_fd().try_clone_to_owned()?).stdout(holders.0.try_clone()?);
+    command.stdin(device.as_fd().try_clone_to_owned()?).stdout(device_lock.0.try_clone()?);
     spawn("standby", move || {
-        let mut last = String::new();
+        let mut last_exit = String::new();
         loop {
-            let end = command.status().map_or_else(|error| error.to_string(), |status| status.to_string());
-            if end != last {
-                log.warn(format!("the feeder's standby has ended ({end}); starting another"));
-                last = end;
+            let exit = command.status().map_or_else(|error| error.to_string(), |status| status.to_string());
+            if exit != last_exit {
+                log.warn(format!("the feeder's standby has ended ({exit}); starting another"));
+                last_exit = exit;
             }
             std::thread::sleep(RESTART_PAUSE);
         }
@@ -49,13 +49,13 @@ pub(super) fn start(device: &Device, holders: &Holders, node_id: u32, log: Log) 
 }
 
 /// Runs in the standby. Waits for the feeder to end, and returns the inherited device and lock.
-pub fn await_end(feeder: Process) -> io::Result<(Device, Holders)> {
+pub fn await_end(feeder: Process) -> io::Result<(Device, DeviceLock)> {
     // With a name of its own, it survives a `killall rhapsody-core`.
     let _ = rustix::thread::set_name(c"sbd-standby");
     let (device, lock) =
         (io::stdin().as_fd().try_clone_to_owned()?, io::stdout().as_fd().try_clone_to_owned()?);
-    while let Some(end) = feeder.watch() {
-        let _ = poll(&mut [PollFd::new(&end, PollFlags::IN)], None);
+    while let Some(pidfd) = feeder.watch() {
+        let _ = poll(&mut [PollFd::new(&pidfd, PollFlags::IN)], None);
     }
-    Ok((device.into(), Holders(lock)))
+    Ok((device.into(), DeviceLock(lock)))
 }

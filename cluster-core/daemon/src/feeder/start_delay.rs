@@ -1,4 +1,5 @@
-//! `SBD_DELAY_START`: a fenced machine that boots quickly waits until the others have finished with it.
+//! `SBD_DELAY_START`: a fenced machine that boots quickly waits until the other nodes have completed the
+//! fencing.
 
 use crate::log;
 use rhapsody_host::Paths;
@@ -9,8 +10,9 @@ use sd_notify::NotifyState;
 use std::time::Duration;
 
 /// Each extension of systemd's timeout leaves this much time for the start itself.
-const START_US: u32 = 90_000_000;
+const START_TIMEOUT_US: u32 = 90_000_000;
 
+/// Sleeps for the configured delay, and extends the start timeout of systemd meanwhile.
 pub fn wait(paths: &Paths) {
     // After a crash or an upgrade resources are running, and the others expect this node back at once.
     if !paths.watchdog_enabled().exists() || paths.corosync_conf_in_force().exists() {
@@ -23,11 +25,12 @@ pub fn wait(paths: &Paths) {
     };
     log::info(format!("SBD_DELAY_START delays the start by {seconds} s"));
     for _ in 0..seconds {
-        let _ = sd_notify::notify(&[NotifyState::ExtendTimeoutUsec(START_US)]);
+        let _ = sd_notify::notify(&[NotifyState::ExtendTimeoutUsec(START_TIMEOUT_US)]);
         std::thread::sleep(Duration::from_secs(1));
     }
 }
 
+/// The `msgwait` of the first readable disk, or else twice the watchdog timeout.
 fn msgwait_s(settings: &Settings) -> u32 {
     let header = settings.disks.iter().find_map(|path| Disk::open(path).ok()?.header().ok());
     header.map_or(settings.timeout_s.saturating_mul(2), |header| header.timeouts.msgwait_s)

@@ -5,8 +5,8 @@ use std::net::UdpSocket;
 
 pub const BYTES: usize = 2 << 20;
 
-/// Whether the socket has got buffers of [`BYTES`]. The plain options are silently capped by `net.core.rmem_max`
-/// and `wmem_max`; the forcing ones are not, but need CAP_NET_ADMIN.
+/// Requests buffers of [`BYTES`], and returns whether the socket has got them. The plain options are silently capped
+/// by `net.core.rmem_max` and `wmem_max`; the forcing ones are not, but need CAP_NET_ADMIN.
 pub fn enlarge(socket: &UdpSocket) -> bool {
     let _ = sockopt::set_socket_recv_buffer_size_force(socket, BYTES)
         .or_else(|_| sockopt::set_socket_recv_buffer_size(socket, BYTES));

@@ -57,10 +57,9 @@ impl Key {
         let mut packet = Vec::with_capacity(HEADER_BYTES + body.len() + TAG_BYTES);
         packet.extend_from_slice(header);
         packet.extend_from_slice(body);
-        let (clear, secret) =
-            if self.encrypted { (HEADER_BYTES, packet.len()) } else { (packet.len(), packet.len()) };
-        let (authenticated, rest) = packet.split_at_mut(clear);
-        let rest = &mut rest[..secret - clear];
+        // Without encryption, the whole packet is associated data.
+        let clear_length = if self.encrypted { HEADER_BYTES } else { packet.len() };
+        let (authenticated, rest) = packet.split_at_mut(clear_length);
         // Fails only for bodies of many gigabytes.
         let tag = self
             .aead
@@ -75,15 +74,16 @@ impl Key {
         let (header, rest) = packet.split_at_checked(HEADER_BYTES)?;
         if self.encrypted {
             let mut rest = rest.to_vec();
-            let body = self.aead.open_in_place(nonce(counter), Aad::from(header), &mut rest).ok()?.len();
-            rest.truncate(body);
+            let body_length =
+                self.aead.open_in_place(nonce(counter), Aad::from(header), &mut rest).ok()?.len();
+            rest.truncate(body_length);
             return Some(rest);
         }
-        let body = rest.len().checked_sub(TAG_BYTES)?;
-        let (authenticated, tag) = packet.split_at(HEADER_BYTES + body);
+        let body_length = rest.len().checked_sub(TAG_BYTES)?;
+        let (authenticated, tag) = packet.split_at(HEADER_BYTES + body_length);
         let mut tag = tag.to_vec();
         self.aead.open_in_place(nonce(counter), Aad::from(authenticated), &mut tag).ok()?;
-        Some(rest[..body].to_vec())
+        Some(rest[..body_length].to_vec())
     }
 }
 

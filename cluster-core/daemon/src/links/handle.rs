@@ -20,6 +20,7 @@ use std::thread::JoinHandle;
 /// Addresses of the nodes, by nodeid and link.
 pub type Addresses = BTreeMap<NodeId, Vec<Option<SocketAddr>>>;
 
+/// The initial state of the links' thread.
 pub struct Setup {
     pub id: NodeId,
     pub addresses: Addresses,
@@ -31,7 +32,7 @@ pub struct Setup {
 }
 
 impl Setup {
-    pub(super) fn own(&self) -> &[Option<SocketAddr>] {
+    pub(super) fn local_addresses(&self) -> &[Option<SocketAddr>] {
         self.addresses.get(&self.id).map_or(&[], Vec::as_slice)
     }
 }
@@ -91,11 +92,14 @@ pub struct State {
     /// These links are down because they lose long datagrams.
     pub drop_long: Vec<(NodeId, usize)>,
     pub incarnations: BTreeMap<NodeId, u64>,
+    /// The number of dropped packets, by reason.
     pub dropped: BTreeMap<&'static str, u64>,
     pub received: u64,
     pub sent: u64,
     pub send_errors: u64,
+    /// Datagrams that were dropped because the event loop's queue was full.
     pub lost_in_queue: u64,
+    /// For each link, whether its local address is bound.
     pub bound: Vec<bool>,
     pub real_time: bool,
     /// Peers that have not changed to the authkey of this node.

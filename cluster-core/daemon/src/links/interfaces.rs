@@ -14,10 +14,12 @@ const RTMGRP_IPV4_IFADDR: u32 = 0x10;
 const RTMGRP_IPV6_IFADDR: u32 = 0x100;
 /// The limit for the parts of a netlink dump.
 const PARTS_MAX: usize = 10_000;
+/// The limit of notifications that one call discards, so that a flood cannot block the caller.
+const DRAIN_MAX: usize = 1000;
 
 /// An address of this machine, and the network it is in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Local {
+pub struct LocalAddress {
     pub address: IpAddr,
     pub prefix: u8,
     /// The interface already had an address in this network, as is usual for a virtual address.
@@ -39,7 +41,7 @@ pub fn local_addresses() -> io::Result<BTreeSet<IpAddr>> {
 }
 
 /// All addresses with their networks, in the kernel's order.
-pub fn locals() -> io::Result<Vec<Local>> {
+pub fn locals() -> io::Result<Vec<LocalAddress>> {
     let mut socket = Socket::new(NETLINK_ROUTE)?;
     socket.bind_auto()?;
     socket.connect(&SocketAddr::new(0, 0))?;
@@ -51,7 +53,7 @@ pub fn locals() -> io::Result<Vec<Local>> {
     let mut bytes = vec![0; packet.header.length as usize];
     packet.serialize(&mut bytes);
     socket.send(&bytes, 0)?;
-    let mut found = Vec::new();
+    let mut addresses = Vec::new();
     for _ in 0..PARTS_MAX {
         let (bytes, _) = socket.recv_from_full()?;
         let mut rest = &bytes[..];
@@ -59,9 +61,9 @@ pub fn locals() -> io::Result<Vec<Local>> {
             let message = NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest)
                 .map_err(|error| io::Error::other(error.to_string()))?;
             match message.payload {
-                NetlinkPayload::Done(_) => return Ok(found),
+                NetlinkPayload::Done(_) => return Ok(addresses),
                 NetlinkPayload::InnerMessage(RouteNetlinkMessage::NewAddress(address)) => {
-                    found.extend(local(&address));
+                    addresses.extend(parse_address(&address));
                 }
                 NetlinkPayload::Error(error) => return Err(error.to_io()),
                 _ => {}
@@ -74,19 +76,24 @@ pub fn locals() -> io::Result<Vec<Local>> {
 }
 
 /// On a point-to-point link, `Local` is this machine's address and `Address` is the peer's.
-fn local(message: &AddressMessage) -> Option<Local> {
-    let own = message.attributes.iter().find_map(|a| match a {
+fn parse_address(message: &AddressMessage) -> Option<LocalAddress> {
+    let local_attribute = message.attributes.iter().find_map(|a| match a {
         AddressAttribute::Local(address) => Some(*address),
         _ => None,
     });
-    let address = own.or_else(|| {
+    let address = local_attribute.or_else(|| {
         message.attributes.iter().find_map(|a| match a {
             AddressAttribute::Address(address) => Some(*address),
             _ => None,
         })
     })?;
     let secondary = message.header.flags.contains(AddressHeaderFlags::Secondary);
-    Some(Local { address, prefix: message.header.prefix_len, secondary, interface: message.header.index })
+    Some(LocalAddress {
+        address,
+        prefix: message.header.prefix_len,
+        secondary,
+        interface: message.header.index,
+    })
 }
 
 /// A socket that becomes readable when links or addresses change.
@@ -100,7 +107,7 @@ pub fn watch() -> io::Result<Socket> {
 /// Discards the pending notifications. Callers only need to know that something has changed.
 pub fn drain(socket: &Socket) {
     let mut bytes = Vec::with_capacity(8192);
-    for _ in 0..1000 {
+    for _ in 0..DRAIN_MAX {
         bytes.clear();
         if socket.recv(&mut bytes, 0).is_err() {
             return;

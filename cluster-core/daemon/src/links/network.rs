@@ -1,7 +1,7 @@
 //! The network in which nodes discover each other if corosync.conf does not list them, and this machine's address in
 //! it.
 
-use super::interfaces::Local;
+use super::interfaces::LocalAddress;
 use anyhow::Context;
 use rhapsody_conf::{Callers, Node, Search};
 use std::fmt;
@@ -10,63 +10,68 @@ use std::net::{IpAddr, Ipv4Addr};
 /// A link that is used for discovery, with this machine's address on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DiscoveryNetwork {
-    pub own: Ipv4Addr,
+    pub local_address: Ipv4Addr,
     /// The prefix length of the network. `None` while the interface is not up.
     pub prefix: Option<u8>,
     pub search: Search,
 }
 
 impl DiscoveryNetwork {
-    /// `before` is this machine's last address in the network. It is used if the interface is not up yet.
+    /// `previous` is this machine's last address in the network. It is used if the interface is not up yet.
     pub fn find(
         search: Search,
-        locals: &[Local],
-        before: Option<Ipv4Addr>,
+        locals: &[LocalAddress],
+        previous: Option<Ipv4Addr>,
     ) -> anyhow::Result<DiscoveryNetwork> {
         let network = search.network;
-        let here = locals.iter().filter_map(|local| match local.address {
+        let candidates = locals.iter().filter_map(|local| match local.address {
             IpAddr::V4(address) if in_same_network(address, network, local.prefix) => Some((address, local)),
             _ => None,
         });
         // Secondary addresses come last, because a virtual address may move to another node.
-        let best = here
-            .min_by_key(|(address, local)| (*address != network, Some(*address) != before, local.secondary));
+        let best = candidates.min_by_key(|(address, local)| {
+            (*address != network, Some(*address) != previous, local.secondary)
+        });
         let best = best.map(|(address, local)| (address, Some(local.prefix)));
-        let (own, prefix) = best.or(before.map(|address| (address, None))).with_context(|| {
-            let all = locals.iter().filter(|local| local.address.is_ipv4() && !local.address.is_loopback());
-            let all: Vec<String> = all.map(|local| format!("{}/{}", local.address, local.prefix)).collect();
+        let (local_address, prefix) = best.or(previous.map(|address| (address, None))).with_context(|| {
+            let usable = locals.iter().filter(|local| local.address.is_ipv4() && !local.address.is_loopback());
+            let available: Vec<String> = usable.map(|local| format!("{}/{}", local.address, local.prefix)).collect();
             format!(
                 "no address of this machine is in the network {network}, which `bindnetaddr` names; it has {}: \
                  write the network of the cluster there",
-                if all.is_empty() { "none".to_owned() } else { all.join(", ") }
+                if available.is_empty() { "none".to_owned() } else { available.join(", ") }
             )
         })?;
-        Ok(DiscoveryNetwork { own, prefix, search })
+        Ok(DiscoveryNetwork { local_address, prefix, search })
     }
 
     /// Whether the node's address fits this network. A node that was discovered before `bindnetaddr` changed may not.
     pub fn can_hold(&self, node: &Node) -> bool {
         let address = node.address(self.search.link).and_then(|address| address.parse().ok());
         address.is_some_and(|address| match (&self.search.callers, self.prefix) {
-            (Callers::Members(members), _) => address == self.own || members.contains(&address),
-            (_, Some(prefix)) => in_same_network(address, self.own, prefix),
+            (Callers::Members(members), _) => address == self.local_address || members.contains(&address),
+            (_, Some(prefix)) => in_same_network(address, self.local_address, prefix),
             (_, None) => true,
         })
     }
 }
 
-fn in_same_network(one: Ipv4Addr, other: Ipv4Addr, prefix: u8) -> bool {
+fn in_same_network(a: Ipv4Addr, b: Ipv4Addr, prefix: u8) -> bool {
     let network = |address: Ipv4Addr| u32::from(address).checked_shr(32 - u32::from(prefix.min(32)));
-    network(one) == network(other)
+    network(a) == network(b)
 }
 
 impl fmt::Display for DiscoveryNetwork {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Search { port, callers, .. } = &self.search;
         match callers {
-            Callers::Group(group) => write!(f, "by multicast from {} to {group}, port {port}/udp", self.own),
-            Callers::Broadcast => write!(f, "by broadcast from {}, port {port}/udp", self.own),
-            Callers::Members(_) => write!(f, "among the members of {}, port {}/udp", self.own, port - 1),
+            Callers::Group(group) => {
+                write!(f, "by multicast from {} to {group}, port {port}/udp", self.local_address)
+            }
+            Callers::Broadcast => write!(f, "by broadcast from {}, port {port}/udp", self.local_address),
+            Callers::Members(_) => {
+                write!(f, "among the members of {}, port {}/udp", self.local_address, port - 1)
+            }
         }
     }
 }
@@ -83,7 +88,7 @@ mod tests {
 
     #[test]
     fn the_own_address_is_chosen_from_the_network() {
-        let local = |address: &str, prefix, secondary| Local {
+        let local = |address: &str, prefix, secondary| LocalAddress {
             address: address.parse().unwrap(),
             prefix,
             secondary,
@@ -96,15 +101,20 @@ mod tests {
             local("10.0.1.7", 24, false),
             local("fd00::1", 64, false),
         ];
-        let own = |network: &str, before: Option<&str>| {
-            let before = before.map(|text| text.parse().unwrap());
-            DiscoveryNetwork::find(search(network), &locals, before).map(|found| found.own.to_string())
+        let local_address = |network: &str, previous: Option<&str>| {
+            let previous = previous.map(|text| text.parse().unwrap());
+            DiscoveryNetwork::find(search(network), &locals, previous)
+                .map(|found| found.local_address.to_string())
         };
-        assert_eq!(own("10.0.0.0", None).unwrap(), "10.0.0.7");
-        assert_eq!(own("10.0.0.9", None).unwrap(), "10.0.0.7", "the file of the other machine");
-        assert_eq!(own("10.0.1.0", Some("10.0.0.7")).unwrap(), "10.0.1.7");
-        assert_eq!(own("192.0.2.0", Some("192.0.2.4")).unwrap(), "192.0.2.4", "its interface is not up yet");
-        let error = own("192.0.2.0", None).unwrap_err().to_string();
+        assert_eq!(local_address("10.0.0.0", None).unwrap(), "10.0.0.7");
+        assert_eq!(local_address("10.0.0.9", None).unwrap(), "10.0.0.7", "the file of the other machine");
+        assert_eq!(local_address("10.0.1.0", Some("10.0.0.7")).unwrap(), "10.0.1.7");
+        assert_eq!(
+            local_address("192.0.2.0", Some("192.0.2.4")).unwrap(),
+            "192.0.2.4",
+            "its interface is not up yet"
+        );
+        let error = local_address("192.0.2.0", None).unwrap_err().to_string();
         assert!(error.contains("192.0.2.0") && error.contains("10.0.0.7/24"), "{error}");
 
         let network = DiscoveryNetwork::find(search("10.0.1.0"), &locals, None).unwrap();

@@ -138,8 +138,8 @@ impl Header {
             3 => Kind::Call,
             _ => return Err(Dropped::OtherVersion),
         };
-        let u32_at = |at: usize| u32::from_be_bytes(fixed(packet, at));
-        let u64_at = |at: usize| u64::from_be_bytes(fixed(packet, at));
+        let u32_at = |at: usize| u32::from_be_bytes(array_at(packet, at));
+        let u64_at = |at: usize| u64::from_be_bytes(array_at(packet, at));
         Ok(Header {
             kind,
             encrypted: packet[6] == 1,
@@ -147,14 +147,14 @@ impl Header {
             sender: u32_at(16),
             receiver: u32_at(20),
             incarnation: u64_at(24),
-            salt: fixed(packet, 32),
+            salt: array_at(packet, 32),
             counter: u64_at(48),
         })
     }
 }
 
 /// The caller has checked that the packet is long enough.
-fn fixed<const N: usize>(packet: &[u8], at: usize) -> [u8; N] {
+fn array_at<const N: usize>(packet: &[u8], at: usize) -> [u8; N] {
     let mut bytes = [0; N];
     bytes.copy_from_slice(&packet[at..at + N]);
     bytes

@@ -18,17 +18,19 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// The interval of announcements after the start, and how long it applies. Later ones only serve nodes that start
-/// later.
-const FIRST_ANNOUNCEMENTS_MS: (u64, u64) = (200, 5000);
-const ANNOUNCE_MS: u64 = 2000;
+/// Announcements are frequent for this long after the start. Later ones only serve nodes that start later.
+const STARTUP_MS: u64 = 5000;
+const STARTUP_ANNOUNCE_INTERVAL_MS: u64 = 200;
+/// The limit of packets read from one socket in one round. The rest stays queued.
+const BATCH_MAX: usize = 64;
+const ANNOUNCE_INTERVAL_MS: u64 = 2000;
 /// A node that announces another list is answered at once, but with at least this interval between announcements.
-const ANSWER_MS: u64 = 50;
+const REPLY_INTERVAL_MS: u64 = 50;
 /// After this much silence, a node's name and address may be taken by another node.
-const SILENT_MS: u64 = 15_000;
+const SILENCE_TIMEOUT_MS: u64 = 15_000;
 /// If no other node is found within this time, a warning is logged: the network may not carry multicast.
-const ALONE_MS: u64 = 20_000;
-const BYTES_MAX: usize = 16 << 10;
+const ALONE_WARNING_MS: u64 = 20_000;
+const PACKET_BYTES_MAX: usize = 16 << 10;
 /// The limit of distinct warnings, because any host can cause them from any number of addresses.
 const WARNINGS_MAX: usize = 20;
 const KEY_PURPOSE: &[u8] = b"rhapsody call";
@@ -43,11 +45,11 @@ struct Shared {
     secret: Option<Secret>,
 }
 
-pub struct Searching {
+pub struct Discovery {
     shared: Arc<(Mutex<Shared>, Condvar)>,
 }
 
-impl Searching {
+impl Discovery {
     /// Starts the thread. `report` is called repeatedly while the discovered list differs from the one in force.
     pub fn start(
         id: NodeId,
@@ -56,7 +58,7 @@ impl Searching {
         networks: Vec<DiscoveryNetwork>,
         found: Found,
         report: impl Fn(Found) + Send + 'static,
-    ) -> anyhow::Result<Searching> {
+    ) -> anyhow::Result<Discovery> {
         let mut salt = [0; 16];
         getrandom::fill(&mut salt).context("the kernel gives no random bytes")?;
         let shared = Shared { in_force: Some(found.clone()), found: found.clone(), secret: None };
@@ -75,7 +77,7 @@ impl Searching {
             found,
             last_seen: BTreeMap::new(),
             has_received: false,
-            begun: now,
+            started_at: now,
             announced_at: 0,
             announce_at: now,
             report_at: now,
@@ -88,7 +90,7 @@ impl Searching {
             .stack_size(256 << 10)
             .spawn(move || announcer.run())
             .context("cannot look for other nodes")?;
-        Ok(Searching { shared })
+        Ok(Discovery { shared })
     }
 
     /// Waits at most `limit` for another node to be discovered, and returns the list.
@@ -104,14 +106,14 @@ impl Searching {
     }
 
     /// Sets the list that the node uses. `None` ends the search, as when corosync.conf has got a nodelist.
-    pub fn in_force(&self, found: Option<Found>) {
+    pub fn set_in_force(&self, found: Option<Found>) {
         lock(&self.shared.0).in_force = found;
     }
 }
 
-impl Drop for Searching {
+impl Drop for Discovery {
     fn drop(&mut self) {
-        self.in_force(None);
+        self.set_in_force(None);
     }
 }
 
@@ -134,7 +136,7 @@ impl Endpoint {
         let Search { port, ttl, callers, .. } = &self.network.search;
         if self.unicast.is_none() {
             // The source address also selects the outgoing interface.
-            let unicast = UdpSocket::bind((self.network.own, port - 1))?;
+            let unicast = UdpSocket::bind((self.network.local_address, port - 1))?;
             unicast.set_nonblocking(true)?;
             unicast.set_broadcast(true)?;
             unicast.set_multicast_ttl_v4(u32::from(*ttl))?;
@@ -149,7 +151,7 @@ impl Endpoint {
             let multicast = UdpSocket::bind((destination, *port))?;
             multicast.set_nonblocking(true)?;
             if destination.is_multicast() {
-                multicast.join_multicast_v4(&destination, &self.network.own)?;
+                multicast.join_multicast_v4(&destination, &self.network.local_address)?;
             }
             self.multicast = Some(multicast);
         }
@@ -183,7 +185,7 @@ struct Announcer {
     last_seen: BTreeMap<NodeId, u64>,
     /// An announcement has arrived from another node, authentic or not.
     has_received: bool,
-    begun: u64,
+    started_at: u64,
     announced_at: u64,
     announce_at: u64,
     report_at: u64,
@@ -201,7 +203,8 @@ impl Announcer {
                 if let Err(error) = endpoint.open()
                     && error.kind() == io::ErrorKind::AddrInUse
                 {
-                    let text = format!("cannot look for other nodes at {}: {error}", endpoint.network.own);
+                    let text =
+                        format!("cannot look for other nodes at {}: {error}", endpoint.network.local_address);
                     warn_once(&mut self.warned, text);
                 }
             }
@@ -222,11 +225,12 @@ impl Announcer {
             self.secret = secret;
         }
         let Some(in_force) = &shared.in_force else { return false };
+        // Merges the list in force. It has no sender (0), and displaces no node as silent.
         self.found.hear(in_force, 0, |_| false);
         let now = clock::mono_ms();
         let has_changed = self.found != shared.found;
         if self.found != *in_force && (has_changed || now >= self.report_at) {
-            self.report_at = now + ANNOUNCE_MS;
+            self.report_at = now + ANNOUNCE_INTERVAL_MS;
             (self.report)(self.found.clone());
         }
         if has_changed {
@@ -251,7 +255,7 @@ impl Announcer {
         let key = self.secret.key(&[&self.salt], &[KEY_PURPOSE]);
         let packet = key.seal(&header.write(), header.counter, self.found.to_text().as_bytes());
         self.endpoints.iter().for_each(|endpoint| endpoint.announce(&packet));
-        if now >= self.begun + ALONE_MS && !self.has_received && self.found.nodes.len() < 2 {
+        if now >= self.started_at + ALONE_WARNING_MS && !self.has_received && self.found.nodes.len() < 2 {
             let networks: Vec<String> =
                 self.endpoints.iter().map(|endpoint| endpoint.network.to_string()).collect();
             let text = format!(
@@ -261,27 +265,30 @@ impl Announcer {
             );
             warn_once(&mut self.warned, text);
         }
-        let (often, first) = FIRST_ANNOUNCEMENTS_MS;
         self.announced_at = now;
-        self.announce_at = now + if now < self.begun + first { often } else { ANNOUNCE_MS };
+        self.announce_at = now
+            + if now < self.started_at + STARTUP_MS {
+                STARTUP_ANNOUNCE_INTERVAL_MS
+            } else {
+                ANNOUNCE_INTERVAL_MS
+            };
     }
 
     fn wait(&self) {
         let sockets =
             self.endpoints.iter().flat_map(|endpoint| [&endpoint.unicast, &endpoint.multicast]).flatten();
-        let mut waits: Vec<PollFd> = sockets.map(|socket| PollFd::new(socket, PollFlags::IN)).collect();
+        let mut poll_fds: Vec<PollFd> = sockets.map(|socket| PollFd::new(socket, PollFlags::IN)).collect();
         let ms = self.announce_at.saturating_sub(clock::mono_ms()) as i64;
-        let _ = poll(&mut waits, Some(&Timespec { tv_sec: ms / 1000, tv_nsec: ms % 1000 * 1_000_000 }));
+        let _ = poll(&mut poll_fds, Some(&Timespec { tv_sec: ms / 1000, tv_nsec: ms % 1000 * 1_000_000 }));
     }
 
     fn receive(&mut self) {
-        let mut buffer = vec![0; BYTES_MAX];
+        let mut buffer = vec![0; PACKET_BYTES_MAX];
         let mut packets = Vec::new();
         for socket in
             self.endpoints.iter().flat_map(|endpoint| [&endpoint.unicast, &endpoint.multicast]).flatten()
         {
-            // Reads a bounded batch. The rest stays queued for the next round.
-            for _ in 0..64 {
+            for _ in 0..BATCH_MAX {
                 let Ok((length, from)) = socket.recv_from(&mut buffer) else { break };
                 packets.push((from.ip(), buffer[..length].to_vec()));
             }
@@ -317,8 +324,8 @@ impl Announcer {
         let now = clock::mono_ms();
         self.last_seen.insert(header.sender, now);
         let silent = |id: NodeId| {
-            let last = self.last_seen.get(&id).copied().unwrap_or(self.begun);
-            id != self.id && now > last + SILENT_MS
+            let last = self.last_seen.get(&id).copied().unwrap_or(self.started_at);
+            id != self.id && now > last + SILENCE_TIMEOUT_MS
         };
         self.found.hear(&announced, header.sender, silent);
         if !self.found.nodes.iter().any(|node| node.id == header.sender) {
@@ -328,7 +335,7 @@ impl Announcer {
             );
             warn_once(&mut self.warned, text);
         } else if announced != self.found {
-            self.announce_at = self.announce_at.min(now.max(self.announced_at + ANSWER_MS));
+            self.announce_at = self.announce_at.min(now.max(self.announced_at + REPLY_INTERVAL_MS));
         }
     }
 }
@@ -345,18 +352,18 @@ mod tests {
     use super::*;
     use rhapsody_conf::Node;
 
-    fn start(own: [u8; 4], name: &str, authkey: &[u8], file: &str) -> Searching {
+    fn start(local_address: [u8; 4], name: &str, authkey: &[u8], file: &str) -> Discovery {
         let conf = Conf::parse(file).unwrap();
-        let own = Ipv4Addr::from(own);
+        let local_address = Ipv4Addr::from(local_address);
         let networks = conf
             .searches()
             .into_iter()
-            .map(|search| DiscoveryNetwork { own, prefix: None, search })
+            .map(|search| DiscoveryNetwork { local_address, prefix: None, search })
             .collect();
         let mut found = Found::default();
-        let (id, addresses) = (conf.derived_id(own), vec![(0, own.to_string())]);
+        let (id, addresses) = (conf.derived_id(local_address), vec![(0, local_address.to_string())]);
         found.stand(Node { id, name: name.to_owned(), addresses, votes: 1 });
-        Searching::start(id, "", Secret::new(authkey, false), networks, found, |_| ()).unwrap()
+        Discovery::start(id, "", Secret::new(authkey, false), networks, found, |_| ()).unwrap()
     }
 
     #[test]
@@ -366,7 +373,7 @@ mod tests {
         let one = start([127, 6, 0, 1], "one", b"the key", file);
         let other = start([127, 6, 0, 2], "other", b"another key", file);
         let two = start([127, 6, 0, 3], "two", b"the key", file);
-        let names = |searching: &Searching| -> Vec<String> {
+        let names = |searching: &Discovery| -> Vec<String> {
             let found = searching.wait_for_other_node(Duration::from_secs(20));
             found.nodes.into_iter().map(|node| node.name).collect()
         };

@@ -33,14 +33,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The shortest interval between hellos to a peer that has not accepted this incarnation.
 const HELLO_INTERVAL_MS: u64 = 50;
-/// The shortest interval between answers to hellos.
-const ANSWER_INTERVAL_MS: u64 = 5;
+/// The shortest interval between replies to hellos.
+const REPLY_INTERVAL_MS: u64 = 5;
 
 /// How often a peer that still uses a former authkey is probed.
 const PROBE_INTERVAL_MS: u64 = 200;
 /// The limit of spare keys in one session. More than one is needed only if the authkey changes again before the peer
 /// has followed.
 const SPARE_KEYS_MAX: usize = 3;
+/// The challenge, the echo and the accepted salt. The boot id follows them.
+const HELLO_FIXED_BYTES: usize = 48;
 
 type Salt = [u8; 16];
 type Challenge = [u8; 16];
@@ -69,7 +71,7 @@ struct Peer {
     challenge: Challenge,
     session: Option<Session>,
     hello_sent_ms: Option<u64>,
-    answer_sent_ms: Option<u64>,
+    reply_sent_ms: Option<u64>,
     hello_key: Key,
 }
 
@@ -94,19 +96,22 @@ struct SessionKeys {
 }
 
 impl SessionKeys {
-    fn new(secret: &Secret, own: &Salt, peer: &Salt) -> SessionKeys {
-        let (to, from) = (secret.key(&[own, peer], &[SESSION]), secret.key(&[peer, own], &[SESSION]));
+    fn new(secret: &Secret, local_salt: &Salt, peer: &Salt) -> SessionKeys {
+        let (to, from) = (
+            secret.key(&[local_salt, peer], &[SESSION_PURPOSE]),
+            secret.key(&[peer, local_salt], &[SESSION_PURPOSE]),
+        );
         SessionKeys { secret: secret.clone(), to: Arc::new(to), from }
     }
 }
 
 impl Session {
-    fn add_keys(&mut self, secret: &Secret, own: &Salt) {
+    fn add_keys(&mut self, secret: &Secret, local_salt: &Salt) {
         if self.keys.secret == *secret {
             return;
         }
         self.spare.retain(|keys| keys.secret != *secret);
-        self.spare.insert(0, SessionKeys::new(secret, own, &self.salt));
+        self.spare.insert(0, SessionKeys::new(secret, local_salt, &self.salt));
         self.spare.truncate(SPARE_KEYS_MAX);
     }
 }
@@ -120,7 +125,7 @@ pub struct Opened {
     /// Empty for a hello.
     pub body: Vec<u8>,
     /// A packet to send back to the peer.
-    pub answer: Option<Vec<u8>>,
+    pub reply: Option<Vec<u8>>,
     /// This packet has established a session with a new incarnation of the peer.
     pub new_session: bool,
 }
@@ -165,16 +170,16 @@ impl Sessions {
 
     /// Sets the peers. Those that remain keep their keys.
     pub fn set_peers(&mut self, peers: impl IntoIterator<Item = u32>) {
-        let wanted: BTreeSet<u32> = peers.into_iter().filter(|peer| *peer != self.id).collect();
-        self.peers.retain(|peer, _| wanted.contains(peer));
-        for peer in wanted {
-            let hello_key = self.secret.key(&[&self.salt], &[HELLO]);
+        let ids: BTreeSet<u32> = peers.into_iter().filter(|peer| *peer != self.id).collect();
+        self.peers.retain(|peer, _| ids.contains(peer));
+        for peer in ids {
+            let hello_key = self.secret.key(&[&self.salt], &[HELLO_PURPOSE]);
             let random = &mut self.random;
             self.peers.entry(peer).or_insert_with(|| Peer {
                 challenge: random(),
                 session: None,
                 hello_sent_ms: None,
-                answer_sent_ms: None,
+                reply_sent_ms: None,
                 hello_key,
             });
         }
@@ -187,7 +192,7 @@ impl Sessions {
     /// Changes to this authkey. Established sessions follow when their peers have it too.
     pub fn set_secret(&mut self, secret: Secret) {
         for peer in self.peers.values_mut() {
-            peer.hello_key = secret.key(&[&self.salt], &[HELLO]);
+            peer.hello_key = secret.key(&[&self.salt], &[HELLO_PURPOSE]);
             if let Some(session) = &mut peer.session {
                 session.add_keys(&secret, &self.salt);
             }
@@ -229,8 +234,8 @@ impl Sessions {
         &self.dropped
     }
 
-    #[cfg(test)]
     /// The incarnation of the peer that has a session.
+    #[cfg(test)]
     pub fn incarnation_of(&self, peer: u32) -> Option<u64> {
         self.peers.get(&peer)?.session.as_ref().map(|session| session.incarnation)
     }
@@ -303,8 +308,8 @@ impl Sessions {
         let from = header.sender;
         let is_probe = header.kind == Kind::Heartbeat && packet.len() == HEADER_BYTES + TAG_BYTES;
         if is_probe {
-            self.adopt_offered_if(|secret, own| {
-                SessionKeys::new(secret, own, &header.salt).from.open(packet, header.counter).is_some()
+            self.adopt_offered_if(|secret, local_salt| {
+                SessionKeys::new(secret, local_salt, &header.salt).from.open(packet, header.counter).is_some()
             });
         }
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
@@ -324,6 +329,7 @@ impl Sessions {
         }
         session.mutual = true;
         session.incumbent.on_packet(now_ms);
+        // Index 0 is the current keys, and the spare keys follow.
         let switches = index > 0 && session.spare[index - 1].secret == self.secret;
         if switches {
             std::mem::swap(&mut session.keys, &mut session.spare[index - 1]);
@@ -331,8 +337,8 @@ impl Sessions {
             session.spare.clear();
         }
         let incarnation = session.incarnation;
-        let answer = if switches { self.probe(from) } else { None };
-        Ok(Opened { from, incarnation, kind: header.kind, body, answer, new_session: false })
+        let reply = if switches { self.probe(from) } else { None };
+        Ok(Opened { from, incarnation, kind: header.kind, body, reply, new_session: false })
     }
 
     /// Adopts the offered authkey if `opens` returns true for it and this incarnation's salt.
@@ -344,16 +350,17 @@ impl Sessions {
 
     fn open_hello(&mut self, now_ms: u64, header: &Header, packet: &[u8]) -> Result<Opened, Dropped> {
         let from = header.sender;
-        let open = |secret: &Secret| secret.key(&[&header.salt], &[HELLO]).open(packet, header.counter);
+        let open =
+            |secret: &Secret| secret.key(&[&header.salt], &[HELLO_PURPOSE]).open(packet, header.counter);
         self.adopt_offered_if(|secret, _| open(secret).is_some());
         let body = open(&self.secret).ok_or(Dropped::WrongKey)?;
         // A later version may append fields.
-        let boot: Option<Boot> = body.get(48..).and_then(<[u8]>::first_chunk).copied();
-        let body = body.first_chunk::<48>().ok_or(Dropped::OtherVersion)?;
-        let part = |at: usize| -> [u8; 16] { std::array::from_fn(|i| body[at + i]) };
-        let (challenge, echo, accepted) = (part(0), part(16), part(32));
-        let knows_us = accepted == self.salt;
-        let fresh = (self.random)();
+        let boot: Option<Boot> = body.get(HELLO_FIXED_BYTES..).and_then(<[u8]>::first_chunk).copied();
+        let body = body.first_chunk::<HELLO_FIXED_BYTES>().ok_or(Dropped::OtherVersion)?;
+        let field_at = |at: usize| -> [u8; 16] { std::array::from_fn(|i| body[at + i]) };
+        let (challenge, echo, accepted) = (field_at(0), field_at(16), field_at(32));
+        let has_accepted_us = accepted == self.salt;
+        let next_challenge = (self.random)();
         let peer = self.peers.get_mut(&from).ok_or(Dropped::UnknownSender)?;
         match peer.session.as_mut().map(|session| session.incumbent.admit(now_ms, boot, self.token_ms)) {
             None | Some(Admission::Admitted) => {}
@@ -363,10 +370,10 @@ impl Sessions {
         let mut new_session = false;
         let echoed = echo == peer.challenge;
         if echoed {
-            peer.challenge = fresh;
+            peer.challenge = next_challenge;
             let same = peer.session.as_mut().filter(|session| session.salt == header.salt);
             if let Some(session) = same {
-                session.mutual |= knows_us;
+                session.mutual |= has_accepted_us;
             } else {
                 peer.session = Some(Session {
                     salt: header.salt,
@@ -375,17 +382,17 @@ impl Sessions {
                     keys: SessionKeys::new(&self.secret, &self.salt, &header.salt),
                     spare: Vec::new(),
                     window: Window::from(header.counter),
-                    mutual: knows_us,
+                    mutual: has_accepted_us,
                 });
                 new_session = true;
             }
         }
-        let known = peer.session.as_ref().is_some_and(|session| session.salt == header.salt);
-        let may_answer = peer.answer_sent_ms.is_none_or(|at| now_ms >= at + ANSWER_INTERVAL_MS);
+        let has_session = peer.session.as_ref().is_some_and(|session| session.salt == header.salt);
+        let may_reply = peer.reply_sent_ms.is_none_or(|at| now_ms >= at + REPLY_INTERVAL_MS);
         // A hello that echoes the current challenge cannot be part of a flood, so the rate limit does not apply to
         // it.
-        let answer = if (!knows_us || !known) && (may_answer || echoed) {
-            peer.answer_sent_ms = Some(now_ms);
+        let reply = if (!has_accepted_us || !has_session) && (may_reply || echoed) {
+            peer.reply_sent_ms = Some(now_ms);
             self.hello(from, challenge, now_ms)
         } else {
             None
@@ -395,7 +402,7 @@ impl Sessions {
             incarnation: header.incarnation,
             kind: Kind::Hello,
             body: Vec::new(),
-            answer,
+            reply,
             new_session,
         })
     }
@@ -410,7 +417,7 @@ impl Sessions {
     }
 
     fn next_header(&mut self, to: u32, kind: Kind) -> Header {
-        Header { counter: next(&self.counter), ..self.header(to, kind) }
+        Header { counter: next_counter(&self.counter), ..self.header(to, kind) }
     }
 
     fn header(&self, to: u32, kind: Kind) -> Header {
@@ -436,17 +443,17 @@ pub struct DataKey {
 
 impl DataKey {
     pub fn seal(&self, body: &[u8]) -> Vec<u8> {
-        let header = Header { counter: next(&self.counter), ..self.header };
+        let header = Header { counter: next_counter(&self.counter), ..self.header };
         self.key.seal(&header.write(), header.counter, body)
     }
 }
 
-fn next(counter: &AtomicU64) -> u64 {
+fn next_counter(counter: &AtomicU64) -> u64 {
     counter.fetch_add(1, Ordering::Relaxed) + 1
 }
 
-const HELLO: &[u8] = b"rhapsody link hello";
-const SESSION: &[u8] = b"rhapsody link session";
+const HELLO_PURPOSE: &[u8] = b"rhapsody link hello";
+const SESSION_PURPOSE: &[u8] = b"rhapsody link session";
 
 /// The replay window: the counters that were seen among the last [`Window::WIDTH`].
 struct Window {

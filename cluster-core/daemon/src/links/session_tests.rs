@@ -24,7 +24,7 @@ fn handshake(now_ms: u64, a: &mut Sessions, b: &mut Sessions) -> Vec<Vec<u8>> {
         let receiver = Header::read(&packet).unwrap().receiver;
         let opened = if receiver == a_id { a.open(now_ms, &packet) } else { b.open(now_ms, &packet) };
         packets.push(packet);
-        in_flight.extend(opened.unwrap().answer);
+        in_flight.extend(opened.unwrap().reply);
         assert!(packets.len() < 20, "handshake does not end");
     }
     packets
@@ -68,8 +68,8 @@ fn a_handshake_survives_loss() {
                 continue;
             }
             let (receiver, other) = if to == 1 { (&mut a, 2) } else { (&mut b, 1) };
-            if let Ok(Opened { answer: Some(answer), .. }) = receiver.open(now, &packet) {
-                in_flight.push((other, answer));
+            if let Ok(Opened { reply: Some(reply), .. }) = receiver.open(now, &packet) {
+                in_flight.push((other, reply));
             }
         }
     }
@@ -172,7 +172,7 @@ fn foreign_packets_are_dropped_and_counted() {
 fn answers_to_hellos_are_rate_limited() {
     let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
     let hello = a.hellos(0).remove(0).1;
-    let answers = (0..1000).filter(|n| b.open(n / 100, &hello).unwrap().answer.is_some()).count();
+    let answers = (0..1000).filter(|n| b.open(n / 100, &hello).unwrap().reply.is_some()).count();
     assert!(answers <= 3, "{answers}");
 }
 
@@ -210,10 +210,10 @@ fn the_authkey_changes_without_losing_a_packet() {
     assert_data_flows(&mut a, &mut b);
     assert!(*b.secret() == secret("old"), "an offer alone changes nothing");
     let [in_flight, late] = [(); 2].map(|()| a.seal(2, Kind::Data, b"old").unwrap());
-    let answer = b.open(0, &a.probes(1000)[0].1).unwrap().answer.unwrap();
+    let reply = b.open(0, &a.probes(1000)[0].1).unwrap().reply.unwrap();
     assert!(*b.secret() == secret("new"));
     assert!(b.open(0, &in_flight).is_ok());
-    a.open(0, &answer).unwrap();
+    a.open(0, &reply).unwrap();
     assert_data_flows(&mut a, &mut b);
     assert_eq!(a.on_former_key().chain(b.on_former_key()).count(), 0);
     assert_eq!(b.open(0, &late), Err(Dropped::WrongKey), "the former keys are gone");

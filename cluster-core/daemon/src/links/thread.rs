@@ -23,8 +23,13 @@ use std::sync::Arc;
 const ROUND_MAX: usize = 512;
 /// Binding to a missing address is retried at this interval, and whenever an interface changes.
 const BIND_RETRY_MS: u64 = 500;
-/// The first and the longest pause of a link to a peer after a send error.
-const BACKOFF_MS: (u64, u64) = (20, 200);
+/// The first pause of a link to a peer after a send error. It doubles with each further error.
+const BACKOFF_MIN_MS: u64 = 20;
+const BACKOFF_MAX_MS: u64 = 200;
+/// Above all ordinary threads, and far below the feeder of the watchdog.
+const REAL_TIME_PRIORITY: i32 = 2;
+/// A set of links is a `u8` with one bit for each.
+const LINKS_MAX: usize = 8;
 /// The state and the routes are published no more often than this, unless a session or an address changes.
 const REPORT_MS: u64 = 20;
 const PACKET_BYTES_MAX: usize = 2048;
@@ -34,20 +39,20 @@ const DUPLICATE_REPORT_MS: u64 = 60_000;
 
 /// Fails if another program has bound one of this node's addresses.
 pub fn check_free(id: NodeId, addresses: &Addresses) -> io::Result<()> {
-    let own = addresses.get(&id).cloned().unwrap_or_default();
-    let mut sockets: Vec<Option<Arc<UdpSocket>>> = own.iter().map(|_| None).collect();
-    open_sockets(&own, &mut sockets, &mut State::default())
+    let local = addresses.get(&id).cloned().unwrap_or_default();
+    let mut sockets: Vec<Option<Arc<UdpSocket>>> = local.iter().map(|_| None).collect();
+    open_sockets(&local, &mut sockets, &mut State::default())
 }
 
 /// Opens the missing sockets. An address that is in use is an error. An absent address is not, because it may appear
 /// later.
 fn open_sockets(
-    own: &[Option<SocketAddr>],
+    local: &[Option<SocketAddr>],
     sockets: &mut [Option<Arc<UdpSocket>>],
     state: &mut State,
 ) -> io::Result<()> {
-    let mut taken = Ok(());
-    for (link, address) in own.iter().enumerate() {
+    let mut result = Ok(());
+    for (link, address) in local.iter().enumerate() {
         let (Some(slot @ None), Some(address)) = (sockets.get_mut(link), address) else { continue };
         match UdpSocket::bind(address) {
             Ok(socket) => {
@@ -57,12 +62,12 @@ fn open_sockets(
             }
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                 let text = format!("{address} (udp) is in use by another program; is Corosync running?");
-                taken = Err(io::Error::new(error.kind(), text));
+                result = Err(io::Error::new(error.kind(), text));
             }
             Err(_) => {}
         }
     }
-    taken
+    result
 }
 
 type ToNode = Box<dyn Fn(LinkEvent) -> Result<(), LinkEvent> + Send>;
@@ -74,7 +79,7 @@ pub(super) struct Runner {
     backoff: BTreeMap<(NodeId, usize), (u64, u64)>,
     bind_at: u64,
     report_at: u64,
-    changes: Option<netlink_sys::Socket>,
+    interface_changes: Option<netlink_sys::Socket>,
     shared: Arc<Shared>,
     state: State,
     /// The authkey that the loop believes to be in use.
@@ -92,18 +97,18 @@ impl Runner {
         let links = setup.addresses.values().map(Vec::len).max().unwrap_or(0);
         let inherited = std::mem::take(&mut setup.inherited);
         let bound = |link: usize| {
-            let address = (*setup.own().get(link)?)?;
-            inherited.iter().find(|socket| socket.local_addr().is_ok_and(|own| own == address)).cloned()
+            let address = (*setup.local_addresses().get(link)?)?;
+            inherited.iter().find(|socket| socket.local_addr().is_ok_and(|local| local == address)).cloned()
         };
         let mut sockets: Vec<_> = (0..links).map(bound).collect();
         let mut state = State::default();
-        open_sockets(setup.own(), &mut sockets, &mut state)?;
+        open_sockets(setup.local_addresses(), &mut sockets, &mut state)?;
         Ok(Runner {
             sockets,
             backoff: BTreeMap::new(),
             bind_at: 0,
             report_at: 0,
-            changes: interfaces::watch().ok(),
+            interface_changes: interfaces::watch().ok(),
             shared,
             state,
             reported_secret: setup.sessions.secret().clone(),
@@ -117,7 +122,7 @@ impl Runner {
     }
 
     pub fn run(mut self) -> Vec<Arc<UdpSocket>> {
-        self.state.real_time = sys::real_time(2).is_ok();
+        self.state.real_time = sys::real_time(REAL_TIME_PRIORITY).is_ok();
         while !self.stop {
             let now = clock::mono_ms();
             self.bind(now);
@@ -145,7 +150,7 @@ impl Runner {
         }
         self.bind_at = now + BIND_RETRY_MS;
         // An address that another program has taken meanwhile is retried like a missing one.
-        let _ = open_sockets(self.setup.own(), &mut self.sockets, &mut self.state);
+        let _ = open_sockets(self.setup.local_addresses(), &mut self.sockets, &mut self.state);
         self.state.bound = self.sockets.iter().map(Option::is_some).collect();
     }
 
@@ -184,8 +189,8 @@ impl Runner {
             Err(_) => return,
         };
         let from = opened.from;
-        if let Some(answer) = opened.answer {
-            self.send_over(from, link, &answer);
+        if let Some(reply) = opened.reply {
+            self.send_over(from, link, &reply);
             self.report_at = 0;
         }
         let peers = &mut self.setup.peers;
@@ -257,7 +262,10 @@ impl Runner {
                     self.state.incarnations.retain(|id, _| listed(id));
                     self.set_addresses(addresses);
                 }
-                LinkCommand::Stop => return self.stop = true,
+                LinkCommand::Stop => {
+                    self.stop = true;
+                    return;
+                }
             }
         }
     }
@@ -266,14 +274,14 @@ impl Runner {
     fn set_addresses(&mut self, addresses: Addresses) {
         let links = addresses.values().map(Vec::len).max().unwrap_or(0);
         self.sockets.resize_with(links, || None);
-        let own = |addresses: &Addresses, link: usize| addresses.get(&self.setup.id)?.get(link).copied()?;
+        let local = |addresses: &Addresses, link: usize| addresses.get(&self.setup.id)?.get(link).copied()?;
         for link in 0..links {
-            if own(&addresses, link) != own(&self.setup.addresses, link) {
+            if local(&addresses, link) != local(&self.setup.addresses, link) {
                 self.sockets[link] = None;
             }
         }
         self.setup.peers.retain(|(id, link)| {
-            let address = |all: &Addresses| all.get(&id)?.get(link).copied();
+            let address = |addresses: &Addresses| addresses.get(&id)?.get(link).copied();
             address(&addresses) == address(&self.setup.addresses)
         });
         self.backoff.clear();
@@ -296,6 +304,7 @@ impl Runner {
             return;
         };
         for to in self.setup.peers.peers().collect::<Vec<_>>() {
+            // The first byte is the set of links on which this node receives from the peer.
             let bytes = [&[self.setup.peers.heard_on(now, to)], &heartbeat[..]].concat();
             for link in 0..self.sockets.len() {
                 if let Some(packet) = self.setup.sessions.seal(to, Kind::Heartbeat, &bytes) {
@@ -306,23 +315,24 @@ impl Runner {
     }
 
     fn report_connectivity(&mut self, now: u64) {
-        if let Some(found) = self.setup.peers.next_connectivity(now) {
+        if let Some(connectivity) = self.setup.peers.next_connectivity(now) {
             // A newer report replaces the unsent one, but keeps the greater lateness.
             let late = self.unsent.take().map_or(0, |old| old.late_ms);
-            self.unsent = Some(Connectivity { late_ms: found.late_ms.max(late), ..found });
+            self.unsent = Some(Connectivity { late_ms: connectivity.late_ms.max(late), ..connectivity });
         }
-        if let Some(found) = self.unsent.take()
-            && let Err(LinkEvent::Connectivity(found)) = (self.to_node)(LinkEvent::Connectivity(found))
+        if let Some(connectivity) = self.unsent.take()
+            && let Err(LinkEvent::Connectivity(connectivity)) =
+                (self.to_node)(LinkEvent::Connectivity(connectivity))
         {
-            self.unsent = Some(found);
+            self.unsent = Some(connectivity);
         }
     }
 
     fn route(&self, now: u64, to: NodeId) -> Option<Route> {
-        let ends = self.sockets.iter().zip(self.setup.addresses.get(&to)?).take(8).enumerate();
+        let ends = self.sockets.iter().zip(self.setup.addresses.get(&to)?).take(LINKS_MAX).enumerate();
         let links: Vec<_> =
             ends.filter_map(|(link, (socket, address))| Some((link, socket.clone()?, (*address)?))).collect();
-        let usable = links.iter().fold(0, |all, (link, ..)| all | (1 << link));
+        let usable = links.iter().fold(0, |mask, (link, ..)| mask | (1 << link));
         let working = usable & self.setup.peers.working(now, to);
         Some(Route { key: self.setup.sessions.data_key(to)?, routing: self.setup.routing, working, links })
     }
@@ -347,8 +357,10 @@ impl Runner {
             // The interface is down, or the route or address is gone. The link pauses, for longer each time.
             Err(_) => {
                 self.state.send_errors += 1;
-                let backoff =
-                    self.backoff.get(&(to, link)).map_or(BACKOFF_MS.0, |(_, ms)| (ms * 2).min(BACKOFF_MS.1));
+                let backoff = self
+                    .backoff
+                    .get(&(to, link))
+                    .map_or(BACKOFF_MIN_MS, |(_, ms)| (ms * 2).min(BACKOFF_MAX_MS));
                 self.backoff.insert((to, link), (now + backoff, backoff));
             }
         }
@@ -362,9 +374,9 @@ impl Runner {
             *routes = peers.clone().filter_map(|id| Some((id, Arc::new(self.route(now, id)?)))).collect();
             self.report_at = now + REPORT_MS;
         }
-        let (count, links) = (self.sockets.len().min(8), &self.setup.peers);
-        let each = |up: u8| (0..count).map(|link| up & (1 << link) != 0).collect();
-        self.state.up = peers.map(|id| (id, each(links.up(now, id)))).collect();
+        let (count, links) = (self.sockets.len().min(LINKS_MAX), &self.setup.peers);
+        let to_flags = |up: u8| (0..count).map(|link| up & (1 << link) != 0).collect();
+        self.state.up = peers.map(|id| (id, to_flags(links.up(now, id)))).collect();
         self.state.latency.clone_from(links.latencies());
         self.state.longest_silence_ms = links.longest_silences_ms(now).collect();
         self.state.drop_long = links.dropping_long().collect();
@@ -383,11 +395,11 @@ impl Runner {
     }
 
     fn wait(&mut self) {
-        let mut waits = vec![PollFd::new(&self.shared.wake, PollFlags::IN)];
-        if let Some(changes) = &self.changes {
-            waits.push(PollFd::from_borrowed_fd(changes.as_fd(), PollFlags::IN));
+        let mut poll_fds = vec![PollFd::new(&self.shared.wake, PollFlags::IN)];
+        if let Some(interface_changes) = &self.interface_changes {
+            poll_fds.push(PollFd::from_borrowed_fd(interface_changes.as_fd(), PollFlags::IN));
         }
-        waits.extend(self.sockets.iter().flatten().map(|socket| PollFd::new(socket, PollFlags::IN)));
+        poll_fds.extend(self.sockets.iter().flatten().map(|socket| PollFd::new(socket, PollFlags::IN)));
         let bind = self.sockets.iter().any(Option::is_none).then_some(self.bind_at);
         let retry = self.unsent.is_some().then(|| clock::mono_ms() + 1);
         let deadline = [Some(self.setup.peers.deadline()), self.setup.sessions.hello_deadline(), bind, retry]
@@ -399,11 +411,12 @@ impl Runner {
             let us = (at * 1000).saturating_sub(now);
             Timespec { tv_sec: (us / 1_000_000) as i64, tv_nsec: (us % 1_000_000 * 1000) as i64 }
         });
-        let _ = poll(&mut waits, timeout.as_ref());
-        let changed = self.changes.is_some() && waits.get(1).is_some_and(|wait| !wait.revents().is_empty());
+        let _ = poll(&mut poll_fds, timeout.as_ref());
+        let changed = self.interface_changes.is_some()
+            && poll_fds.get(1).is_some_and(|wait| !wait.revents().is_empty());
         if changed {
-            if let Some(changes) = &self.changes {
-                interfaces::drain(changes);
+            if let Some(interface_changes) = &self.interface_changes {
+                interfaces::drain(interface_changes);
             }
             self.bind_at = 0;
             self.backoff.clear();

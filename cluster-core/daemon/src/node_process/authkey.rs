@@ -16,7 +16,7 @@ use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 
 /// The upper bound is Corosync's.
-const BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
+const KEY_BYTES: std::ops::RangeInclusive<usize> = 16..=4096;
 /// Used if neither a cipher nor a hash is configured. Any host on the network can then send valid packets.
 pub const NO_KEY: &[u8] = b"no authkey";
 /// How often the file is read to notice a manual change.
@@ -26,7 +26,7 @@ const STACK_BYTES: usize = 256 << 10;
 /// The key that this corosync.conf names.
 pub fn read(paths: &Paths, conf: &Conf) -> anyhow::Result<Vec<u8>> {
     if let Some(key) = conf.inline_key() {
-        return checked(key.as_bytes().to_vec()).context("`key` in corosync.conf");
+        return check_length(key.as_bytes().to_vec()).context("`key` in corosync.conf");
     }
     let settings = conf.settings();
     read_file(paths, &settings.keyfile, !settings.crypto.is_none())
@@ -40,8 +40,8 @@ pub fn read_as_0_1_0(paths: &Paths, conf: &Conf) -> anyhow::Result<Vec<u8>> {
 fn read_file(paths: &Paths, name: &str, is_required: bool) -> anyhow::Result<Vec<u8>> {
     let path = paths.at(name);
     let mut key = Vec::new();
-    match File::open(&path).and_then(|file| file.take(*BYTES.end() as u64 + 1).read_to_end(&mut key)) {
-        Ok(_) => checked(key).with_context(|| path.display().to_string()),
+    match File::open(&path).and_then(|file| file.take(*KEY_BYTES.end() as u64 + 1).read_to_end(&mut key)) {
+        Ok(_) => check_length(key).with_context(|| path.display().to_string()),
         Err(error) if error.kind() == ErrorKind::NotFound && !is_required => Ok(NO_KEY.to_vec()),
         Err(error) => Err(error).with_context(|| {
             format!(
@@ -53,11 +53,11 @@ fn read_file(paths: &Paths, name: &str, is_required: bool) -> anyhow::Result<Vec
     }
 }
 
-fn checked(key: Vec<u8>) -> anyhow::Result<Vec<u8>> {
-    if key.len() > *BYTES.end() {
-        bail!("longer than {} bytes", BYTES.end());
+fn check_length(key: Vec<u8>) -> anyhow::Result<Vec<u8>> {
+    if key.len() > *KEY_BYTES.end() {
+        bail!("longer than {} bytes", KEY_BYTES.end());
     }
-    if key.len() < *BYTES.start() {
+    if key.len() < *KEY_BYTES.start() {
         bail!("a key of {} bytes is too short", key.len());
     }
     Ok(key)

@@ -16,45 +16,47 @@ pub fn summarize(patch: &str) -> String {
     let changes = || doc.children_named(doc.root(), "change");
     let created = changes().filter(|change| doc.attr(*change, "operation") == Some("create"));
     let created: BTreeSet<String> =
-        created.flat_map(|change| doc.descendants(change)).map(|e| label(&doc, e)).collect();
-    let all: Vec<String> = changes().filter_map(|change| describe_change(&doc, change, &created)).collect();
-    match all.len() {
+        created.flat_map(|change| doc.descendants(change)).map(|element| label(&doc, element)).collect();
+    let descriptions: Vec<String> =
+        changes().filter_map(|change| describe_change(&doc, change, &created)).collect();
+    match descriptions.len() {
         0 => "a new version".to_owned(),
         count if count > NAMED_MAX => {
-            format!("{}, and {} more", all[..NAMED_MAX].join(", "), count - NAMED_MAX)
+            format!("{}, and {} more", descriptions[..NAMED_MAX].join(", "), count - NAMED_MAX)
         }
-        _ => all.join(", "),
+        _ => descriptions.join(", "),
     }
 }
 
-fn label(doc: &Document, e: Element) -> String {
-    format!("{} {}", doc.name(e), doc.attr(e, "id").unwrap_or_default()).trim_end().to_owned()
+fn label(doc: &Document, element: Element) -> String {
+    format!("{} {}", doc.name(element), doc.attr(element, "id").unwrap_or_default()).trim_end().to_owned()
 }
 
 /// Describes one change. `created` has all elements that the patch creates: a resource that moves into a group is
 /// deleted and created again.
 fn describe_change(doc: &Document, change: Element, created: &BTreeSet<String>) -> Option<String> {
     let path = doc.attr(change, "path")?;
-    let last = path.rsplit('/').next().filter(|_| path != "/cib")?;
-    let named = last.replace("[@id='", " ").replace("']", "");
+    let last_segment = path.rsplit('/').next().filter(|_| path != "/cib")?;
+    let target = last_segment.replace("[@id='", " ").replace("']", "");
     Some(match doc.attr(change, "operation")? {
         "create" => match doc.children(change).next()? {
-            part if !doc.has_attr(part, "id") && named != last => {
-                format!("{} of {named} made", doc.name(part))
+            child if !doc.has_attr(child, "id") && target != last_segment => {
+                format!("{} of {target} made", doc.name(child))
             }
             new => format!("{} made", label(doc, new)),
         },
-        "delete" if created.contains(&named) => format!("{named} moved"),
-        "delete" => format!("{named} removed"),
-        "move" => format!("{named} moved"),
-        _ => format!("{} changed", attribute(doc, change, path).unwrap_or(named)),
+        "delete" if created.contains(&target) => format!("{target} moved"),
+        "delete" => format!("{target} removed"),
+        "move" => format!("{target} moved"),
+        _ => format!("{} changed", describe_nvpair(doc, change, path).unwrap_or(target)),
     })
 }
 
 /// Names a changed nvpair by its name and owner, because its id means little. The value is omitted, as it may be a
 /// password.
-fn attribute(doc: &Document, change: Element, path: &str) -> Option<String> {
-    let pair = doc.children(doc.child(change, "change-result")?).find(|e| doc.name(*e) == "nvpair")?;
+fn describe_nvpair(doc: &Document, change: Element, path: &str) -> Option<String> {
+    let pair =
+        doc.children(doc.child(change, "change-result")?).find(|element| doc.name(*element) == "nvpair")?;
     let owner = path.rsplit('/').nth(2)?.replace("[@id='", " ").replace("']", "");
     Some(format!("{} of {owner}", doc.attr(pair, "name")?))
 }

@@ -22,10 +22,16 @@ impl Shell {
                     self.use_key(&next.authkey);
                 }
                 let (id, up) = (self.requests.open(client, id), self.links.state().up);
+                // For a peer: the set of links that are up, and the set of links that the new file leaves unchanged.
                 let links = |peer: NodeId| {
                     let is_up =
                         |link: usize| up.get(&peer).is_some_and(|links| links.get(link) == Some(&true));
-                    (set_of(is_up), set_of(|link| ends(&next, peer, link) == ends(&self.setup, peer, link)))
+                    (
+                        link_mask(is_up),
+                        link_mask(|link| {
+                            link_endpoints(&next, peer, link) == link_endpoints(&self.setup, peer, link)
+                        }),
+                    )
                 };
                 self.driver.on_reload(now(), id, next.corosync(), links);
                 self.carry_out_effects()
@@ -43,13 +49,13 @@ impl Shell {
         // The version of a file without a nodelist also counts the nodes that were found.
         if next.networks.is_empty() {
             let version = |written, is_changed| self.driver.version_of_reload(written, is_changed);
-            next.text = versioned(&next.text, &self.setup.text, version)?;
+            next.text = with_version(&next.text, &self.setup.text, version)?;
             next.version = Conf::parse(&next.text)?.config_version();
         }
         let settings = |text: &str| Conf::parse(text).map(|conf| conf.settings());
-        let stops = rhapsody_conf::needs_stop(&settings(&self.setup.text)?, &settings(&next.text)?);
-        if !stops.is_empty() {
-            bail!("a running cluster cannot change {}; stop it on all nodes first", stops.join(", "));
+        let blockers = rhapsody_conf::needs_stop(&settings(&self.setup.text)?, &settings(&next.text)?);
+        if !blockers.is_empty() {
+            bail!("a running cluster cannot change {}; stop it on all nodes first", blockers.join(", "));
         }
         Ok(next)
     }
@@ -83,12 +89,12 @@ impl Shell {
             Err(error) => return log::error(format!("the new corosync.conf is not understood: {error:#}")),
         };
         if let Some(searching) = &self.searching {
-            searching.in_force(discovery::listed(&corosync.text));
+            searching.set_in_force(discovery::discovered_nodes(&corosync.text));
         }
         let addresses = self.addresses_of(&next);
         self.setup = next;
         self.setup.record_in_force(&self.paths);
-        self.keep_addresses(&addresses);
+        self.remember_addresses(&addresses);
         let consensus_ms = self.setup.usable_consensus_ms(self.feeder.as_ref());
         self.links.set_corosync_conf(corosync.clone(), consensus_ms, addresses, self.setup.routing);
         self.names.watch(&self.setup, &self.addresses);
@@ -115,18 +121,19 @@ impl Shell {
     }
 }
 
-fn set_of(contains: impl Fn(usize) -> bool) -> u8 {
-    (0..8).filter(|link| contains(*link)).fold(0, |all, link| all | 1 << link)
+/// The links for which `contains` is true, with one bit for each.
+fn link_mask(contains: impl Fn(usize) -> bool) -> u8 {
+    (0..8).filter(|link| contains(*link)).fold(0, |mask, link| mask | 1 << link)
 }
 
 /// The addresses of a link as they are written, and its port.
-fn ends(setup: &Setup, peer: NodeId, link: usize) -> ([Option<&String>; 2], Option<&u16>) {
+fn link_endpoints(setup: &Setup, peer: NodeId, link: usize) -> ([Option<&String>; 2], Option<&u16>) {
     ([setup.id, peer].map(|id| setup.written.get(&id)?.get(link)?.as_ref()), setup.ports.get(link))
 }
 
 /// Writes the file, unless the one on disk is at least as new. This waits for the disk, so the loop never calls it.
 pub(super) fn store(paths: &Paths, corosync: &CorosyncConf) -> anyhow::Result<()> {
-    if let Some(found) = discovery::listed(&corosync.text) {
+    if let Some(found) = discovery::discovered_nodes(&corosync.text) {
         return discovery::store(paths, &found);
     }
     let path = paths.corosync_conf();
@@ -144,7 +151,7 @@ pub(super) fn store(paths: &Paths, corosync: &CorosyncConf) -> anyhow::Result<()
 
 /// Returns the text with the version that `decide` chooses from the written version and whether a setting has
 /// changed.
-fn versioned(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -> anyhow::Result<String> {
+fn with_version(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -> anyhow::Result<String> {
     let (mut new, old) = (Conf::parse(text)?, Conf::parse(in_force)?);
     let settings = |conf: &Conf| {
         let mut conf = conf.clone();
@@ -177,7 +184,7 @@ mod tests {
                 assert_eq!((seen, is_changed), (written.unwrap_or(0), true));
                 version
             };
-            let text = versioned(&file(written, 2000), &file(Some(4), 1000), decide).unwrap();
+            let text = with_version(&file(written, 2000), &file(Some(4), 1000), decide).unwrap();
             assert_eq!(text, file(Some(version), 2000));
         }
     }
@@ -186,6 +193,6 @@ mod tests {
     fn the_same_settings_are_no_change() {
         let in_force = file(Some(4), 1000);
         let decide = |_, is_changed| 4 + u64::from(is_changed);
-        assert_eq!(versioned(&file(None, 1000), &in_force, decide).unwrap(), in_force);
+        assert_eq!(with_version(&file(None, 1000), &in_force, decide).unwrap(), in_force);
     }
 }

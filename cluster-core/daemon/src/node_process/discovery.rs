@@ -3,9 +3,9 @@
 
 use super::setup::{self, Setup};
 use super::{LoopEvent, Shell};
-use crate::links::interfaces::Local;
+use crate::links::interfaces::LocalAddress;
 use crate::links::network::DiscoveryNetwork;
-use crate::links::search::Searching;
+use crate::links::search::Discovery;
 use crate::links::{Secret, interfaces};
 use crate::log;
 use anyhow::Context;
@@ -22,7 +22,7 @@ use std::time::Duration;
 const FIRST_START_WAIT: Duration = Duration::from_secs(5);
 
 /// The nodes in the text of a corosync.conf, if they were discovered instead of configured.
-pub fn listed(text: &str) -> Option<Found> {
+pub fn discovered_nodes(text: &str) -> Option<Found> {
     Found::of(&Conf::parse(text).ok()?)
 }
 
@@ -52,15 +52,16 @@ pub fn initial_setup(paths: &Paths, conf: &Conf, name: Option<&str>) -> anyhow::
     setup::refuse_errors(conf)?;
     let stored =
         files::read_optional(&paths.found_nodes()).context("cannot read the nodes that were found")?;
-    let mut found = stored.and_then(|text| listed(&String::from_utf8_lossy(&text))).unwrap_or_default();
+    let mut found =
+        stored.and_then(|text| discovered_nodes(&String::from_utf8_lossy(&text))).unwrap_or_default();
     let name = name.map_or_else(setup::host_name, str::to_owned);
     let locals = interfaces::locals().context("cannot read the addresses of this machine")?;
-    let (me, networks) = match conf.settings().nodes {
+    let (local_node, networks) = match conf.settings().nodes {
         listed if listed.is_empty() => in_network(conf, name, &locals, &mut found)?,
         listed => in_nodelist(conf, &listed, name, &locals, &mut found)?,
     };
-    let (id, name) = (me.id, me.name.clone());
-    found.stand(me);
+    let (id, name) = (local_node.id, local_node.name.clone());
+    found.stand(local_node);
     let setup = setup::parse(&conf.with_found(&found).canonical())?;
     Ok(Setup { id, name, networks, ..setup })
 }
@@ -70,18 +71,19 @@ pub fn initial_setup(paths: &Paths, conf: &Conf, name: Option<&str>) -> anyhow::
 fn in_network(
     conf: &Conf,
     name: String,
-    locals: &[Local],
+    locals: &[LocalAddress],
     found: &mut Found,
 ) -> anyhow::Result<(Node, Vec<DiscoveryNetwork>)> {
-    let before = found.nodes.iter().find(|node| node.name == name);
+    let previous = found.nodes.iter().find(|node| node.name == name);
     let networks = conf.searches().into_iter().map(|search| {
-        let before = before.and_then(|node| node.address(search.link)?.parse().ok());
-        DiscoveryNetwork::find(search, locals, before)
+        let previous = previous.and_then(|node| node.address(search.link)?.parse().ok());
+        DiscoveryNetwork::find(search, locals, previous)
     });
     let networks = networks.collect::<anyhow::Result<Vec<DiscoveryNetwork>>>()?;
     found.nodes.retain(|node| networks.iter().all(|network| network.can_hold(node)));
-    let id = networks.first().map_or(0, |network| conf.derived_id(network.own));
-    let addresses = networks.iter().map(|network| (network.search.link, network.own.to_string())).collect();
+    let id = networks.first().map_or(0, |network| conf.derived_id(network.local_address));
+    let addresses =
+        networks.iter().map(|network| (network.search.link, network.local_address.to_string())).collect();
     Ok((Node { id, name, addresses, votes: 1 }, networks))
 }
 
@@ -90,22 +92,24 @@ fn in_nodelist(
     conf: &Conf,
     listed: &[Node],
     name: String,
-    locals: &[Local],
+    locals: &[LocalAddress],
     found: &mut Found,
 ) -> anyhow::Result<(Node, Vec<DiscoveryNetwork>)> {
     let is_entry_of = |entry: &Node, node: &Node| Node { name: node.name.clone(), ..entry.clone() } == *node;
     found.nodes.retain(|node| listed.iter().any(|entry| is_entry_of(entry, node)));
     let address = |entry: &Node| entry.address(0)?.parse::<Ipv4Addr>().ok();
-    let is_here =
-        |entry: &&Node| address(entry).is_some_and(|own| locals.iter().any(|local| local.address == own));
+    let is_local = |entry: &&Node| {
+        address(entry).is_some_and(|local_address| locals.iter().any(|local| local.address == local_address))
+    };
     // The entry of the last start comes first, because its interface may not be up yet.
-    let was_here = |entry: &&Node| found.nodes.iter().any(|node| node.id == entry.id && node.name == name);
-    let entry = listed.iter().find(was_here).or_else(|| listed.iter().find(is_here));
-    let (entry, own) = entry
+    let was_local = |entry: &&Node| found.nodes.iter().any(|node| node.id == entry.id && node.name == name);
+    let entry = listed.iter().find(was_local).or_else(|| listed.iter().find(is_local));
+    let (entry, local_address) = entry
         .and_then(|entry| Some((entry, address(entry)?)))
         .context("this machine is in no nodelist entry: none of the addresses is here")?;
     let name = if entry.address(0) == Some(&entry.name) { name } else { entry.name.clone() };
-    let networks = conf.searches().into_iter().map(|search| DiscoveryNetwork { own, prefix: None, search });
+    let networks =
+        conf.searches().into_iter().map(|search| DiscoveryNetwork { local_address, prefix: None, search });
     Ok((Node { name, ..entry.clone() }, networks.collect()))
 }
 
@@ -114,10 +118,12 @@ pub fn search(
     paths: &Paths,
     setup: &mut Setup,
     to_loop: &SyncSender<LoopEvent>,
-) -> anyhow::Result<Option<Searching>> {
-    let Some(mut found) = listed(&setup.text).filter(|_| !setup.networks.is_empty()) else { return Ok(None) };
+) -> anyhow::Result<Option<Discovery>> {
+    let Some(mut found) = discovered_nodes(&setup.text).filter(|_| !setup.networks.is_empty()) else {
+        return Ok(None);
+    };
     let to_loop = to_loop.clone();
-    let searching = Searching::start(
+    let searching = Discovery::start(
         setup.id,
         &setup.cluster_name,
         Secret::new(&setup.authkey, setup.encrypted),
@@ -132,7 +138,7 @@ pub fn search(
         found = searching.wait_for_other_node(FIRST_START_WAIT);
         let next = setup::parse(&conf.with_found(&found).canonical())?;
         *setup = next.with_identity_of(setup);
-        searching.in_force(Some(found.clone()));
+        searching.set_in_force(Some(found.clone()));
     }
     // The list is stored even without a new node, because this machine's address may have changed. With a nodelist,
     // `is_needed` depends on the file.

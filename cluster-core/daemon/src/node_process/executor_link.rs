@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 /// How long a connection to an executor is retried before another one is started.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-const RETRY: Duration = Duration::from_millis(2);
+const CONNECT_RETRY_INTERVAL: Duration = Duration::from_millis(2);
 const STACK_BYTES: usize = 256 << 10;
 
 pub struct ExecutorLink {
@@ -37,7 +37,7 @@ pub struct ExecutorLink {
     /// The number of the current connection, so that the end of an earlier one can be ignored.
     connection: u64,
     /// Runs without a result. They are sent again to a successor that does not know them.
-    unanswered: BTreeMap<u64, Run>,
+    pending: BTreeMap<u64, Run>,
     /// The values that the executor should store. They are also sent again to a successor.
     values: BTreeMap<String, String>,
 }
@@ -63,7 +63,7 @@ impl ExecutorLink {
             process: None,
             writer: None,
             connection: 0,
-            unanswered: BTreeMap::new(),
+            pending: BTreeMap::new(),
             values: BTreeMap::new(),
         };
         let (stream, greeting) =
@@ -74,13 +74,13 @@ impl ExecutorLink {
     }
 
     pub fn run(&mut self, run: Run) {
-        self.unanswered.insert(run.id, run.clone());
+        self.pending.insert(run.id, run.clone());
         self.send(ToExecutor::Run(Box::new(run)));
     }
 
     /// Confirms that the result of a run was handled.
     pub fn acknowledge(&mut self, id: u64) {
-        self.unanswered.remove(&id);
+        self.pending.remove(&id);
         self.send(ToExecutor::Acknowledge { id });
     }
 
@@ -142,7 +142,7 @@ impl ExecutorLink {
 
     /// Kills an executor that has not reported this run. A successor is started when its connection ends.
     pub fn kill(&mut self, id: u64) {
-        let label = self.unanswered.get(&id).map_or("a run", |run| &run.label);
+        let label = self.pending.get(&id).map_or("a run", |run| &run.label);
         log::error(format!("the executor has stalled: no result for {label}; killing it"));
         self.process.iter().for_each(|process| process.signal(Signal::KILL));
     }
@@ -204,7 +204,7 @@ impl ExecutorLink {
             self.send(ToExecutor::Remember { key: key.clone(), value: None });
         }
         let known: Vec<u64> = greeting.operations.iter().map(|known| known.id).collect();
-        for run in self.unanswered.values().filter(|run| !known.contains(&run.id)) {
+        for run in self.pending.values().filter(|run| !known.contains(&run.id)) {
             self.send(ToExecutor::Run(Box::new(run.clone())));
         }
         greeting.operations
@@ -214,15 +214,15 @@ impl ExecutorLink {
 fn connect_within(socket: &Path, timeout: Duration) -> anyhow::Result<(UnixStream, Greeting)> {
     let deadline = Instant::now() + timeout;
     loop {
-        match greet(socket) {
-            Ok(found) => return Ok(found),
+        match handshake(socket) {
+            Ok(connected) => return Ok(connected),
             Err(error) if Instant::now() >= deadline => return Err(error),
-            Err(_) => thread::sleep(RETRY),
+            Err(_) => thread::sleep(CONNECT_RETRY_INTERVAL),
         }
     }
 }
 
-fn greet(socket: &Path) -> anyhow::Result<(UnixStream, Greeting)> {
+fn handshake(socket: &Path) -> anyhow::Result<(UnixStream, Greeting)> {
     let stream = UnixStream::connect(socket).with_context(|| format!("{}", socket.display()))?;
     stream.set_read_timeout(Some(CONNECT_TIMEOUT))?;
     frame::write(&mut &stream, &ToExecutor::Hello { pid: std::process::id() })?;

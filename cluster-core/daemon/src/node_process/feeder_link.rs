@@ -16,16 +16,17 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-const ARMING_TIME: Duration = Duration::from_secs(30);
+const ARMING_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub struct FeederLink {
     grants: Record<Grant>,
     states: Record<State>,
     state: State,
-    me: Process,
+    this_process: Process,
     pid_file: PathBuf,
     command: Command,
     child: Option<Child>,
+    /// The settings of sbd that have no effect.
     ignored: Vec<String>,
     is_first_grant: bool,
 }
@@ -51,16 +52,16 @@ impl FeederLink {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         // The lease of the last process ends here, because it may be the long one of a detached node.
         let last = grants.read().filter(|_| is_armed).map_or(Lease::RELEASED, |grant| grant.lease);
-        let me = Process::current();
+        let this_process = Process::current();
         grants.write(&Grant {
-            by: me,
+            by: this_process,
             lease: Lease { idle: last.idle, reset: last.reset, ..Lease::RELEASED },
         })?;
         let mut link = FeederLink {
             grants,
             states,
             state: State::default(),
-            me,
+            this_process,
             pid_file,
             command,
             child: None,
@@ -73,19 +74,19 @@ impl FeederLink {
 
     fn await_feeder(&mut self) -> anyhow::Result<()> {
         let begun = Instant::now();
-        while begun.elapsed() < ARMING_TIME {
-            if let Some(state) = self.states.read().filter(|state| state.serves == Some(self.me)) {
+        while begun.elapsed() < ARMING_TIMEOUT {
+            if let Some(state) = self.states.read().filter(|state| state.serves == Some(self.this_process)) {
                 self.state = state;
                 return self.state.error.take().map_or(Ok(()), |error| Err(anyhow::Error::msg(error)));
             }
-            self.keep_running().context("cannot start the feeder")?;
+            self.ensure_feeder().context("cannot start the feeder")?;
             std::thread::sleep(Duration::from_millis(5));
         }
         bail!("the feeder does not answer")
     }
 
     /// Returns true if it had to start a feeder.
-    fn keep_running(&mut self) -> std::io::Result<bool> {
+    fn ensure_feeder(&mut self) -> std::io::Result<bool> {
         self.child.take_if(|child| !matches!(child.try_wait(), Ok(None)));
         let is_missing = self.child.is_none() && lock::owner(&self.pid_file).is_none();
         if is_missing {
@@ -111,6 +112,7 @@ impl FeederLink {
         }
     }
 
+    /// Passes a lease to the feeder, and restarts the feeder if it has ended.
     pub fn grant(&mut self, lease: Lease) {
         if std::mem::take(&mut self.is_first_grant) {
             // Once a lease is granted, a stall of this thread resets the machine.
@@ -118,7 +120,7 @@ impl FeederLink {
             let _ = std::thread::Builder::new().name("lock".to_owned()).spawn(sys::lock_code);
         }
         self.end_outdated_feeder(&lease);
-        match self.grants.write(&Grant { by: self.me, lease }).and_then(|()| self.keep_running()) {
+        match self.grants.write(&Grant { by: self.this_process, lease }).and_then(|()| self.ensure_feeder()) {
             Ok(false) => {}
             Ok(true) => log::warning("the watchdog's feeder has ended; starting another"),
             Err(error) => log::error(format!("cannot reach the watchdog's feeder: {error}")),
@@ -135,7 +137,7 @@ impl FeederLink {
         let mut paths: Vec<String> = settings.disks.iter().flat_map(|disk| sbd::aliases(disk)).collect();
         paths.sort();
         paths.dedup();
-        joined(&paths)
+        join_or_none(&paths)
     }
 
     /// Whether the feeder has read a poison pill.
@@ -145,17 +147,17 @@ impl FeederLink {
 
     /// The value of [`rhapsody_watchdog::IGNORED_ATTRIBUTE`].
     pub fn ignored(&self) -> Option<String> {
-        joined(&self.ignored)
+        join_or_none(&self.ignored)
     }
 
     pub fn lost_disks(&mut self) -> Option<String> {
         if let Some(state) = self.states.read() {
             self.state.lost_disks = state.lost_disks;
         }
-        joined(&self.state.lost_disks)
+        join_or_none(&self.state.lost_disks)
     }
 }
 
-fn joined(paths: &[String]) -> Option<String> {
+fn join_or_none(paths: &[String]) -> Option<String> {
     (!paths.is_empty()).then(|| paths.join(";"))
 }

@@ -10,9 +10,9 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Shell {
     pub(super) fn deliver_last_alerts(&mut self) {
-        let end = Instant::now() + TIMEOUT;
+        let deadline = Instant::now() + TIMEOUT;
         while self.alerts.pending() > 0 {
-            let Some(left) = end.checked_duration_since(Instant::now()) else {
+            let Some(remaining) = deadline.checked_duration_since(Instant::now()) else {
                 return log::warning(format!(
                     "{} alerts are not delivered: this node is shutting down",
                     self.alerts.pending()
@@ -22,7 +22,8 @@ impl Shell {
                 self.executor.run(run);
             }
             // The executor keeps other results for the next node process.
-            if let Ok(LoopEvent::Executor(ToNode::Finished { id, result })) = self.inbox.recv_timeout(left)
+            if let Ok(LoopEvent::Executor(ToNode::Finished { id, result })) =
+                self.inbox.recv_timeout(remaining)
                 && self.alerts.finished(id, &result.finished)
             {
                 self.executor.acknowledge(id);

@@ -10,13 +10,15 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 /// The node attribute from which the status reads the numbers of a node's failed links.
-const LINKS_DOWN: &str = "#links-down";
+const LINKS_DOWN_ATTRIBUTE: &str = "#links-down";
 /// The node attribute with the state of each link to each peer: `n2/eth1/up n2/eth2/dead`.
-const LINKS: &str = "#links";
+const LINKS_ATTRIBUTE: &str = "#links";
 const CHECK_INTERVAL_MS: u64 = 1000;
 const WARNING_INTERVAL_MS: u64 = 600_000;
 /// A shorter silence of a link is not reported.
 const SILENCE_MIN_MS: u64 = 5000;
+/// Fewer packets with another authkey between two checks cause no warning.
+const WRONG_KEY_PACKETS_MIN: u64 = 3;
 
 #[derive(Default)]
 pub struct LinkWatch {
@@ -55,9 +57,9 @@ impl LinkWatch {
         self.check_at = now + CHECK_INTERVAL_MS;
         let mut changes = Vec::new();
         // A peer with no working link is lost, and membership reports that.
-        let reached = |peer: &NodeId| peers.get(peer).is_some_and(|links| links.contains(&Some(true)));
-        self.silent.retain(|(peer, _), _| reached(peer));
-        for (peer, links) in peers.iter().filter(|(peer, _)| reached(peer)) {
+        let is_reachable = |peer: &NodeId| peers.get(peer).is_some_and(|links| links.contains(&Some(true)));
+        self.silent.retain(|(peer, _), _| is_reachable(peer));
+        for (peer, links) in peers.iter().filter(|(peer, _)| is_reachable(peer)) {
             for (link, up) in links.iter().enumerate() {
                 let key = (*peer, link);
                 if *up == Some(false) {
@@ -77,17 +79,18 @@ impl LinkWatch {
     /// Whether to warn of packets with another authkey. `count` is their total so far. A few are normal during a
     /// change of the key.
     pub fn should_warn_of_wrong_key(&mut self, now: u64, count: u64) -> bool {
-        let many = count >= std::mem::replace(&mut self.wrong_key_packets, count) + 3;
-        let is_due = many && now >= self.next_warning_at;
+        let exceeds_threshold =
+            count >= std::mem::replace(&mut self.wrong_key_packets, count) + WRONG_KEY_PACKETS_MIN;
+        let is_due = exceeds_threshold && now >= self.next_warning_at;
         if is_due {
             self.next_warning_at = now + WARNING_INTERVAL_MS;
         }
         is_due
     }
 
-    /// The value of [`LINKS`], from this node's `links` and their interfaces. There is none for a single link, which
-    /// is up whenever its peer is online. The loss of a node must not change the value, or its transition would be
-    /// computed twice.
+    /// The value of [`LINKS_ATTRIBUTE`], from this node's `links` and their interfaces. There is none for a single
+    /// link, which is up whenever its peer is online. The loss of a node must not change the value, or its transition
+    /// would be computed twice.
     fn links_attribute(&self, peers: &[(NodeId, &str)], links: &[(usize, Option<String>)]) -> Option<String> {
         let mut words = Vec::new();
         for (link, interface) in links {
@@ -121,8 +124,8 @@ impl Shell {
                         /etc/corosync/authkey from a node that works, and start the cluster there again";
             self.event(text.to_owned(), EventData::WrongAuthkey {});
         }
-        let known = std::mem::replace(&mut self.link_watch.drop_long, state.drop_long.clone());
-        for (peer, link) in state.drop_long.iter().filter(|link| !known.contains(link)) {
+        let already_reported = std::mem::replace(&mut self.link_watch.drop_long, state.drop_long.clone());
+        for (peer, link) in state.drop_long.iter().filter(|link| !already_reported.contains(link)) {
             let node = self.setup.nodes.iter().find(|node| node.id == *peer).map_or("", |node| &node.name);
             let text = format!(
                 "link {link} to {node} loses long datagrams and counts as down; check the MTU along its path"
@@ -148,9 +151,10 @@ impl Shell {
             let node =
                 self.setup.nodes.iter().find(|node| node.id == change.peer).map_or("", |node| &node.name);
             let (link, port) = (change.link, self.setup.ports.get(change.link).copied().unwrap_or_default());
-            let text = match change.up {
-                true => format!("link {link} to {node} is up again"),
-                false => format!("link {link} to {node} is down (udp port {port})"),
+            let text = if change.up {
+                format!("link {link} to {node} is up again")
+            } else {
+                format!("link {link} to {node} is down (udp port {port})")
             };
             self.event(text, EventData::Link { node: node.to_owned(), link, up: change.up });
         }
@@ -159,7 +163,10 @@ impl Shell {
         let links = self.own_links(&state.bound);
         let others = self.setup.nodes.iter().filter(|node| node.id != self.setup.id);
         let others: Vec<_> = others.map(|node| (node.id, node.name.as_str())).collect();
-        for (name, value) in [(LINKS_DOWN, down), (LINKS, self.link_watch.links_attribute(&others, &links))] {
+        for (name, value) in [
+            (LINKS_DOWN_ATTRIBUTE, down),
+            (LINKS_ATTRIBUTE, self.link_watch.links_attribute(&others, &links)),
+        ] {
             // The request is repeated until it has taken effect, because it may be lost between two views.
             if self.driver.node().own_attribute(name) != value.as_deref() {
                 let input = self.own_attribute(name, value);

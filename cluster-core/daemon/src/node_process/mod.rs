@@ -27,7 +27,7 @@ mod workers;
 
 use crate::alerts::Alerts;
 use crate::executor::protocol::{KnownOperation, ToNode};
-use crate::links::search::Searching;
+use crate::links::search::Discovery;
 use crate::links::{Addresses, LinkEvent, Links, Secret};
 use crate::service_events::ServiceEvents;
 use crate::store::journal::Recent;
@@ -53,11 +53,13 @@ use workers::Workers;
 
 /// The node process cannot start with this configuration; starting it again would not help.
 pub const EXIT_CANNOT_START: i32 = 78;
+/// The exit code that Rust uses for a panic.
+const EXIT_PANIC: i32 = 101;
 /// The limit of events that are handled before the timers are checked again.
 const ROUND_MAX: usize = 256;
 
 /// The interval at which the machine's load is read.
-const LOAD_MS: u64 = 10_000;
+const LOAD_INTERVAL_MS: u64 = 10_000;
 
 /// An event from another thread to the loop.
 pub enum LoopEvent {
@@ -91,7 +93,7 @@ pub enum LoopEvent {
     },
     /// The CIB was serialized for clients. `key` identifies its state.
     SnapshotWritten {
-        key: (u64, u64, u64, u64),
+        key: snapshots::Key,
         response: Arc<str>,
     },
     ClientGone {
@@ -151,7 +153,7 @@ struct Shell {
     key_reader: authkey::KeyReader,
     notices: notices::Notices,
     /// The discovery of nodes, if corosync.conf does not list them.
-    searching: Option<Searching>,
+    searching: Option<Discovery>,
     executor: ExecutorLink,
     feeder: Option<feeder_link::FeederLink>,
     agents: Agents,
@@ -175,7 +177,7 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
         log::error(format!("broken invariant: {info}"));
         // The scheduler's thread catches its own panics, so that a configuration cannot end the core.
         if std::thread::current().name() != Some("scheduler") {
-            abort(101);
+            abort(EXIT_PANIC);
         }
     }));
     let mut shell = Shell::start(options, signals)?;
@@ -206,7 +208,7 @@ impl Shell {
                 }
             }
             if now.mono_ms >= load_at {
-                load_at = now.mono_ms + LOAD_MS;
+                load_at = now.mono_ms + LOAD_INTERVAL_MS;
                 self.forget_deleted_resources();
                 if let Some(code) = self.handle(Input::Load(sys::load())) {
                     return Ok(code);
@@ -257,9 +259,12 @@ impl Shell {
         }
     }
 
+    /// Returns the exit code if the process is to end, as all handlers of the loop do.
     fn handle_event(&mut self, event: LoopEvent) -> Option<i32> {
         match event {
-            LoopEvent::Link(LinkEvent::Connectivity(found)) => self.handle(Input::Connectivity(found)),
+            LoopEvent::Link(LinkEvent::Connectivity(connectivity)) => {
+                self.handle(Input::Connectivity(connectivity))
+            }
             LoopEvent::Link(LinkEvent::Datagram { from, bytes }) => {
                 self.handle(Input::Datagram { from, bytes })
             }

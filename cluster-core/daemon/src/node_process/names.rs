@@ -17,21 +17,23 @@ use std::time::Duration;
 
 /// Host names in corosync.conf are looked up again this often.
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(30);
+/// The interval while a name is unresolved.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The key under which the executor stores the addresses in use.
-pub const ADDRESSES: &str = "addresses";
+pub const ADDRESSES_KEY: &str = "addresses";
 
 impl Shell {
-    pub fn handle_addresses(&mut self, generation: u64, found: &Addresses) {
-        let next = renewed(self.setup.id, &self.addresses, found, &self.links.state().up);
+    pub fn handle_addresses(&mut self, generation: u64, resolved: &Addresses) {
+        let next = merge_resolved(self.setup.id, &self.addresses, resolved, &self.links.state().up);
         if self.names.is_current(generation) && next != self.addresses {
-            self.keep_addresses(&next);
+            self.remember_addresses(&next);
             self.links.set_addresses(next);
         }
     }
 
-    pub fn keep_addresses(&mut self, addresses: &Addresses) {
+    pub fn remember_addresses(&mut self, addresses: &Addresses) {
         self.addresses.clone_from(addresses);
-        self.executor.remember(format!("{OWN_KEYS}{ADDRESSES}"), serde_json::to_string(addresses).ok());
+        self.executor.remember(format!("{OWN_KEYS}{ADDRESSES_KEY}"), serde_json::to_string(addresses).ok());
     }
 }
 
@@ -49,13 +51,19 @@ pub fn with_remembered(mut addresses: Addresses, remembered: Option<&str>) -> Ad
 }
 
 /// Takes the newly resolved addresses only for links that do not work. `up` has the working links of each peer.
-fn renewed(own: NodeId, known: &Addresses, found: &Addresses, up: &BTreeMap<NodeId, Vec<bool>>) -> Addresses {
+fn merge_resolved(
+    local_id: NodeId,
+    known: &Addresses,
+    resolved: &Addresses,
+    up: &BTreeMap<NodeId, Vec<bool>>,
+) -> Addresses {
     let mut next = known.clone();
     for (id, links) in &mut next {
         for (link, address) in links.iter_mut().enumerate() {
-            let works = up.iter().any(|(peer, up)| (peer == id || *id == own) && up.get(link) == Some(&true));
+            let works =
+                up.iter().any(|(peer, up)| (peer == id || *id == local_id) && up.get(link) == Some(&true));
             if address.is_none() || !works {
-                *address = found.get(id).and_then(|links| *links.get(link)?).or(*address);
+                *address = resolved.get(id).and_then(|links| *links.get(link)?).or(*address);
             }
         }
     }
@@ -77,6 +85,7 @@ impl Names {
         self.generation.load(Ordering::SeqCst) == generation
     }
 
+    /// Starts a thread that resolves the names of `setup` periodically. The thread for the previous file ends.
     pub fn watch(&self, setup: &Setup, known: &Addresses) {
         let own_generation = self.generation.fetch_add(1, Ordering::SeqCst) + 1;
         if !setup.has_names() {
@@ -85,39 +94,35 @@ impl Names {
         let (id, written, ports) = (setup.id, setup.written.clone(), setup.ports);
         let ip_version = setup.ip_version.clone();
         let (to_loop, generation) = (self.to_loop.clone(), self.generation.clone());
-        let knows_all = unknown(&written, known).is_empty();
+        let is_all_resolved = unresolved(&written, known).is_empty();
         let work = move || {
-            if knows_all {
+            if is_all_resolved {
                 // Gives the links time to show whether they work.
                 std::thread::sleep(RESOLVE_INTERVAL);
             }
             let mut last = None;
             while generation.load(Ordering::SeqCst) == own_generation {
                 let addresses = setup::resolve(&written, &ports, Some(&ip_version));
-                let unknown = unknown(&written, &addresses);
+                let unresolved = unresolved(&written, &addresses);
                 if last.as_ref() != Some(&addresses) {
                     last = Some(addresses.clone());
-                    if let Some(own) = out_of_reach(id, &addresses) {
+                    if let Some(loopback) = unreachable_loopback(id, &addresses) {
                         log::error(format!(
-                            "this node's address in corosync.conf resolves to {own} here, where no other node \
+                            "this node's address in corosync.conf resolves to {loopback} here, where no other node \
                              reaches it; give the name its real address in /etc/hosts and start the cluster again"
                         ));
                     }
-                    if !unknown.is_empty() {
+                    if !unresolved.is_empty() {
                         log::warning(format!(
                             "cannot look up {}; addresses that are known stay in use",
-                            unknown.join(", ")
+                            unresolved.join(", ")
                         ));
                     }
                 }
                 if to_loop.send(LoopEvent::Addresses { generation: own_generation, addresses }).is_err() {
                     return;
                 }
-                std::thread::sleep(if unknown.is_empty() {
-                    RESOLVE_INTERVAL
-                } else {
-                    Duration::from_secs(1)
-                });
+                std::thread::sleep(if unresolved.is_empty() { RESOLVE_INTERVAL } else { RETRY_INTERVAL });
             }
         };
         let thread = std::thread::Builder::new().name("names".to_owned()).stack_size(512 << 10);
@@ -127,17 +132,18 @@ impl Names {
     }
 }
 
-fn unknown<'a>(written: &'a BTreeMap<NodeId, Vec<Option<String>>>, addresses: &Addresses) -> Vec<&'a str> {
+fn unresolved<'a>(written: &'a BTreeMap<NodeId, Vec<Option<String>>>, addresses: &Addresses) -> Vec<&'a str> {
     let both = written.values().flatten().zip(addresses.values().flatten());
     both.filter(|(_, address)| address.is_none()).filter_map(|(name, _)| name.as_deref()).collect()
 }
 
 /// Returns this node's address if it is a loopback address in a cluster of several machines. Debian's installer maps
 /// the machine's own name to one.
-fn out_of_reach(id: NodeId, addresses: &Addresses) -> Option<IpAddr> {
-    let own = addresses.get(&id)?.iter().flatten().map(|address| address.ip()).find(IpAddr::is_loopback)?;
+fn unreachable_loopback(id: NodeId, addresses: &Addresses) -> Option<IpAddr> {
+    let loopback =
+        addresses.get(&id)?.iter().flatten().map(|address| address.ip()).find(IpAddr::is_loopback)?;
     let mut others = addresses.iter().filter(|(node, _)| **node != id).flat_map(|(_, links)| links).flatten();
-    others.any(|address| !address.ip().is_loopback()).then_some(own)
+    others.any(|address| !address.ip().is_loopback()).then_some(loopback)
 }
 
 #[cfg(test)]
@@ -155,9 +161,9 @@ mod tests {
     #[test]
     fn dns_results_never_remove_a_working_link() {
         let up = BTreeMap::from([(2, vec![true]), (3, vec![false])]);
-        assert_eq!(renewed(1, &at([1, 2, 3]), &at([0, 0, 0]), &up), at([1, 2, 3]));
-        assert_eq!(renewed(1, &at([1, 2, 3]), &at([7, 8, 9]), &up), at([1, 2, 9]), "3 may have moved");
-        assert_eq!(renewed(1, &at([0, 0, 0]), &at([1, 2, 0]), &up), at([1, 2, 0]));
+        assert_eq!(merge_resolved(1, &at([1, 2, 3]), &at([0, 0, 0]), &up), at([1, 2, 3]));
+        assert_eq!(merge_resolved(1, &at([1, 2, 3]), &at([7, 8, 9]), &up), at([1, 2, 9]), "3 may have moved");
+        assert_eq!(merge_resolved(1, &at([0, 0, 0]), &at([1, 2, 0]), &up), at([1, 2, 0]));
     }
 
     #[test]

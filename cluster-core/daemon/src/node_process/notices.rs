@@ -33,7 +33,7 @@ impl Shell {
             .driver
             .node()
             .witness_status()
-            .map_or_else(|| self.setup.witness_problem.clone(), |it| it.problem);
+            .map_or_else(|| self.setup.witness_problem.clone(), |status| status.problem);
         match (std::mem::replace(&mut self.notices.witness_problem, problem.clone()), &problem) {
             (before, _) if before == problem => {}
             (_, Some(text)) => {
@@ -59,9 +59,9 @@ impl Shell {
         let since = differs.then(|| self.notices.key_differs_since.unwrap_or(now_ms));
         self.notices.key_differs_since = since;
         let key_differs = self.setup.has_former_key || since.is_some_and(|at| now_ms >= at + KEY_TIMEOUT_MS);
-        let of_alerts = std::mem::take(&mut self.alerts.notices);
-        let of_alerts = of_alerts.iter().map(|(name, value)| (name.as_str(), value.clone()));
-        for (name, value) in of_alerts.chain([
+        let alert_notices = std::mem::take(&mut self.alerts.notices);
+        let alert_notices = alert_notices.iter().map(|(name, value)| (name.as_str(), value.clone()));
+        for (name, value) in alert_notices.chain([
             (WITNESS_ATTRIBUTE, self.witness_problem()),
             (WITNESS_DISK_ATTRIBUTE, self.driver.node().witness_disk_is_failing().then(|| "true".to_owned())),
             (IGNORED_OPTIONS_ATTRIBUTE, Some(self.setup.ignored.join(" ")).filter(|paths| !paths.is_empty())),

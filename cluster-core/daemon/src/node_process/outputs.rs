@@ -10,8 +10,19 @@ use rhapsody_node::driver::{Effect, StandIn};
 use rhapsody_protocol::{Event, EventData};
 use std::time::Duration;
 
-/// How long a process that ends in order waits for the write of a new corosync.conf.
-const LAST_WRITE: Duration = Duration::from_secs(5);
+/// How long a process that exits cleanly waits for the write of a new corosync.conf.
+const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Why this process exits.
+#[derive(Clone, Copy, PartialEq)]
+enum Exit {
+    /// The executor stays, and starts another node process.
+    Restart,
+    /// The executor exits too.
+    Shutdown,
+    /// The executor exits too, but keeps its state for the next core.
+    Detach,
+}
 
 impl Shell {
     /// Handles one input and all that follows from it. Returns the exit code if the process is to end.
@@ -51,7 +62,8 @@ impl Shell {
                 self.advance(step);
             }
             Effect::ReadFeeder => {
-                self.driver.on_feeder_state(now(), self.feeder.as_ref().is_some_and(|it| it.is_fenced()));
+                self.driver
+                    .on_feeder_state(now(), self.feeder.as_ref().is_some_and(|feeder| feeder.is_fenced()));
             }
             Effect::Fence(request) => {
                 let step = self.agents.fence(&request);
@@ -87,13 +99,13 @@ impl Shell {
             Effect::StoreCorosyncConf(corosync) => self.workers.store_corosync_conf(*corosync),
             Effect::Leave => {
                 let _ = std::fs::remove_file(self.paths.corosync_conf_in_force());
-                self.end(Some(false));
+                self.prepare_exit(Exit::Shutdown);
                 return Some(0);
             }
             Effect::Detach(stand_in) => {
                 log::info("detached: resources keep running");
                 stand_in.into_iter().for_each(|stand_in| self.start_stand_in(*stand_in));
-                self.end(Some(true));
+                self.prepare_exit(Exit::Detach);
                 return Some(0);
             }
             Effect::Restart(reason) => return Some(self.restart(&reason)),
@@ -126,11 +138,11 @@ impl Shell {
                 self.driver.on_executed(now(), executed, never_started)
             }
             Step::Fenced { id, result } => self.driver.on_input(now(), Input::Fenced { id, result }),
-            Step::Described { agent, has_answered } => {
+            Step::Described { agent, has_metadata } => {
                 if let Some(bytes) = self.agents.descriptions.take_if_changed() {
                     self.workers.cache(self.paths.descriptions(), bytes);
                 }
-                self.driver.on_description(now(), agent, has_answered);
+                self.driver.on_description(now(), agent, has_metadata);
             }
         }
     }
@@ -138,7 +150,7 @@ impl Shell {
     /// Prepares for a restart by the executor. Returns the exit code.
     pub(super) fn restart(&mut self, reason: &str) -> i32 {
         log::warning(format!("the node process starts again: {reason}"));
-        self.end(None);
+        self.prepare_exit(Exit::Restart);
         1
     }
 
@@ -159,17 +171,15 @@ impl Shell {
         }
     }
 
-    /// Prepares for the exit. With `leave`, the executor exits too, and keeps its state if the value is true (a
-    /// detach).
-    fn end(&mut self, leave: Option<bool>) {
+    fn prepare_exit(&mut self, exit: Exit) {
         self.permits.revoke_all();
         self.links.stop();
-        if let Some(detach) = leave {
+        if exit != Exit::Restart {
             self.deliver_last_alerts();
             if self.driver.is_storing_corosync_conf() {
-                self.workers.await_writes(LAST_WRITE);
+                self.workers.await_writes(LAST_WRITE_TIMEOUT);
             }
-            self.executor.leave(detach);
+            self.executor.leave(exit == Exit::Detach);
         }
         self.clients.flush();
     }

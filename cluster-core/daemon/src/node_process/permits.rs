@@ -1,5 +1,5 @@
-//! Serves the [permit socket](rhapsody_agents_run::permit). The node decides; this module answers, and kills the agent
-//! of a revoked permit.
+//! Serves the [permit socket](rhapsody_agents_run::permit). The node decides; this module responds, and kills the
+//! agent of a revoked permit.
 
 use super::{LoopEvent, Shell, now};
 use crate::log;
@@ -38,8 +38,8 @@ struct Holder {
 }
 
 impl Holder {
-    /// The answer comes first, so that the client knows why its agent has ended.
-    fn answer(&mut self, result: &Result<(), String>) {
+    /// Grants or revokes the permit. The response precedes the kill, so that the client knows why its agent has ended.
+    fn respond(&mut self, result: &Result<(), String>) {
         let _ = self.stream.write_all(line(result).as_bytes());
         self.is_revoked = result.is_err();
         if self.is_revoked {
@@ -62,8 +62,8 @@ pub fn listen(path: &Path, to_loop: SyncSender<LoopEvent>) -> anyhow::Result<()>
     let listener =
         UnixListener::bind(path).with_context(|| format!("cannot listen at {}", path.display()))?;
     fs::set_permissions(path, fs::Permissions::from_mode(0o600))?;
-    let spawn = || thread::Builder::new().name("permits".to_owned()).stack_size(STACK_BYTES);
-    spawn().spawn(move || {
+    let builder = || thread::Builder::new().name("permits".to_owned()).stack_size(STACK_BYTES);
+    builder().spawn(move || {
         for (connection, stream) in (0..).zip(listener.incoming()) {
             let Ok(stream) = stream else {
                 // Descriptors have run out, and the client is still waiting.
@@ -74,7 +74,7 @@ pub fn listen(path: &Path, to_loop: SyncSender<LoopEvent>) -> anyhow::Result<()>
             let to_loop = to_loop.clone();
             let report = move |event| drop(to_loop.send(LoopEvent::Permit(connection, event)));
             if peer.is_ok_and(|peer| peer.uid == rustix::process::geteuid())
-                && let Err(error) = spawn().spawn(move || read(&stream, report))
+                && let Err(error) = builder().spawn(move || read(&stream, report))
             {
                 log::warning(format!("cannot serve a request for a permit: {error}"));
             }
@@ -86,8 +86,8 @@ pub fn listen(path: &Path, to_loop: SyncSender<LoopEvent>) -> anyhow::Result<()>
 fn read(stream: &UnixStream, report: impl Fn(ClientEvent)) {
     let mut lines = BufReader::new(stream.take(BYTES_MAX)).lines().map_while(Result::ok);
     let request = lines.next().and_then(|text| serde_json::from_str(&text).ok());
-    let Some((request, answers)) = request.zip(stream.try_clone().ok()) else { return };
-    report(ClientEvent::Requested(request, answers));
+    let Some((request, writer)) = request.zip(stream.try_clone().ok()) else { return };
+    report(ClientEvent::Requested(request, writer));
     for agent in lines.filter_map(|text| serde_json::from_str::<String>(&text).ok()?.parse().ok()) {
         report(ClientEvent::Started(agent));
     }
@@ -98,13 +98,13 @@ impl Holders {
     /// Called before this process exits, because the next core knows nothing of these permits.
     pub fn revoke_all(&mut self) {
         for holder in self.0.values_mut() {
-            holder.answer(&Err("the core is ending".to_owned()));
+            holder.respond(&Err("the core is ending".to_owned()));
         }
     }
 
     pub fn deliver(&mut self, event: &PermitEvent) {
         if let Some(holder) = self.0.values_mut().find(|holder| holder.permit == event.id) {
-            holder.answer(&event.result);
+            holder.respond(&event.result);
         }
     }
 }

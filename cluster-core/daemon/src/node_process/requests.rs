@@ -1,29 +1,29 @@
-//! Handles clients' requests. The loop answers some itself and passes the rest to the driver, whose responses it
-//! completes with the state of the links.
+//! Handles clients' requests. The loop responds to some itself and passes the rest to the driver, whose responses
+//! it completes with the state of the links.
 
 use super::{Shell, changes, now};
-use crate::node_process::socket::{Answer, ClientId};
+use crate::node_process::socket::{ClientId, Outgoing};
 use rhapsody_node::Input;
 use rhapsody_protocol::{CoreError, EventData, Request, Response, ResponseFrame};
 use std::collections::BTreeMap;
 
 /// The limit of pending requests for one client. Further ones are refused.
-const OPEN_MAX: usize = 512;
+const PENDING_MAX: usize = 512;
 /// A node refuses to detach with less free space in /run.
 const DETACH_ROOM_BYTES: u64 = 1 << 20;
 /// The request number of a shutdown that a signal has caused. No client's request has this number.
-const LEAVE: u64 = 0;
+const SIGNAL_SHUTDOWN_ID: u64 = 0;
 
 pub struct Requests {
     last: u64,
-    open: BTreeMap<u64, Open>,
+    open: BTreeMap<u64, PendingRequest>,
     leaving: bool,
 }
 
-struct Open {
+struct PendingRequest {
     client: ClientId,
     id: u64,
-    statistics: bool,
+    wants_statistics: bool,
     /// The user and the summary of a change, for the journal once it is applied.
     change: Option<(String, String)>,
 }
@@ -37,7 +37,7 @@ impl Requests {
     /// Registers a client's request, and returns its number for the driver.
     pub fn open(&mut self, client: ClientId, id: u64) -> u64 {
         self.last += 1;
-        self.open.insert(self.last, Open { client, id, statistics: false, change: None });
+        self.open.insert(self.last, PendingRequest { client, id, wants_statistics: false, change: None });
         self.last
     }
 }
@@ -54,7 +54,7 @@ impl Shell {
             }
             Request::Note { user, text } => {
                 self.event(format!("{user}: {text}"), EventData::Command { user, command: text });
-                self.answer(client, id, Response::Done);
+                self.respond(client, id, Response::Done);
                 None
             }
             Request::LogRefusedCall { resource, tool, reason } => {
@@ -62,14 +62,14 @@ impl Shell {
                     format!("a call of {tool} by the agent of {resource} was refused: {reason}"),
                     EventData::CallRefused { resource, tool, reason },
                 );
-                self.answer(client, id, Response::Done);
+                self.respond(client, id, Response::Done);
                 None
             }
             Request::Reload => self.reload(client, id),
             request => {
                 let request = self.snapshots.check_acls(self.driver.node(), (client, id), request)?;
-                if let Some(text) = (request == Request::Detach).then(|| self.why_not_detach()).flatten() {
-                    self.answer(client, id, Response::Error(CoreError::Refused { text }));
+                if let Some(text) = (request == Request::Detach).then(|| self.detach_obstacle()).flatten() {
+                    self.respond(client, id, Response::Error(CoreError::Refused { text }));
                     return None;
                 }
                 self.forward_to_driver(client, id, request)
@@ -78,15 +78,15 @@ impl Shell {
     }
 
     /// Returns the reason why the next core could not take over, if there is one.
-    fn why_not_detach(&self) -> Option<String> {
+    fn detach_obstacle(&self) -> Option<String> {
         if self.has_other_key_on_disk() {
             let text = "the authkey was changed, and the others might reject this node after its restart; put the old one back, \
                         or give all nodes the new one and run 'rhapsody cluster reload corosync'";
             return Some(text.to_owned());
         }
         let run = self.paths.run();
-        let room = rustix::fs::statvfs(&run).ok()?;
-        (room.f_bavail.saturating_mul(room.f_frsize) < DETACH_ROOM_BYTES).then(|| {
+        let stat = rustix::fs::statvfs(&run).ok()?;
+        (stat.f_bavail.saturating_mul(stat.f_frsize) < DETACH_ROOM_BYTES).then(|| {
             format!(
                 "{} is full, and what resources were started with would be forgotten; make room first",
                 run.display()
@@ -95,27 +95,29 @@ impl Shell {
     }
 
     pub fn forward_to_driver(&mut self, client: ClientId, id: u64, request: Request) -> Option<i32> {
-        if self.requests.open.values().filter(|open| open.client == client).count() >= OPEN_MAX {
+        if self.requests.open.values().filter(|open| open.client == client).count() >= PENDING_MAX {
             let text = "too many requests at once".to_owned();
-            self.answer(client, id, Response::Error(CoreError::NotReady { text }));
+            self.respond(client, id, Response::Error(CoreError::NotReady { text }));
             return None;
         }
         self.requests.last += 1;
-        let statistics = request == Request::Statistics;
+        let wants_statistics = request == Request::Statistics;
         let change = match &request {
             Request::Apply { patch, user, .. } => {
                 Some((user.clone().unwrap_or_else(|| "root".to_owned()), changes::summarize(patch)))
             }
             _ => None,
         };
-        self.requests.open.insert(self.requests.last, Open { client, id, statistics, change });
+        self.requests
+            .open
+            .insert(self.requests.last, PendingRequest { client, id, wants_statistics, change });
         self.handle(Input::Request { id: self.requests.last, request })
     }
 
     /// Abandons the pending requests of a client that has disconnected.
     pub fn client_gone(&mut self, client: ClientId) -> Option<i32> {
-        let of_client = self.requests.open.iter().filter(|(_, open)| open.client == client);
-        let abandoned: Vec<u64> = of_client.map(|(number, _)| *number).collect();
+        let requests_of_client = self.requests.open.iter().filter(|(_, open)| open.client == client);
+        let abandoned: Vec<u64> = requests_of_client.map(|(number, _)| *number).collect();
         self.requests.open.retain(|_, open| open.client != client);
         abandoned.into_iter().find_map(|id| self.handle(Input::Abandoned { id }))
     }
@@ -139,11 +141,12 @@ impl Shell {
             return None;
         }
         crate::log::info("leaving the cluster in order");
-        self.handle(Input::Request { id: LEAVE, request: Request::Stop })
+        self.handle(Input::Request { id: SIGNAL_SHUTDOWN_ID, request: Request::Stop })
     }
 
+    /// Completes the driver's response to request number `id`, and sends it to the client.
     pub fn reply(&mut self, id: u64, mut response: Response) {
-        if id == LEAVE {
+        if id == SIGNAL_SHUTDOWN_ID {
             if let Response::Error(error) = response {
                 crate::log::error(format!("cannot leave: {}", rhapsody_client::refusal(&error)));
                 self.requests.leaving = false;
@@ -151,13 +154,13 @@ impl Shell {
             return;
         }
         let Some(open) = self.requests.open.remove(&id) else { return };
-        if open.statistics {
+        if open.wants_statistics {
             response = self.with_links(response);
         }
-        if let (Some((user, what)), Response::Applied { version }) = (open.change, &response) {
+        if let (Some((user, summary)), Response::Applied { version }) = (open.change, &response) {
             let version = format!("{}.{}", version.admin_epoch, version.epoch);
-            let text = format!("{user} changed the configuration ({version}): {what}");
-            self.event(text, EventData::Change { user, version: Some(version), changes: what });
+            let text = format!("{user} changed the configuration ({version}): {summary}");
+            self.event(text, EventData::Change { user, version: Some(version), changes: summary });
         }
         if let Response::Members { members, .. } = &mut response {
             let state = self.links.state();
@@ -174,7 +177,7 @@ impl Shell {
                 }
             }
         }
-        self.answer(open.client, open.id, response);
+        self.respond(open.client, open.id, response);
     }
 
     fn with_links(&self, response: Response) -> Response {
@@ -196,10 +199,10 @@ impl Shell {
     }
 
     pub fn refuse(&self, client: ClientId, id: u64, text: String) {
-        self.answer(client, id, Response::Error(CoreError::Refused { text }));
+        self.respond(client, id, Response::Error(CoreError::Refused { text }));
     }
 
-    fn answer(&self, client: ClientId, id: u64, response: Response) {
-        self.clients.send(client, Answer::Frame(ResponseFrame { id, response }));
+    fn respond(&self, client: ClientId, id: u64, response: Response) {
+        self.clients.send(client, Outgoing::Frame(ResponseFrame { id, response }));
     }
 }

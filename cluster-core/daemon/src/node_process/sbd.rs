@@ -13,7 +13,7 @@ const PROGRAMS: [&str; 2] = ["/usr/sbin/sbd", "/sbin/sbd"];
 const PID_FILE: &str = "/run/sbd.pid";
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Once a disk is known, all processes are searched for further ones only this often.
-const RESCAN: Duration = Duration::from_secs(30);
+const RESCAN_INTERVAL: Duration = Duration::from_secs(30);
 /// After sbd has died, an armed watchdog resets the machine within this time.
 const WATCHDOG_MAX: Duration = Duration::from_secs(120);
 const STACK_BYTES: usize = 256 << 10;
@@ -23,8 +23,8 @@ struct Watch {
     pid: Option<u32>,
     /// Kept while the same daemon runs: one that loses a disk resets the machine, so fencing must still count.
     paths: BTreeSet<String>,
-    scanned: Option<Instant>,
-    seen: Option<Instant>,
+    scanned_at: Option<Instant>,
+    seen_at: Option<Instant>,
 }
 
 /// Returns the current value of the node attribute. Later values arrive as [`LoopEvent::SbdDisks`].
@@ -60,13 +60,13 @@ impl Watch {
             if pid != self.pid {
                 *self = Watch { pid, ..Watch::default() };
             }
-            self.seen = Some(Instant::now());
-            if self.paths.is_empty() || self.scanned.is_none_or(|at| at.elapsed() >= RESCAN) {
-                self.scanned = self.seen;
+            self.seen_at = Some(Instant::now());
+            if self.paths.is_empty() || self.scanned_at.is_none_or(|at| at.elapsed() >= RESCAN_INTERVAL) {
+                self.scanned_at = self.seen_at;
                 let titles = entries(Path::new("/proc")).filter_map(|process| title(&process));
                 self.paths.extend(titles.flat_map(|title| disk_in(&title).map(aliases).unwrap_or_default()));
             }
-        } else if !(self.seen.is_some_and(|at| at.elapsed() < WATCHDOG_MAX) && is_watchdog_armed()) {
+        } else if !(self.seen_at.is_some_and(|at| at.elapsed() < WATCHDOG_MAX) && is_watchdog_armed()) {
             *self = Watch::default();
         }
         (!self.paths.is_empty()).then(|| Vec::from_iter(self.paths.iter().map(String::as_str)).join(";"))
@@ -80,19 +80,19 @@ fn title(process: &Path) -> Option<String> {
     Some(String::from_utf8_lossy(&title).into_owned())
 }
 
-/// A process names its slot once it has opened the disk and found this node in it.
+/// The disk in a watcher's title. The title has a slot only once the watcher has found this node on the disk.
 fn disk_in(title: &str) -> Option<&str> {
     Some(title.strip_prefix("sbd: watcher: ")?.split_once(" - slot: ")?.0)
 }
 
-/// A fence device may name the disk by another link than sbd's configuration does.
+/// All paths that lead to a disk. A fence device may name it by another link than sbd's configuration does.
 pub fn aliases(disk: &str) -> Vec<String> {
     let target = fs::canonicalize(disk).ok();
     let directories =
         ["/dev", "/dev/mapper"].map(PathBuf::from).into_iter().chain(entries(Path::new("/dev/disk")));
     let links = directories.flat_map(|directory| entries(&directory));
-    let same = links.filter(|link| target.is_some() && fs::canonicalize(link).ok() == target);
-    same.map(|link| link.to_string_lossy().into_owned()).chain([disk.to_owned()]).collect()
+    let matching = links.filter(|link| target.is_some() && fs::canonicalize(link).ok() == target);
+    matching.map(|link| link.to_string_lossy().into_owned()).chain([disk.to_owned()]).collect()
 }
 
 /// Reads sysfs, because opening a watchdog would arm it.

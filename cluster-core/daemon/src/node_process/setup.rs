@@ -21,8 +21,9 @@ const PORT_DEFAULT: u16 = rhapsody_conf::defaults::PORT;
 const LINKS_MAX: usize = rhapsody_conf::defaults::LINKS as usize;
 /// This file exists in /run while the node uses the key that corosync.conf names. Release 0.1.0 does not write it.
 const KEY_IS_CONFIGURED: &str = "authkey-is-configured";
-/// The limits for publishing ignored options: their number, and the characters of each.
-const IGNORED_MAX: (usize, usize) = (32, 100);
+/// The limit of ignored options that are published in a node attribute.
+const IGNORED_OPTIONS_MAX: usize = 32;
+const IGNORED_PATH_CHARS_MAX: usize = 100;
 
 pub struct Setup {
     /// The `config_version` of the file.
@@ -54,11 +55,11 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// Reads the files. `wanted` is the node's name, if the caller knows it. `in_force` is the corosync.conf that the
+    /// Reads the files. `node_name` is the node's name, if the caller knows it. `in_force` is the corosync.conf that the
     /// node is using, or empty. An unsafe option in that file is tolerated, because refusing it would get the node
     /// fenced.
-    pub fn read(paths: &Paths, wanted: Option<&str>, in_force: &str) -> anyhow::Result<Setup> {
-        let mut setup = Setup::read_without_key(paths, wanted, in_force)?;
+    pub fn read(paths: &Paths, node_name: Option<&str>, in_force: &str) -> anyhow::Result<Setup> {
+        let mut setup = Setup::read_without_key(paths, node_name, in_force)?;
         setup.authkey = authkey::read(paths, &Conf::parse(&setup.text)?)?;
         setup.warn_without_key();
         Ok(setup)
@@ -70,7 +71,7 @@ impl Setup {
         }
     }
 
-    fn read_without_key(paths: &Paths, wanted: Option<&str>, in_force: &str) -> anyhow::Result<Setup> {
+    fn read_without_key(paths: &Paths, node_name: Option<&str>, in_force: &str) -> anyhow::Result<Setup> {
         let path = paths.corosync_conf();
         let text = rhapsody_host::text_file::read_settings(&path).map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => anyhow::anyhow!(
@@ -85,10 +86,10 @@ impl Setup {
             refuse_unsafe(&conf, in_force)?;
             let setup = if !discovery::is_needed(paths, &conf) {
                 let mut setup = parse(&text)?;
-                (setup.id, setup.name) = setup.find_self(wanted)?;
+                (setup.id, setup.name) = setup.find_self(node_name)?;
                 setup
             } else {
-                discovery::initial_setup(paths, &conf, wanted)?
+                discovery::initial_setup(paths, &conf, node_name)?
             };
             let mut problems = conf.check();
             for ignored in conf.ignored() {
@@ -105,23 +106,25 @@ impl Setup {
     /// Like [`read`](Self::read), except after a crash or a detach. The new process must then reach its peers at
     /// once, or the node is fenced. So it keeps the node's name, and falls back to the file in force if the one on
     /// disk has become unusable.
-    pub fn read_at_start(paths: &Paths, wanted: Option<&str>) -> anyhow::Result<Setup> {
+    pub fn read_at_start(paths: &Paths, node_name: Option<&str>) -> anyhow::Result<Setup> {
         let before = [paths.node_name(), paths.corosync_conf_in_force()].map(fs::read_to_string);
         let ([Ok(name), Ok(text)], true) = (before, paths.corosync_conf().exists()) else {
-            return Setup::read(paths, wanted, "");
+            return Setup::read(paths, node_name, "");
         };
-        let mut setup = Setup::read_without_key(paths, wanted.or(Some(&name)), &text).or_else(|error| {
-            let is_usable = |new: String| {
-                parse(&new).is_ok() && Conf::parse(&new).is_ok_and(|conf| refuse_unsafe(&conf, &text).is_ok())
-            };
-            if rhapsody_host::text_file::read_settings(paths.corosync_conf()).is_ok_and(is_usable) {
-                return Setup::read_without_key(paths, wanted, &text);
-            }
-            let mut setup = parse(&text)?;
-            (setup.id, setup.name) = setup.find_self(Some(&name))?;
-            log::error(format!("{error:#}; the corosync.conf that was in force stays so"));
-            Ok(setup)
-        })?;
+        let mut setup =
+            Setup::read_without_key(paths, node_name.or(Some(&name)), &text).or_else(|error| {
+                let is_usable = |new: String| {
+                    parse(&new).is_ok()
+                        && Conf::parse(&new).is_ok_and(|conf| refuse_unsafe(&conf, &text).is_ok())
+                };
+                if rhapsody_host::text_file::read_settings(paths.corosync_conf()).is_ok_and(is_usable) {
+                    return Setup::read_without_key(paths, node_name, &text);
+                }
+                let mut setup = parse(&text)?;
+                (setup.id, setup.name) = setup.find_self(Some(&name))?;
+                log::error(format!("{error:#}; the corosync.conf that was in force stays so"));
+                Ok(setup)
+            })?;
         let conf = Conf::parse(&setup.text)?;
         let configured = authkey::read(paths, &conf);
         if paths.run().join(KEY_IS_CONFIGURED).exists() {
@@ -159,18 +162,18 @@ impl Setup {
         }
     }
 
-    /// Finds this node in the nodelist: by `wanted` if given, else by a local address, else by the host name. Names
+    /// Finds this node in the nodelist: by `node_name` if given, else by a local address, else by the host name. Names
     /// are resolved only if all that fails.
-    fn find_self(&self, wanted: Option<&str>) -> anyhow::Result<(NodeId, String)> {
-        let of_name = |name: &str| self.nodes.iter().find(|node| node.name == name);
-        if let Some(name) = wanted {
-            let node = of_name(name).with_context(|| format!("node '{name}' is not in the nodelist"))?;
+    fn find_self(&self, node_name: Option<&str>) -> anyhow::Result<(NodeId, String)> {
+        let by_name = |name: &str| self.nodes.iter().find(|node| node.name == name);
+        if let Some(name) = node_name {
+            let node = by_name(name).with_context(|| format!("node '{name}' is not in the nodelist"))?;
             return Ok((node.id, node.name.clone()));
         }
         let local: BTreeSet<IpAddr> = interfaces::local_addresses().unwrap_or_default();
         let by_address = |look_up| {
             let addresses = self.addresses(look_up);
-            let mut here = self.nodes.iter().filter(|node| {
+            let mut matching = self.nodes.iter().filter(|node| {
                 addresses
                     .get(&node.id)
                     .into_iter()
@@ -178,14 +181,14 @@ impl Setup {
                     .flatten()
                     .any(|address| local.contains(&address.ip()))
             });
-            here.next().filter(|_| here.next().is_none())
+            matching.next().filter(|_| matching.next().is_none())
         };
         if let Some(node) = by_address(false) {
             return Ok((node.id, node.name.clone()));
         }
         let host = host_name();
         let short = host.split('.').next().unwrap_or_default();
-        let node = of_name(&host).or_else(|| of_name(short)).or_else(|| {
+        let node = by_name(&host).or_else(|| by_name(short)).or_else(|| {
             // A ring address that equals the host name identifies the node too.
             self.nodes.iter().find(|node| {
                 let mut written = self.written.get(&node.id).into_iter().flatten().flatten();
@@ -210,7 +213,7 @@ impl Setup {
             nodes: self.nodes.clone(),
             token_ms: self.token_ms,
             quorum: self.quorum.clone(),
-            found: discovery::listed(&self.text).is_some(),
+            found: discovery::discovered_nodes(&self.text).is_some(),
             text: self.text.clone(),
         }
     }
@@ -231,8 +234,9 @@ impl Setup {
     pub fn own_addresses_to_check(&self) -> Addresses {
         let own = self.written.get(&self.id).cloned().unwrap_or_default();
         let is_taken = |port: u16| {
-            [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()].into_iter().any(|all| {
-                UdpSocket::bind((all, port)).is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
+            [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()].into_iter().any(|wildcard| {
+                UdpSocket::bind((wildcard, port))
+                    .is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
             })
         };
         let is_name = |text: &String| text.parse::<IpAddr>().is_err();
@@ -264,10 +268,10 @@ pub fn resolve(
             preferred((text, ports[link]).to_socket_addrs().ok()?, ip_version)
         }
     };
-    let of_node = |links: &Vec<Option<String>>| -> Vec<Option<SocketAddr>> {
+    let resolve_node = |links: &Vec<Option<String>>| -> Vec<Option<SocketAddr>> {
         links.iter().enumerate().map(|(link, text)| resolved(link, text.as_deref()?)).collect()
     };
-    written.iter().map(|(id, links)| (*id, of_node(links))).collect()
+    written.iter().map(|(id, links)| (*id, resolve_node(links))).collect()
 }
 
 /// The first of a name's addresses in the family that `ip_version` prefers.
@@ -293,6 +297,7 @@ pub fn refuse_errors(conf: &Conf) -> anyhow::Result<()> {
     }
 }
 
+/// Parses a corosync.conf. The node's identity and key are left empty.
 pub fn parse(text: &str) -> anyhow::Result<Setup> {
     let conf = Conf::parse(text)?;
     refuse_errors(&conf)?;
@@ -308,12 +313,17 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
         let links = (0..count).map(|link| node.address(link as u8).map(str::to_owned)).collect();
         (node.id, links)
     });
-    let word = |path: &str| {
-        path.chars().take(IGNORED_MAX.1).map(|c| if c.is_whitespace() { '_' } else { c }).collect()
+    let sanitize = |path: &str| {
+        path.chars().take(IGNORED_PATH_CHARS_MAX).map(|c| if c.is_whitespace() { '_' } else { c }).collect()
     };
     Ok(Setup {
         has_former_key: false,
-        ignored: conf.ignored().iter().take(IGNORED_MAX.0).map(|ignored| word(&ignored.path)).collect(),
+        ignored: conf
+            .ignored()
+            .iter()
+            .take(IGNORED_OPTIONS_MAX)
+            .map(|ignored| sanitize(&ignored.path))
+            .collect(),
         witness_problem: conf.witness_problem().map(|problem| problem.to_string()),
         ip_version: settings.ip_version.clone(),
         routing: routing(&settings),
@@ -335,7 +345,7 @@ pub fn parse(text: &str) -> anyhow::Result<Setup> {
             .collect(),
         quorum: quorum(
             &settings.quorum,
-            conf.witness().map(|it| crate::witness::settings(it, settings.token_ms)),
+            conf.witness().map(|witness| crate::witness::settings(witness, settings.token_ms)),
         ),
         ports,
     })

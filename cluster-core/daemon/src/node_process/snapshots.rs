@@ -1,10 +1,10 @@
 //! Serves the requests whose cost grows with the CIB: serializing it for readers, and checking the ACLs for writers.
 //!
-//! However often clients ask, they must not delay the loop. The loop only copies the CIB, one copy at a time, with
-//! pauses that are longer than the copying. A thread does the rest. All clients that ask in the meantime share the
-//! next text, which is reused until the CIB changes.
+//! Frequent requests must not delay the loop. The loop only copies the CIB, one copy at a time, with
+//! pauses that are longer than the copying. A thread does the rest. All clients that request it in the meantime share
+//! the next text, which is reused until the CIB changes.
 
-use super::socket::{Answer, ClientId, Clients};
+use super::socket::{ClientId, Clients, Outgoing};
 use super::{LoopEvent, workers};
 use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::patch;
@@ -21,7 +21,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 const STACK_BYTES: usize = 2 << 20;
 
 /// Identifies a state of the CIB; see [`Node::cib_key`].
-type Key = (u64, u64, u64, u64);
+pub type Key = (u64, u64, u64, u64);
 type Requester = (ClientId, u64);
 
 pub struct Snapshots {
@@ -51,8 +51,8 @@ enum Job {
 impl Snapshots {
     pub fn start(clients: Clients, to_loop: SyncSender<LoopEvent>) -> std::io::Result<Snapshots> {
         let (to_worker, jobs) = channel();
-        let of_worker = clients.clone();
-        workers::spawn("snapshots", STACK_BYTES, move || work(&jobs, &of_worker, &to_loop))?;
+        let worker_clients = clients.clone();
+        workers::spawn("snapshots", STACK_BYTES, move || work(&jobs, &worker_clients, &to_loop))?;
         Ok(Snapshots { to_worker, clients, last: None, busy: false, waiting: Vec::new() })
     }
 
@@ -60,11 +60,11 @@ impl Snapshots {
     pub fn request(&mut self, node: &Node, client: ClientId, id: u64) {
         match &self.last {
             Some((key, response)) if *key == node.cib_key() => {
-                self.clients.send(client, Answer::Ready { id, response: response.clone() });
+                self.clients.send(client, Outgoing::Serialized { id, response: response.clone() });
             }
             _ => {
                 self.waiting.push((client, id));
-                self.next(node);
+                self.start_next_write(node);
             }
         }
     }
@@ -73,10 +73,10 @@ impl Snapshots {
     pub fn on_written(&mut self, node: &Node, key: Key, response: Arc<str>) {
         self.last = Some((key, response));
         self.busy = false;
-        self.next(node);
+        self.start_next_write(node);
     }
 
-    fn next(&mut self, node: &Node) {
+    fn start_next_write(&mut self, node: &Node) {
         self.waiting.retain(|(client, _)| self.clients.is_connected(*client));
         if self.busy || self.waiting.is_empty() {
             return;
@@ -113,7 +113,7 @@ fn work(jobs: &Receiver<Job>, clients: &Clients, to_loop: &SyncSender<LoopEvent>
                 drop(response);
                 let response: Arc<str> = text.into();
                 for (client, id) in requesters {
-                    clients.send(client, Answer::Ready { id, response: response.clone() });
+                    clients.send(client, Outgoing::Serialized { id, response: response.clone() });
                 }
                 thread::sleep(pause);
                 to_loop.send(LoopEvent::SnapshotWritten { key, response })
@@ -121,8 +121,10 @@ fn work(jobs: &Receiver<Job>, clients: &Clients, to_loop: &SyncSender<LoopEvent>
             Job::CheckAcls { requester: (client, id), request, cib } => match check_acls(&cib, &request) {
                 Ok(()) => to_loop.send(LoopEvent::Permitted { client, id, request }),
                 Err(error) => {
-                    clients
-                        .send(client, Answer::Frame(ResponseFrame { id, response: Response::Error(error) }));
+                    clients.send(
+                        client,
+                        Outgoing::Frame(ResponseFrame { id, response: Response::Error(error) }),
+                    );
                     Ok(())
                 }
             },

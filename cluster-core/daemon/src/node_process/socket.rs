@@ -28,6 +28,7 @@ const CLIENTS_OF_PROCESS_MAX: usize = 32;
 /// The limit of queued responses and events for one client.
 const WAITING_MAX: usize = 4096;
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
+const HELLO_BYTES_MAX: usize = 4096;
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How soon a stream of events notices that its client is gone.
 const EVENT_WAIT: Duration = Duration::from_secs(1);
@@ -38,10 +39,10 @@ const STACK_BYTES: usize = 256 << 10;
 pub type ClientId = u64;
 
 /// A message for a client.
-pub enum Answer {
+pub enum Outgoing {
     Frame(ResponseFrame),
     /// A long response that is already serialized, and is shared by many clients.
-    Ready {
+    Serialized {
         id: u64,
         response: Arc<str>,
     },
@@ -56,7 +57,7 @@ pub struct Clients {
 }
 
 struct Writer {
-    queue: SyncSender<Answer>,
+    queue: SyncSender<Outgoing>,
     stream: UnixStream,
     process: i32,
 }
@@ -67,10 +68,10 @@ impl Clients {
     }
 
     /// Queues a message for a client. A client whose queue is full is disconnected.
-    pub fn send(&self, client: ClientId, answer: Answer) {
+    pub fn send(&self, client: ClientId, message: Outgoing) {
         let mut writers = self.writers();
         let Some(writer) = writers.get(&client) else { return };
-        if writer.queue.try_send(answer).is_err()
+        if writer.queue.try_send(message).is_err()
             && let Some(writer) = writers.remove(&client)
         {
             crate::log::warning("a client of the core socket does not read; it is cut off");
@@ -174,11 +175,11 @@ fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Resul
     let (queue, waiting) = sync_channel(WAITING_MAX);
     let writer = Writer { queue: queue.clone(), stream: stream.try_clone()?, process };
     shared.clients.writers().insert(client, writer);
-    let of_thread = shared.clone();
+    let thread_shared = shared.clone();
     let started = thread::Builder::new().name("client".to_owned()).stack_size(STACK_BYTES).spawn(move || {
-        let _ = serve_client(stream, client, queue, waiting, &of_thread);
-        of_thread.clients.remove(client);
-        let _ = of_thread.to_loop.send(LoopEvent::ClientGone { client });
+        let _ = serve_client(stream, client, queue, waiting, &thread_shared);
+        thread_shared.clients.remove(client);
+        let _ = thread_shared.to_loop.send(LoopEvent::ClientGone { client });
     });
     if started.is_err() {
         shared.clients.remove(client);
@@ -189,20 +190,20 @@ fn admit(stream: UnixStream, client: ClientId, shared: &Shared) -> anyhow::Resul
 fn serve_client(
     stream: UnixStream,
     client: ClientId,
-    queue: SyncSender<Answer>,
-    waiting: Receiver<Answer>,
+    queue: SyncSender<Outgoing>,
+    waiting: Receiver<Outgoing>,
     shared: &Shared,
 ) -> anyhow::Result<()> {
     frame::write(&mut &stream, &shared.hello)?;
-    let theirs: Hello = frame::read_bounded(&mut &stream, 4096)?;
-    if theirs.protocol.abs_diff(PROTOCOL) > 1 {
+    let client_hello: Hello = frame::read_bounded(&mut &stream, HELLO_BYTES_MAX)?;
+    if client_hello.protocol.abs_diff(PROTOCOL) > 1 {
         return Ok(());
     }
     stream.set_read_timeout(None)?;
     let out = stream.try_clone()?;
     thread::Builder::new().name("client-out".to_owned()).stack_size(STACK_BYTES).spawn(move || {
-        for answer in waiting {
-            if write(&out, &answer).is_err() {
+        for message in waiting {
+            if write(&out, &message).is_err() {
                 break;
             }
         }
@@ -213,8 +214,8 @@ fn serve_client(
         let value: serde_json::Value = frame::read_bounded(&mut &stream, REQUEST_BYTES_MAX)?;
         let id = value.get("id").and_then(serde_json::Value::as_u64).unwrap_or(0);
         let refuse = |error| {
-            let answer = Answer::Frame(ResponseFrame { id, response: Response::Error(error) });
-            queue.try_send(answer).map_err(|_| anyhow::anyhow!("it does not read"))
+            let message = Outgoing::Frame(ResponseFrame { id, response: Response::Error(error) });
+            queue.try_send(message).map_err(|_| anyhow::anyhow!("it does not read"))
         };
         match serde_json::from_value::<RequestFrame>(value) {
             Ok(RequestFrame { request: Request::Events { .. }, .. }) if is_streaming => {
@@ -242,8 +243,8 @@ fn serve_client(
 }
 
 /// Streams the events after number `since`, as fast as the client reads, until it disconnects.
-fn stream_events(client: ClientId, id: u64, mut since: u64, queue: &SyncSender<Answer>, shared: &Shared) {
-    let send = |response| queue.send(Answer::Frame(ResponseFrame { id, response })).is_ok();
+fn stream_events(client: ClientId, id: u64, mut since: u64, queue: &SyncSender<Outgoing>, shared: &Shared) {
+    let send = |response| queue.send(Outgoing::Frame(ResponseFrame { id, response })).is_ok();
     if !send(Response::Done) {
         return;
     }
@@ -257,11 +258,11 @@ fn stream_events(client: ClientId, id: u64, mut since: u64, queue: &SyncSender<A
     }
 }
 
-fn write(mut to: &UnixStream, answer: &Answer) -> Result<(), FrameError> {
-    match answer {
-        Answer::Frame(frame) => frame::write(&mut to, frame),
+fn write(mut to: &UnixStream, message: &Outgoing) -> Result<(), FrameError> {
+    match message {
+        Outgoing::Frame(frame) => frame::write(&mut to, frame),
         // It is written in pieces, to avoid a copy of the response for each client.
-        Answer::Ready { id, response } => {
+        Outgoing::Serialized { id, response } => {
             let head = format!("{{\"id\":{id},\"response\":");
             let length = u32::try_from(head.len() + response.len() + 1)
                 .map_err(|_| FrameError::TooLong(response.len()))?;

@@ -62,8 +62,8 @@ impl Shell {
         let (executor, greeting) =
             ExecutorLink::connect(&paths.executor_socket(), &options.args, to_loop.clone())?;
         let searching = discovery::search(paths, &mut setup, &to_loop)?;
-        let (store, found) = Store::open(&paths.cib())?;
-        let fence_history = fence_history::load(paths, &setup.name, found.document.as_ref())?;
+        let (store, on_disk) = Store::open(&paths.cib())?;
+        let fence_history = fence_history::load(paths, &setup.name, on_disk.document.as_ref())?;
         let added = paths.added().exists();
         let edited = rhapsody_host::text_file::read_settings(paths.corosync_conf_changed())
             .ok()
@@ -72,7 +72,7 @@ impl Shell {
         let resumed = Resumed::new(clock::wall_ms(), incarnation::read(&paths.state()), remembered);
         let incarnation = resumed.incarnation();
         incarnation::write(&paths.state(), incarnation);
-        let known_addresses = remembered(&format!("{OWN_KEYS}{}", names::ADDRESSES));
+        let known_addresses = remembered(&format!("{OWN_KEYS}{}", names::ADDRESSES_KEY));
         let addresses = names::with_remembered(setup.addresses(false), known_addresses.as_deref());
         let config = Config {
             id: setup.id,
@@ -152,28 +152,28 @@ impl Shell {
             "node {} of cluster '{}', incarnation {incarnation}",
             shell.setup.name, shell.setup.cluster_name
         ));
-        for bad in found.set_aside {
+        for file_name in on_disk.set_aside {
             shell.warning_event(
-                format!("stored configuration was damaged: set aside as {bad}"),
+                format!("stored configuration was damaged: set aside as {file_name}"),
                 EventData::ConfigDamaged,
             );
         }
         let stored = Start {
-            document: found.document,
-            lost: found.lost,
+            document: on_disk.document,
+            lost: on_disk.lost,
             added,
             edited,
             watchdog: shell.feeder.as_ref().and_then(FeederLink::announcement),
             fence_history,
             ..Start::default()
         };
-        shell.begin(stored, found.missed, greeting);
+        shell.start_driver(stored, on_disk.missed, greeting);
         systemd::ready();
         Ok(shell)
     }
 
     /// Starts the driver, and then gives it the results that the executor has kept.
-    fn begin(&mut self, stored: Start, missed: Option<(u64, u64)>, greeting: Greeting) {
+    fn start_driver(&mut self, stored: Start, missed: Option<(u64, u64)>, greeting: Greeting) {
         let is_fresh = !greeting.remembered.contains_key(&format!("{OWN_KEYS}incarnation"));
         let mut remembered = greeting.remembered;
         remembered.retain(|key, _| !key.starts_with(OWN_KEYS));
@@ -231,15 +231,15 @@ fn start_links(
         Err(TrySendError::Full(LoopEvent::Link(event))) => Err(event),
         _ => Ok(()),
     };
-    let wanted = links::Setup {
+    let links_setup = links::Setup {
         id: setup.id,
         addresses,
         sessions,
         peers: PeerLinks::new(config, setup.usable_consensus_ms(feeder)),
         routing: setup.routing,
-        inherited: stand_in.map(StandIn::relieve).unwrap_or_default(),
+        inherited: stand_in.map(StandIn::take_over).unwrap_or_default(),
     };
-    Links::start(wanted, forward).context("cannot start the links")
+    Links::start(links_setup, forward).context("cannot start the links")
 }
 
 fn watch_signals(signals: std::os::fd::OwnedFd, to_loop: SyncSender<LoopEvent>) -> anyhow::Result<()> {

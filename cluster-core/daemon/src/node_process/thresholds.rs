@@ -7,20 +7,21 @@ use rhapsody_protocol::{Event, EventData};
 /// Gives the event of an attribute the field `threshold`, if its value is beyond one.
 pub fn annotate(event: &mut Event, cib: &Cib) {
     if let EventData::Attribute { node, name, value: Some(value), .. } = event.data()
-        && let threshold @ Some(_) = crossed(cib, &name, &value)
+        && let threshold @ Some(_) = crossed_threshold(cib, &name, &value)
     {
         event.set_data(EventData::Attribute { node, name, value: Some(value), threshold });
     }
 }
 
-fn crossed(cib: &Cib, name: &str, value: &str) -> Option<String> {
+/// The text of the first expression in a rule with a negative score that this value satisfies.
+fn crossed_threshold(cib: &Cib, name: &str, value: &str) -> Option<String> {
     let locations = cib.children_named(cib.constraints()?, "rsc_location");
     let expression = locations
         .flat_map(|location| cib.children_named(location, "rule"))
         .filter_map(|rule| rules::referenced(cib, rule))
         .filter(|rule| cib.attr(*rule, "score").is_some_and(|score| score.starts_with('-')))
         .flat_map(|rule| cib.descendants(rule))
-        .filter(|e| cib.attr(*e, "attribute") == Some(name) && cib.has_attr(*e, "value"))
+        .filter(|element| cib.attr(*element, "attribute") == Some(name) && cib.has_attr(*element, "value"))
         .find(|expression| holds(cib, *expression, name, value))?;
     Some(format!("{name} {} {}", cib.attr(expression, "operation")?, cib.attr(expression, "value")?))
 }
@@ -28,9 +29,9 @@ fn crossed(cib: &Cib, name: &str, value: &str) -> Option<String> {
 /// Evaluates one expression alone, because the rest of its rule concerns other attributes.
 fn holds(cib: &Cib, expression: Element, name: &str, value: &str) -> bool {
     let mut rule = Document::new("rule");
-    let alone = rule.append(rule.root(), "expression");
+    let copy = rule.append(rule.root(), "expression");
     for (name, value) in cib.attrs(expression) {
-        rule.set_attr(alone, name, value);
+        rule.set_attr(copy, name, value);
     }
     let node = Values::from_iter([(name.into(), value.into())]);
     rules::evaluate(&rule, rule.root(), &RuleContext { node: Some(&node), ..RuleContext::default() })
@@ -46,6 +47,6 @@ fn only_rules_with_negative_scores_define_thresholds() {
         </rsc_location></constraints></configuration><status/></cib>"#,
     )
     .unwrap();
-    assert_eq!(crossed(&cib, "ping", "20").as_deref(), Some("ping lt 100"));
-    assert_eq!((crossed(&cib, "ping", "100"), crossed(&cib, "disk", "0")), (None, None));
+    assert_eq!(crossed_threshold(&cib, "ping", "20").as_deref(), Some("ping lt 100"));
+    assert_eq!((crossed_threshold(&cib, "ping", "100"), crossed_threshold(&cib, "disk", "0")), (None, None));
 }

@@ -54,7 +54,7 @@ enum Persist {
     },
     CorosyncConf(CorosyncConf),
     /// The sender is dropped when the thread has reached this job.
-    Mark(Sender<()>),
+    Barrier(Sender<()>),
 }
 
 enum Schedule {
@@ -71,16 +71,18 @@ impl Workers {
         to_loop: &SyncSender<LoopEvent>,
     ) -> std::io::Result<Workers> {
         let (persist, waiting) = channel();
-        let (answers, own_paths) = (to_loop.clone(), paths.clone());
-        spawn("persist", STACK_BYTES, move || write_configurations(&own_paths, store, &waiting, &answers))?;
+        let (results, thread_paths) = (to_loop.clone(), paths.clone());
+        spawn("persist", STACK_BYTES, move || {
+            write_configurations(&thread_paths, store, &waiting, &results)
+        })?;
         let (schedule, waiting) = channel();
-        let (keep, to_keep) = sync_channel(INPUTS_WAITING);
+        let (save_input, inputs_to_save) = sync_channel(INPUTS_WAITING);
         let mut inputs = Inputs::open(&paths.transitions());
         spawn("inputs", STACK_BYTES, move || {
-            to_keep.iter().for_each(|(cib, limit): (String, i64)| inputs.keep(&cib, limit))
+            inputs_to_save.iter().for_each(|(cib, limit): (String, i64)| inputs.store(&cib, limit))
         })?;
-        let answers = to_loop.clone();
-        spawn("scheduler", SCHEDULER_STACK_BYTES, move || run_schedules(&keep, &waiting, &answers))?;
+        let results = to_loop.clone();
+        spawn("scheduler", SCHEDULER_STACK_BYTES, move || run_schedules(&save_input, &waiting, &results))?;
         let (journal, waiting) = sync_channel(LINES_MAX);
         let (writer, event_log) = (Writer::open(&paths.journal()), EventLog::open(paths, node));
         let (paths, agents_log) = (paths.clone(), locations.surroundings.log_file.clone());
@@ -102,8 +104,8 @@ impl Workers {
     }
 
     pub fn await_writes(&self, timeout: Duration) {
-        let (mark, done) = channel();
-        let _ = self.persist.send(Persist::Mark(mark));
+        let (barrier, done) = channel();
+        let _ = self.persist.send(Persist::Barrier(barrier));
         let _ = done.recv_timeout(timeout);
     }
 
@@ -116,6 +118,7 @@ impl Workers {
         let _ = self.schedule.send(Schedule::Compute { request, snapshot, basis, now });
     }
 
+    /// Drops a finished transition on the scheduler's thread, so that the loop does not spend the time.
     pub fn free(&self, runner: Box<Runner>) {
         let _ = self.schedule.send(Schedule::Free(runner));
     }
@@ -145,7 +148,7 @@ fn write_configurations(
                     seqs.push(seq);
                     newest = Some((seqs, document));
                 }
-                Persist::Mark(mark) => drop(mark),
+                Persist::Barrier(barrier) => drop(barrier),
                 Persist::CorosyncConf(corosync) => {
                     let result = corosync_conf::store(paths, &corosync).map_err(|error| format!("{error:#}"));
                     let conf = Conf::parse(&corosync.text).map_err(anyhow::Error::new);
@@ -198,11 +201,11 @@ fn run_schedules(
         let input = &cib;
         let computed = catch_unwind(AssertUnwindSafe(move || basis.prepare(compute_transition(input, now))));
         let transition = computed.map_err(|_| "the scheduler failed on this configuration".to_owned());
-        let keep = transition.as_ref().map_or(true, |runner| !runner.transition().actions.is_empty());
+        let should_save = transition.as_ref().map_or(true, |runner| !runner.transition().actions.is_empty());
         if to_loop.send(LoopEvent::Scheduled { request, transition }).is_err() {
             return;
         }
-        if keep {
+        if should_save {
             // Records the time, so that a replay makes the same decisions.
             let root = cib.root();
             cib.set_attr(root, "execution-date", &now.to_string());
@@ -245,7 +248,9 @@ fn write_lines(
             }
             _ => {}
         }
-        if let (Err(error), false) = (&result, failed) {
+        if let Err(error) = &result
+            && !failed
+        {
             log::error(format!("the journal cannot be written: {error}"));
         }
         failed = result.is_err();

@@ -11,6 +11,13 @@ const DIRECTORY_ENTRIES_MAX: usize = 500;
 const ENVIRONMENT_BYTES_MAX: u64 = 256 << 10;
 /// The kernel keeps this much of a program's name.
 const NAME_BYTES_MAX: usize = 15;
+const ANCESTORS_MAX: usize = 64;
+const PID_FILE_BYTES_MAX: u64 = 32;
+// The numbers of fields in /proc/PID/stat; see proc_pid_stat(5).
+const STAT_STATE: usize = 3;
+const STAT_PARENT: usize = 4;
+const STAT_START_TIME: usize = 22;
+const STAT_EXIT_CODE: usize = 52;
 
 /// The facts about a service that come from the configuration.
 pub struct Service {
@@ -30,6 +37,7 @@ impl Service {
                 .then(|| value.into())
         };
         let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
+        // /proc counts the start time of a process in ticks of 10 ms.
         let monitored_at = now.tv_sec as u64 * 100 + now.tv_nsec as u64 / 10_000_000;
         let paths = params.filter(|(_, value)| !value.is_empty()).filter_map(path).collect();
         Service { agent: agent.to_lowercase(), paths, monitored_at }
@@ -53,13 +61,16 @@ impl Candidate {
     pub fn read(pid: u32) -> Option<Candidate> {
         let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
         let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
-        let field = |number: usize| fields.split_ascii_whitespace().nth(number - 3);
-        let process = Process { pid, started: field(22)?.parse().ok()? };
-        let status = field(52).filter(|_| field(3) == Some("Z")).and_then(|status| status.parse().ok());
+        // The text after the name begins with the state.
+        let field = |number: usize| fields.split_ascii_whitespace().nth(number - STAT_STATE);
+        let process = Process { pid, started: field(STAT_START_TIME)?.parse().ok()? };
+        let status = field(STAT_EXIT_CODE)
+            .filter(|_| field(STAT_STATE) == Some("Z"))
+            .and_then(|status| status.parse().ok());
         Some(Candidate {
             process,
             name: name.to_owned(),
-            parent: field(4)?.parse().ok()?,
+            parent: field(STAT_PARENT)?.parse().ok()?,
             resource: None,
             pid_file: None,
             status,
@@ -84,12 +95,12 @@ impl Inventory {
         let ancestors =
             std::iter::successors(Candidate::read(std::process::id()), |c| Candidate::read(c.parent));
         let adopters: Vec<u32> =
-            ancestors.take(64).map(|c| c.parent).filter(|pid| *pid > 0).chain([1]).collect();
+            ancestors.take(ANCESTORS_MAX).map(|c| c.parent).filter(|pid| *pid > 0).chain([1]).collect();
         let pids = fs::read_dir("/proc").into_iter().flatten().flatten();
         let daemons = pids
             .filter_map(|entry| Candidate::read(entry.file_name().to_str()?.parse().ok()?))
             .filter(|candidate| adopters.contains(&candidate.parent))
-            .map(|daemon| Candidate { resource: started_for(daemon.process.pid), ..daemon });
+            .map(|daemon| Candidate { resource: owning_resource(daemon.process.pid), ..daemon });
         Inventory { daemons: daemons.collect(), pid_files: pid_files(Path::new("/run"), RUN_DEPTH_MAX) }
     }
 
@@ -99,54 +110,57 @@ impl Inventory {
             service.paths.iter().any(|path| file.ends_with(path) || file.parent() == Some(path))
         });
         let configured = service.paths.iter().filter(|path| path.is_absolute()).chain(in_run);
-        let mut found: Vec<_> = configured.filter_map(|file| read_pid_file(file)).collect();
-        found.extend(
+        let mut candidates: Vec<_> = configured.filter_map(|file| read_pid_file(file)).collect();
+        candidates.extend(
             self.daemons.iter().filter(|daemon| daemon.resource.as_deref() == Some(resource)).cloned(),
         );
         let is_older = |candidate: &Candidate| candidate.process.started <= service.monitored_at;
-        if !found.iter().any(is_older) {
-            found = self.by_name(resource, &service.agent);
+        if !candidates.iter().any(is_older) {
+            candidates = self.by_name(resource, &service.agent);
         }
-        found.retain(is_older);
-        found
+        candidates.retain(is_older);
+        candidates
     }
 
     fn by_name(&self, resource: &str, agent: &str) -> Vec<Candidate> {
         let agent = agent.get(..NAME_BYTES_MAX).unwrap_or(agent);
-        let fits = |name: &str| name == resource || name.to_lowercase().starts_with(agent);
+        let matches_name = |name: &str| name == resource || name.to_lowercase().starts_with(agent);
         let files = self.pid_files.iter();
-        let files =
-            files.filter(|file| file.with_extension("").iter().any(|part| part.to_str().is_some_and(fits)));
-        let daemons = self.daemons.iter().filter(|daemon| daemon.resource.is_none() && fits(&daemon.name));
+        let files = files.filter(|file| {
+            file.with_extension("").iter().any(|component| component.to_str().is_some_and(matches_name))
+        });
+        let daemons =
+            self.daemons.iter().filter(|daemon| daemon.resource.is_none() && matches_name(&daemon.name));
         files.filter_map(|file| read_pid_file(file)).chain(daemons.cloned()).collect()
     }
 }
 
-fn started_for(pid: u32) -> Option<String> {
-    let environment = head(format!("/proc/{pid}/environ").as_ref(), ENVIRONMENT_BYTES_MAX)?;
+fn owning_resource(pid: u32) -> Option<String> {
+    let environment = read_head(format!("/proc/{pid}/environ").as_ref(), ENVIRONMENT_BYTES_MAX)?;
     environment.split('\0').find_map(|entry| entry.strip_prefix("OCF_RESOURCE_INSTANCE=")).map(str::to_owned)
 }
 
 fn pid_files(directory: &Path, depth: usize) -> Vec<PathBuf> {
-    let mut found = Vec::new();
+    let mut files = Vec::new();
     for entry in fs::read_dir(directory).into_iter().flatten().flatten().take(DIRECTORY_ENTRIES_MAX) {
         let path = entry.path();
         if path.extension().is_some_and(|extension| extension == "pid") {
-            found.push(path);
+            files.push(path);
         } else if depth > 1 && entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            found.extend(pid_files(&path, depth - 1));
+            files.extend(pid_files(&path, depth - 1));
         }
     }
-    found
+    files
 }
 
 fn read_pid_file(path: &Path) -> Option<Candidate> {
-    let found = Candidate::read(head(path, 32)?.split_ascii_whitespace().next()?.parse().ok()?)?;
-    Some(Candidate { pid_file: Some(path.to_owned()), ..found })
+    let candidate =
+        Candidate::read(read_head(path, PID_FILE_BYTES_MAX)?.split_ascii_whitespace().next()?.parse().ok()?)?;
+    Some(Candidate { pid_file: Some(path.to_owned()), ..candidate })
 }
 
 /// The beginning of a regular file. A service's user may put a FIFO or a link to a device in place of its pid file.
-fn head(path: &Path, bytes_max: u64) -> Option<String> {
+fn read_head(path: &Path, bytes_max: u64) -> Option<String> {
     use rustix::fs::{Mode, OFlags, open};
     path.symlink_metadata().ok().filter(fs::Metadata::is_file)?;
     let file = open(path, OFlags::CLOEXEC | OFlags::NOFOLLOW | OFlags::NONBLOCK, Mode::empty()).ok()?;
@@ -176,14 +190,14 @@ mod tests {
             status: None,
         });
         let inventory = Inventory { daemons: daemons.into(), pid_files: Vec::new() };
-        for (resource, agent, want) in [
+        for (resource, agent, expected) in [
             ("db", "redis", &[1][..]),
             ("cache", "redis", &[2]),
             ("shop", "tomcat", &[3]),
             ("d", "Dummy", &[]),
         ] {
             let found = inventory.main_processes(resource, &Service::new(agent, std::iter::empty()));
-            assert_eq!(found.iter().map(|c| c.process.pid).collect::<Vec<_>>(), want, "{resource}");
+            assert_eq!(found.iter().map(|c| c.process.pid).collect::<Vec<_>>(), expected, "{resource}");
         }
     }
 
@@ -192,11 +206,11 @@ mod tests {
         let own = std::process::id();
         let temp = tempfile::tempdir().unwrap();
         let file = temp.path().join("service.pid");
-        for (text, want) in
+        for (text, expected) in
             [(&*format!(" {own}\r\n/data\n"), Some(own)), ("", None), ("-1", None), ("self", None)]
         {
             fs::write(&file, text).unwrap();
-            assert_eq!(read_pid_file(&file).map(|found| found.process.pid), want, "{text:?}");
+            assert_eq!(read_pid_file(&file).map(|found| found.process.pid), expected, "{text:?}");
         }
     }
 }

@@ -56,8 +56,8 @@ impl ServiceEvents {
 
     pub fn watch(&mut self, resource: &ActionResource, params: &BTreeMap<String, String>) {
         let params = || {
-            let all = params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-            all.filter(|(name, _)| !name.starts_with("CRM_meta_") && *name != "crm_feature_set")
+            let pairs = params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+            pairs.filter(|(name, _)| !name.starts_with("CRM_meta_") && *name != "crm_feature_set")
         };
         match (resource.class.as_str(), &mut self.units) {
             ("systemd" | "service", Some(units)) => {

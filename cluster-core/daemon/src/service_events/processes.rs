@@ -78,6 +78,7 @@ impl Source for Processes {
         if !self.searches.is_empty() && self.next_search.is_none_or(|at| now >= at) {
             self.search();
         }
+        // A zombie is polled less often the longer it waits to be reaped.
         let zombies =
             self.exits.iter().map(|exit| now + (exit.at.elapsed() / 4).max(Duration::from_millis(1)));
         zombies.chain(self.next_search.filter(|_| !self.searches.is_empty())).min()
@@ -91,18 +92,18 @@ impl Source for Processes {
 impl Processes {
     fn search(&mut self) {
         let inventory = Inventory::read();
-        let mut open = self.descriptors().len();
+        let mut descriptor_count = self.descriptors().len();
         for (resource, service) in std::mem::take(&mut self.searches) {
-            let found = inventory.main_processes(&resource, &service);
+            let candidates = inventory.main_processes(&resource, &service);
             let watched = &mut self.watches.entry(resource).or_default().processes;
-            for candidate in found {
-                if open < DESCRIPTORS_MAX
+            for candidate in candidates {
+                if descriptor_count < DESCRIPTORS_MAX
                     && watched.len() < PER_RESOURCE_MAX
                     && watched.iter().all(|(known, _)| known.process != candidate.process)
                     && let Some(pidfd) = candidate.process.watch()
                 {
                     watched.push((candidate, pidfd));
-                    open += 1;
+                    descriptor_count += 1;
                 }
             }
         }
@@ -114,7 +115,7 @@ impl Exit {
     /// Returns whether to check again.
     fn report_if_due(&mut self, report: &Report) -> bool {
         let Candidate { process, name, .. } = &self.candidate;
-        let zombie = Candidate::read(process.pid).filter(|now| now.process == *process);
+        let zombie = Candidate::read(process.pid).filter(|current| current.process == *process);
         let is_zombie = zombie.is_some();
         let status = zombie.and_then(|zombie| zombie.status).or_else(|| crate::sys::exit_status(&self.pidfd));
         if status.map_or_else(|| self.candidate.has_removed_pid_file(), is_clean) {

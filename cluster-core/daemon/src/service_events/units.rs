@@ -7,7 +7,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
 
 /// systemd closes the connection when it executes itself again.
-const RECONNECT: Duration = Duration::from_millis(500);
+const RECONNECT_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Default)]
 pub struct Units {
@@ -39,7 +39,7 @@ impl Source for Units {
             return None;
         }
         self.subscription = self.receive(subscription, report).ok();
-        self.subscription.is_none().then(|| Instant::now() + RECONNECT)
+        self.subscription.is_none().then(|| Instant::now() + RECONNECT_INTERVAL)
     }
 
     fn descriptors(&self) -> Vec<BorrowedFd<'_>> {

@@ -17,8 +17,8 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-const ANSWER_TIME: Option<Duration> = Some(Duration::from_secs(2));
-const LINKS: usize = rhapsody_conf::defaults::LINKS as usize;
+const IO_TIMEOUT: Option<Duration> = Some(Duration::from_secs(2));
+const LINKS_MAX: usize = rhapsody_conf::defaults::LINKS_MAX as usize;
 
 pub type Sockets = Vec<Arc<UdpSocket>>;
 
@@ -27,16 +27,16 @@ pub fn start(settings: &Settings, sockets: &Sockets) -> anyhow::Result<()> {
     // Runs the installed program, so that a version that could not take the sockets back fails here as an unknown
     // command.
     let program = std::env::current_exe()?.to_string_lossy().trim_end_matches(" (deleted)").to_owned();
-    let (mut stream, theirs) = UnixStream::pair()?;
+    let (mut stream, child_end) = UnixStream::pair()?;
     Command::new(program)
         .arg("stand-in")
         .process_group(0)
-        .stdin(OwnedFd::from(theirs))
+        .stdin(OwnedFd::from(child_end))
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()?;
-    stream.set_read_timeout(ANSWER_TIME)?;
-    stream.set_write_timeout(ANSWER_TIME)?;
+    stream.set_read_timeout(IO_TIMEOUT)?;
+    stream.set_write_timeout(IO_TIMEOUT)?;
     send(&stream, sockets)?;
     stream.write_all(&serde_json::to_vec(settings)?)?;
     stream.shutdown(Shutdown::Write)?;
@@ -52,20 +52,21 @@ pub struct StandIn {
 impl StandIn {
     pub fn find(paths: &Paths) -> Option<StandIn> {
         let stream = UnixStream::connect(super::socket_path(paths)).ok()?;
-        stream.set_read_timeout(ANSWER_TIME).ok()?;
+        stream.set_read_timeout(IO_TIMEOUT).ok()?;
         Some(StandIn { sockets: receive(&stream).ok()?, stream })
     }
 
     /// Ends the stand-in, and waits until it has stopped reading from the sockets.
-    pub fn relieve(mut self) -> Sockets {
+    pub fn take_over(mut self) -> Sockets {
         let _ = self.stream.write_all(&[0]).and_then(|()| self.stream.read_to_end(&mut Vec::new()));
         self.sockets
     }
 }
 
+/// Sends the sockets with `SCM_RIGHTS`, along with one byte of data.
 pub(super) fn send(stream: &UnixStream, sockets: &Sockets) -> io::Result<()> {
     let descriptors: Vec<_> = sockets.iter().map(AsFd::as_fd).collect();
-    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LINKS))];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LINKS_MAX))];
     let mut control = SendAncillaryBuffer::new(&mut space);
     control.push(SendAncillaryMessage::ScmRights(&descriptors));
     sendmsg(stream, &[IoSlice::new(&[0])], &mut control, SendFlags::NOSIGNAL)?;
@@ -73,7 +74,7 @@ pub(super) fn send(stream: &UnixStream, sockets: &Sockets) -> io::Result<()> {
 }
 
 pub(super) fn receive(stream: &UnixStream) -> io::Result<Sockets> {
-    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LINKS))];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LINKS_MAX))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
     recvmsg(stream, &mut [IoSliceMut::new(&mut [0])], &mut control, RecvFlags::CMSG_CLOEXEC)?;
     let mut sockets = Sockets::new();

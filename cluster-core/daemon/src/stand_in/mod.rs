@@ -1,6 +1,6 @@
 //! `rhapsody-core stand-in`: keeps the sockets and the heartbeats of a detached node until its core is back.
 //!
-//! So the others notice if the machine dies during an upgrade, and no local user can take the port.
+//! This way the other nodes notice if the machine dies during an upgrade, and no local user can take the port.
 
 pub mod handover;
 
@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 /// The other nodes wait at most this long for a detached node.
 const LIFETIME: Duration = Duration::from_secs(600);
 /// A new core that has not requested the sockets within this time is of a version that needs the port to be free.
-const CLAIM_TIME: Duration = Duration::from_millis(500);
+const CLAIM_TIMEOUT: Duration = Duration::from_millis(500);
 /// The timeout for the handshakes with the members.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
 const TICK: Duration = Duration::from_millis(10);
@@ -78,26 +78,27 @@ pub fn run(paths: &Paths) -> anyhow::Result<()> {
 
 enum End {
     /// The new node process waits for this connection to close.
-    Relieved { _connection: UnixStream },
+    TakenOver { _connection: UnixStream },
     /// The stand-in frees the port. The machine stays up, so the other nodes should keep waiting.
     ReleasesPort,
     /// A signal has arrived, as at a shutdown of the machine, which ends its resources too.
     Terminated,
 }
 
+/// Offers the sockets to the next node process, and returns when the stand-in has to end.
 fn serve(paths: &Paths, listener: &UnixListener, signals: &OwnedFd, sockets: &Sockets) -> End {
     let (begun, old_core) = (Instant::now(), lock::owner(&paths.core_lock()));
     let (mut claim_by, mut is_claimed, mut claimant) = (None, false, None);
     while begun.elapsed() < LIFETIME && paths.corosync_conf().exists() {
-        let waits =
+        let poll_fds =
             [listener.as_fd(), signals.as_fd()].into_iter().chain(claimant.iter().map(UnixStream::as_fd));
-        let mut waits: Vec<_> = waits.map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN)).collect();
-        let _ = poll(&mut waits, Some(&timespec(TICK)));
-        let has_answered = waits.get(2).is_some_and(|wait| !wait.revents().is_empty());
-        if let Some(mut stream) = claimant.take_if(|_| has_answered)
+        let mut poll_fds: Vec<_> = poll_fds.map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN)).collect();
+        let _ = poll(&mut poll_fds, Some(&timespec(TICK)));
+        let has_confirmed = poll_fds.get(2).is_some_and(|wait| !wait.revents().is_empty());
+        if let Some(mut stream) = claimant.take_if(|_| has_confirmed)
             && stream.read_exact(&mut [0]).is_ok()
         {
-            return End::Relieved { _connection: stream };
+            return End::TakenOver { _connection: stream };
         }
         if sys::next_signal(signals).is_some() {
             return End::Terminated;
@@ -108,7 +109,7 @@ fn serve(paths: &Paths, listener: &UnixListener, signals: &OwnedFd, sockets: &So
             (is_claimed, claimant) = (true, Some(stream));
         }
         if lock::owner(&paths.core_lock()).is_some_and(|core| Some(core) != old_core) {
-            claim_by.get_or_insert(Instant::now() + CLAIM_TIME);
+            claim_by.get_or_insert(Instant::now() + CLAIM_TIMEOUT);
         }
         if !is_claimed && claim_by.is_some_and(|at| Instant::now() >= at) {
             break;
@@ -142,19 +143,19 @@ impl Settings {
         sessions.set_boot(sys::boot());
         sessions.set_token(corosync.token_ms);
         let (token_ms, routing) = (corosync.token_ms, Routing::default());
-        let (greeted, all_greeted) = sync_channel(1);
+        let (connected, all_connected) = sync_channel(1);
         #[allow(clippy::result_large_err, reason = "a box would allocate on the real-time thread")]
         let links = Links::start(
             links::Setup { id, addresses, sessions, peers, routing, inherited },
             move |event| {
                 if matches!(event, LinkEvent::Connectivity(net) if members.iter().all(|id| net.rows.contains_key(id)))
                 {
-                    let _ = greeted.try_send(());
+                    let _ = connected.try_send(());
                 }
                 Ok(())
             },
         )?;
-        let _ = all_greeted.recv_timeout(HANDSHAKE_TIMEOUT);
+        let _ = all_connected.recv_timeout(HANDSHAKE_TIMEOUT);
         // A heartbeat during the handshake may have been dropped.
         std::thread::sleep(Duration::from_millis(interval_ms(token_ms)) + TICK);
         Ok(links)

@@ -16,8 +16,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// The number of versions that are kept, and also of configurations that lost in a merge.
-const KEPT: usize = 100;
-const NEWEST: &str = "newest";
+const FILES_MAX: usize = 100;
+const NEWEST_RECORD: &str = "newest";
 
 pub struct Store {
     directory: PathBuf,
@@ -28,7 +28,7 @@ pub struct Store {
 
 /// The state of the directory at the start.
 #[derive(Debug, Default)]
-pub struct Found {
+pub struct Recovered {
     pub document: Option<Document>,
     /// The new names of the files that were found damaged.
     pub set_aside: Vec<String>,
@@ -41,9 +41,9 @@ pub struct Found {
 
 impl Store {
     /// Opens the directory and finds the current configuration.
-    pub fn open(directory: &Path) -> anyhow::Result<(Store, Found)> {
+    pub fn open(directory: &Path) -> anyhow::Result<(Store, Recovered)> {
         files::private_folder(directory).with_context(|| format!("cannot make {}", directory.display()))?;
-        let mut found = Found::default();
+        let mut recovered = Recovered::default();
         let mut current = None;
         let (good, bad) = (numbers(directory, "")?, numbers(directory, "bad-")?);
         for number in good.iter().rev() {
@@ -51,7 +51,7 @@ impl Store {
             match read(&path) {
                 Ok(document) => {
                     current = Some((*number, document.clone()));
-                    found.document = Some(document);
+                    recovered.document = Some(document);
                     break;
                 }
                 Err(error) if is_newer(&error) => {
@@ -62,12 +62,12 @@ impl Store {
                     crate::log::error(format!("{}: {error:#}; set aside as {bad}", path.display()));
                     fs::rename(&path, directory.join(&bad))
                         .with_context(|| format!("cannot set {} aside", path.display()))?;
-                    found.set_aside.push(bad);
+                    recovered.set_aside.push(bad);
                 }
             }
         }
         // `good` was listed before the loop, so `newest` below also counts the files that were just set aside.
-        let record = fs::read_to_string(directory.join(NEWEST)).unwrap_or_default();
+        let record = fs::read_to_string(directory.join(NEWEST_RECORD)).unwrap_or_default();
         let mut record = record.split_whitespace().map_while(|word| word.parse::<u64>().ok());
         let (recorded, version) =
             (record.next().filter(|_| current.is_some()), record.next().zip(record.next()));
@@ -75,11 +75,11 @@ impl Store {
             recorded == Some(*number) && version > Some((document.admin_epoch, document.epoch))
         };
         let newest = good.iter().chain(&bad).chain(&recorded).max().copied().unwrap_or(0);
-        found.lost = newest > current.as_ref().map_or(0, |(number, _)| *number)
+        recovered.lost = newest > current.as_ref().map_or(0, |(number, _)| *number)
             || current.as_ref().is_some_and(is_replaced);
-        found.missed = version.filter(|_| found.lost);
+        recovered.missed = version.filter(|_| recovered.lost);
         let next = newest + 1;
-        Ok((Store { directory: directory.to_owned(), next, current }, found))
+        Ok((Store { directory: directory.to_owned(), next, current }, recovered))
     }
 
     /// Writes a version atomically. It is durable when this returns without an error.
@@ -99,18 +99,18 @@ impl Store {
         // A file that differs only in its metadata replaces the previous one, instead of adding a version.
         let is_same = |old: &Document| old.xml == document.xml && written.is_ok();
         if let Some((number, _)) = self.current.take_if(|(_, old)| is_rolled_back(old) || is_same(old)) {
-            let _ = fs::remove_file(self.directory.join(NEWEST));
+            let _ = fs::remove_file(self.directory.join(NEWEST_RECORD));
             let _ = fs::remove_file(self.directory.join(format!("{number}.xml")));
         }
         written.with_context(|| format!("cannot write {}", path.display()))?;
         self.current = Some((self.next, document.clone()));
         // This is not synced, because an older number does no harm.
         let _ = fs::write(
-            self.directory.join(NEWEST),
+            self.directory.join(NEWEST_RECORD),
             format!("{} {} {}\n", self.next, document.admin_epoch, document.epoch),
         );
         self.next += 1;
-        prune(&self.directory, "", KEPT);
+        prune(&self.directory, "", FILES_MAX);
         Ok(())
     }
 
@@ -121,7 +121,7 @@ impl Store {
         let text = render(document, origin);
         files::write_whole(&self.directory.join(&name), text.as_bytes(), 0o600)
             .with_context(|| format!("cannot write {name}"))?;
-        prune(&self.directory, "loser-", KEPT);
+        prune(&self.directory, "loser-", FILES_MAX);
         Ok(name)
     }
 }
@@ -168,11 +168,11 @@ fn numbers(directory: &Path, prefix: &str) -> anyhow::Result<Vec<u64>> {
     Ok(numbers)
 }
 
-/// Deletes all but the newest `kept` files, leaving at least two. Returns whether any was deleted. Errors are
+/// Deletes all but the newest `count` files, leaving at least two. Returns whether any was deleted. Errors are
 /// ignored, because they are no reason to refuse a new version.
-fn prune(directory: &Path, prefix: &str, kept: usize) -> bool {
+fn prune(directory: &Path, prefix: &str, count: usize) -> bool {
     let Ok(numbers) = numbers(directory, prefix) else { return false };
-    let old = numbers.iter().rev().skip(kept.max(2));
+    let old = numbers.iter().rev().skip(count.max(2));
     old.filter(|number| fs::remove_file(directory.join(format!("{prefix}{number}.xml"))).is_ok()).count() > 0
 }
 
@@ -188,15 +188,15 @@ mod tests {
     fn the_latest_is_found_and_a_hundred_are_kept() {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path().join("cib");
-        let (mut store, found) = Store::open(&directory).unwrap();
-        assert!(found.document.is_none());
+        let (mut store, recovered) = Store::open(&directory).unwrap();
+        assert!(recovered.document.is_none());
         for epoch in 1..=120 {
             store.write(&document(epoch)).unwrap();
         }
         store.keep_loser("n2 -- of the other side", &document(7)).unwrap();
         assert_eq!(numbers(&directory, "").unwrap(), (21..=120).collect::<Vec<_>>());
-        let (mut store, found) = Store::open(&directory).unwrap();
-        assert_eq!(found.document, Some(document(120)));
+        let (mut store, recovered) = Store::open(&directory).unwrap();
+        assert_eq!(recovered.document, Some(document(120)));
         assert_eq!(store.keep_loser("n3", &document(8)).unwrap(), "loser-2.xml");
         assert_eq!(read(&directory.join("loser-1.xml")).unwrap(), document(7));
     }
@@ -214,8 +214,8 @@ mod tests {
         fs::create_dir_all(directory.join("6.xml/x")).unwrap();
         assert!(store.write(&document(2)).is_err());
         fs::remove_dir_all(directory.join("6.xml")).unwrap();
-        let (_, found) = Store::open(&directory).unwrap();
-        assert_eq!((found.document, found.lost), (Some(document(2)), false));
+        let (_, recovered) = Store::open(&directory).unwrap();
+        assert_eq!((recovered.document, recovered.lost), (Some(document(2)), false));
     }
 
     #[test]
@@ -245,15 +245,15 @@ mod tests {
         let text = fs::read_to_string(directory.join("4.xml")).unwrap();
         fs::write(directory.join("4.xml"), text.replace("epoch=\"4\"", "epoch=\"5\"")).unwrap();
         fs::write(directory.join("3.xml"), "").unwrap();
-        let (mut store, found) = Store::open(&directory).unwrap();
-        assert_eq!(found.document, Some(document(2)));
-        assert!(found.lost);
-        assert_eq!(found.set_aside, ["bad-4.xml", "bad-3.xml"]);
+        let (mut store, recovered) = Store::open(&directory).unwrap();
+        assert_eq!(recovered.document, Some(document(2)));
+        assert!(recovered.lost);
+        assert_eq!(recovered.set_aside, ["bad-4.xml", "bad-3.xml"]);
         // The loss is reported at the next start too, until a newer version is written.
         assert!(Store::open(&directory).unwrap().1.lost);
         store.write(&document(9)).unwrap();
-        let (_, found) = Store::open(&directory).unwrap();
-        assert_eq!((found.document, found.lost), (Some(document(9)), false));
+        let (_, recovered) = Store::open(&directory).unwrap();
+        assert_eq!((recovered.document, recovered.lost), (Some(document(9)), false));
     }
 
     #[test]
@@ -265,7 +265,7 @@ mod tests {
         fs::copy(directory.join("1.xml"), directory.join("3.xml")).unwrap();
         assert!(Store::open(&directory).unwrap().1.lost, "an older one stands in its place");
         fs::remove_file(directory.join("3.xml")).unwrap();
-        let (_, found) = Store::open(&directory).unwrap();
-        assert_eq!((found.document, found.lost), (Some(document(2)), true));
+        let (_, recovered) = Store::open(&directory).unwrap();
+        assert_eq!((recovered.document, recovered.lost), (Some(document(2)), true));
     }
 }

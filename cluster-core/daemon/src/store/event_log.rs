@@ -15,7 +15,7 @@ use std::path::Path;
 const JOURNAL: &str = "/run/systemd/journal/socket";
 /// The socket of any other syslog daemon.
 const SYSLOG: &str = "/dev/log";
-const NAME: &str = "rhapsody-core";
+const SYSLOG_IDENTIFIER: &str = "rhapsody-core";
 /// At this size the log is rotated. One older file is kept.
 const BYTES_MAX: u64 = 16 << 20;
 
@@ -24,6 +24,7 @@ pub struct EventLog {
     node: String,
     formatter: Story,
     logging: Logging,
+    /// The socket of the system's log, and whether it is systemd's journal.
     syslog: Option<(UnixDatagram, bool)>,
     file: Option<LogFile>,
 }
@@ -44,7 +45,7 @@ impl EventLog {
         let Ok(conf) = Conf::parse(&text) else { return };
         self.logging = conf.settings().logging;
         let Logging { to_syslog, to_logfile, logfile, .. } = self.logging.clone();
-        self.syslog = if to_syslog && self.paths.root().is_none() { syslog() } else { None };
+        self.syslog = if to_syslog && self.paths.root().is_none() { connect_syslog() } else { None };
         let path = logfile.filter(|_| to_logfile).map(|path| self.paths.at(&path));
         if self.file.as_ref().map(LogFile::path) != path.as_deref() {
             self.file = path.map(|path| LogFile::new(path, BYTES_MAX, 1));
@@ -60,7 +61,11 @@ impl EventLog {
             if let Some((socket, is_journal)) =
                 self.syslog.as_ref().filter(|_| level <= self.logging.syslog_priority)
             {
-                let entry = if *is_journal { entry(event, &line, facility) } else { plain(&line, facility) };
+                let entry = if *is_journal {
+                    journal_entry(event, &line, facility)
+                } else {
+                    syslog_entry(&line, facility)
+                };
                 // Errors are ignored, because the event is also in the core's own journal.
                 let _ = socket.send(&entry);
             }
@@ -73,7 +78,7 @@ impl EventLog {
 }
 
 /// Connects to the system's log. Returns the socket, and whether it accepts fields.
-fn syslog() -> Option<(UnixDatagram, bool)> {
+fn connect_syslog() -> Option<(UnixDatagram, bool)> {
     let socket = UnixDatagram::unbound().ok()?;
     // A busy system journal must not delay the core's own journal.
     socket.set_nonblocking(true).ok()?;
@@ -83,9 +88,9 @@ fn syslog() -> Option<(UnixDatagram, bool)> {
 }
 
 /// Formats an entry for systemd's journal, with one field on each line. Line breaks in values are escaped.
-fn entry(event: &Event, line: &Line, facility: u8) -> Vec<u8> {
+fn journal_entry(event: &Event, line: &Line, facility: u8) -> Vec<u8> {
     let mut text = format!(
-        "MESSAGE={}\nPRIORITY={}\nSYSLOG_FACILITY={facility}\nSYSLOG_IDENTIFIER={NAME}\nRHAPSODY_EVENT={}\n",
+        "MESSAGE={}\nPRIORITY={}\nSYSLOG_FACILITY={facility}\nSYSLOG_IDENTIFIER={SYSLOG_IDENTIFIER}\nRHAPSODY_EVENT={}\n",
         printable::line(&line.text),
         line.priority as u8,
         event.code
@@ -101,9 +106,10 @@ fn entry(event: &Event, line: &Line, facility: u8) -> Vec<u8> {
     text.into_bytes()
 }
 
-fn plain(line: &Line, facility: u8) -> Vec<u8> {
+fn syslog_entry(line: &Line, facility: u8) -> Vec<u8> {
     let priority = (facility << 3) | line.priority as u8;
-    format!("<{priority}>{NAME}[{}]: {}", std::process::id(), printable::line(&line.text)).into_bytes()
+    format!("<{priority}>{SYSLOG_IDENTIFIER}[{}]: {}", std::process::id(), printable::line(&line.text))
+        .into_bytes()
 }
 
 #[cfg(test)]
@@ -151,7 +157,7 @@ mod tests {
             let log = fs::read_to_string(paths.at("/a.log")).unwrap_or_default();
             assert_eq!(log.contains("n2"), is_logged, "{priority}");
             let line = Line { priority: rhapsody_story::Priority::Error, text: "x".into() };
-            assert!(plain(&line, event_log.logging.syslog_facility).starts_with(b"<163>"));
+            assert!(syslog_entry(&line, event_log.logging.syslog_facility).starts_with(b"<163>"));
         }
     }
 
@@ -160,7 +166,7 @@ mod tests {
         let event =
             event("operation", json!({"node": "n1", "rc": 7, "reason": "a\nMESSAGE=b", "view": null}));
         let line = Line { priority: rhapsody_story::Priority::Error, text: "It failed.".into() };
-        let entry = String::from_utf8(entry(&event, &line, 3)).unwrap();
+        let entry = String::from_utf8(journal_entry(&event, &line, 3)).unwrap();
         let lines: Vec<&str> = entry.lines().collect();
         assert_eq!(lines[..3], ["MESSAGE=It failed.", "PRIORITY=3", "SYSLOG_FACILITY=3"]);
         assert_eq!(

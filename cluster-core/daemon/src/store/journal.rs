@@ -15,9 +15,9 @@ use std::time::Duration;
 
 const BYTES_MAX: u64 = 16 << 20;
 /// The number of rotated files: `journal.jsonl.1` to `.3`.
-const OLDER: u32 = 3;
+const ROTATED_FILES: u32 = 3;
 /// The number of events that are kept in memory for subscribers that resume.
-const RECENT: usize = 1024;
+const RECENT_MAX: usize = 1024;
 /// The limit of events that one call returns to a subscriber.
 const BATCH_MAX: usize = 256;
 /// How much of the file's end is read to find the last number. The first size is usually enough.
@@ -28,7 +28,7 @@ const TAIL_BYTES: [u64; 2] = [4 << 10, 256 << 10];
 pub struct Recent {
     path: PathBuf,
     buffer: Mutex<Buffer>,
-    more: Condvar,
+    event_added: Condvar,
     /// Held while old events are read, so that only one subscriber at a time uses the disk.
     reading: Mutex<()>,
 }
@@ -42,8 +42,8 @@ impl Recent {
     pub fn open(path: &Path) -> Recent {
         let last = last_number(path).or_else(|| last_number(&older(path, 1))).unwrap_or(0);
         let buffer = Buffer { next: last + 1, events: VecDeque::new() };
-        let (buffer, more, reading) = (Mutex::new(buffer), Condvar::new(), Mutex::new(()));
-        Recent { path: path.to_owned(), buffer, more, reading }
+        let (buffer, event_added, reading) = (Mutex::new(buffer), Condvar::new(), Mutex::new(()));
+        Recent { path: path.to_owned(), buffer, event_added, reading }
     }
 
     /// Numbers an event, and wakes the subscribers.
@@ -51,13 +51,13 @@ impl Recent {
         let mut buffer = self.buffer();
         event.number = buffer.next;
         buffer.next += 1;
-        if buffer.events.len() == RECENT {
+        if buffer.events.len() == RECENT_MAX {
             buffer.events.pop_front();
         }
         let event = Arc::new(event);
         buffer.events.push_back(event.clone());
         drop(buffer);
-        self.more.notify_all();
+        self.event_added.notify_all();
         event
     }
 
@@ -73,7 +73,7 @@ impl Recent {
     /// The batch is empty if nothing new arrives within `wait`.
     pub fn after(&self, since: u64, wait: Duration) -> Vec<Arc<Event>> {
         let nothing_new = |buffer: &mut Buffer| buffer.next <= since + 1;
-        let waited = self.more.wait_timeout_while(self.buffer(), wait, nothing_new);
+        let waited = self.event_added.wait_timeout_while(self.buffer(), wait, nothing_new);
         let (buffer, _) = waited.unwrap_or_else(|poisoned| poisoned.into_inner());
         let first = buffer.events.front().map_or(buffer.next, |event| event.number);
         if since + 1 >= first {
@@ -86,8 +86,8 @@ impl Recent {
         if old.is_empty() {
             // The events were lost to a full disk or to rotation. Continue with those in memory, or wait for the
             // next.
-            let none = |buffer: &mut Buffer| buffer.events.is_empty();
-            let waited = self.more.wait_timeout_while(self.buffer(), wait, none);
+            let is_empty = |buffer: &mut Buffer| buffer.events.is_empty();
+            let waited = self.event_added.wait_timeout_while(self.buffer(), wait, is_empty);
             let (buffer, _) = waited.unwrap_or_else(|poisoned| poisoned.into_inner());
             return buffer.events.iter().take(BATCH_MAX).cloned().collect();
         }
@@ -97,7 +97,7 @@ impl Recent {
 
 /// The rotated files and the current one, oldest first.
 pub fn files(path: &Path) -> Vec<PathBuf> {
-    (1..=OLDER).rev().map(|n| older(path, n)).chain([path.to_owned()]).collect()
+    (1..=ROTATED_FILES).rev().map(|n| older(path, n)).chain([path.to_owned()]).collect()
 }
 
 fn last_number(path: &Path) -> Option<u64> {
@@ -120,7 +120,7 @@ pub struct Writer(LogFile);
 
 impl Writer {
     pub fn open(path: &Path) -> Writer {
-        Writer(LogFile::new(path.to_owned(), BYTES_MAX, OLDER))
+        Writer(LogFile::new(path.to_owned(), BYTES_MAX, ROTATED_FILES))
     }
 
     pub fn write(&mut self, event: &Event) -> io::Result<()> {

@@ -26,14 +26,14 @@ impl LogFile {
     /// process.
     pub fn file(&mut self) -> io::Result<&mut File> {
         let state = self.file.as_ref().and_then(|file| file.metadata().ok());
-        if !state.is_some_and(|it| it.nlink() > 0 && it.len() <= self.bytes_max) {
+        if !state.is_some_and(|metadata| metadata.nlink() > 0 && metadata.len() <= self.bytes_max) {
             self.file = None;
         }
         match &mut self.file {
             Some(file) => Ok(file),
-            none => {
+            slot => {
                 rotate(&self.path, self.bytes_max, self.older);
-                Ok(none.insert(open(&self.path)?))
+                Ok(slot.insert(open(&self.path)?))
             }
         }
     }
@@ -49,18 +49,19 @@ impl LogFile {
     }
 }
 
+/// The path of the `n`th rotated file, such as `core.log.1`.
 pub fn older(path: &Path, n: u32) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(format!(".{n}"));
     PathBuf::from(name)
 }
 
-/// Renames a file that is longer than `bytes_max`, and keeps `kept` older ones.
-pub fn rotate(path: &Path, bytes_max: u64, kept: u32) {
-    if !fs::metadata(path).is_ok_and(|it| it.len() > bytes_max) {
+/// Renames a file that is longer than `bytes_max`, and keeps `count` older ones.
+pub fn rotate(path: &Path, bytes_max: u64, count: u32) {
+    if !fs::metadata(path).is_ok_and(|metadata| metadata.len() > bytes_max) {
         return;
     }
-    for n in (1..kept).rev() {
+    for n in (1..count).rev() {
         let _ = fs::rename(older(path, n), older(path, n + 1));
     }
     let _ = fs::rename(path, older(path, 1));

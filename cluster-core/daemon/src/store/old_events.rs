@@ -18,7 +18,7 @@ pub fn read(files: &[PathBuf], since: u64, until: u64, count: usize) -> Vec<Even
     for path in files {
         let Ok(file) = File::open(path) else { continue };
         let mut reader = BufReader::new(file);
-        if find(&mut reader, since).is_none() {
+        if seek_before(&mut reader, since).is_none() {
             continue;
         }
         while events.len() < count
@@ -37,7 +37,7 @@ pub fn read(files: &[PathBuf], since: u64, until: u64, count: usize) -> Vec<Even
 }
 
 /// Seeks to the start of a line that precedes all events above `since`.
-fn find(reader: &mut BufReader<File>, since: u64) -> Option<()> {
+fn seek_before(reader: &mut BufReader<File>, since: u64) -> Option<()> {
     let (mut low, mut high) = (0, reader.seek(SeekFrom::End(0)).ok()?);
     while high - low > SCAN_BYTES {
         let middle = low + (high - low) / 2;

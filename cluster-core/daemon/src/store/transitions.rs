@@ -13,44 +13,44 @@ use std::path::{Path, PathBuf};
 pub struct Inputs {
     directory: PathBuf,
     /// Numbers of the files, oldest first.
-    kept: VecDeque<u64>,
+    numbers: VecDeque<u64>,
     next: u64,
 }
 
 impl Inputs {
     pub fn open(directory: &Path) -> Inputs {
         let _ = rhapsody_host::files::private_folder(directory);
-        let numbers = fs::read_dir(directory).into_iter().flatten().flatten().filter_map(|entry| {
+        let parsed = fs::read_dir(directory).into_iter().flatten().flatten().filter_map(|entry| {
             let name = entry.file_name().into_string().ok()?;
             name.strip_prefix("pe-input-")?.strip_suffix(".bz2")?.parse::<u64>().ok()
         });
-        let mut kept: Vec<u64> = numbers.collect();
-        kept.sort_unstable();
-        let next = kept.last().map_or(1, |last| last.saturating_add(1));
-        Inputs { directory: directory.to_owned(), kept: kept.into(), next }
+        let mut numbers: Vec<u64> = parsed.collect();
+        numbers.sort_unstable();
+        let next = numbers.last().map_or(1, |last| last.saturating_add(1));
+        Inputs { directory: directory.to_owned(), numbers: numbers.into(), next }
     }
 
     /// Stores an input, and deletes the oldest ones beyond `limit`, which is `pe-input-series-max`. A negative limit
     /// keeps all.
-    pub fn keep(&mut self, cib: &str, limit: i64) {
+    pub fn store(&mut self, cib: &str, limit: i64) {
         if limit != 0 {
             self.write(cib);
         }
-        let excess = usize::try_from(limit).map_or(0, |limit| self.kept.len().saturating_sub(limit));
-        for number in self.kept.drain(..excess).collect::<Vec<_>>() {
+        let excess = usize::try_from(limit).map_or(0, |limit| self.numbers.len().saturating_sub(limit));
+        for number in self.numbers.drain(..excess).collect::<Vec<_>>() {
             let _ = fs::remove_file(self.path(number));
         }
     }
 
     fn write(&mut self, cib: &str) {
         let path = self.path(self.next);
-        let mut packed = BzEncoder::new(Vec::new(), Compression::fast());
-        let packed = packed.write_all(cib.as_bytes()).and_then(|()| packed.finish());
-        let written = packed.and_then(|bytes| rhapsody_host::files::write_volatile(&path, &bytes, 0o600));
+        let mut compressed = BzEncoder::new(Vec::new(), Compression::fast());
+        let compressed = compressed.write_all(cib.as_bytes()).and_then(|()| compressed.finish());
+        let written = compressed.and_then(|bytes| rhapsody_host::files::write_volatile(&path, &bytes, 0o600));
         if let Err(error) = written {
             return crate::log::warning(format!("cannot keep {}: {error}", path.display()));
         }
-        self.kept.push_back(self.next);
+        self.numbers.push_back(self.next);
         self.next = self.next.saturating_add(1);
     }
 
@@ -69,14 +69,14 @@ mod tests {
         let directory = temp.path().join("transitions");
         let mut inputs = Inputs::open(&directory);
         for _ in 0..405 {
-            inputs.keep("<cib/>", 400);
+            inputs.store("<cib/>", 400);
         }
         assert_eq!(fs::read_dir(&directory).unwrap().count(), 400);
         assert_eq!(Inputs::open(&directory).next, 406);
         let newest = fs::File::open(directory.join("pe-input-405.bz2")).unwrap();
         assert_eq!(std::io::read_to_string(bzip2::read::BzDecoder::new(newest)).unwrap(), "<cib/>");
         for (limit, count) in [(-1, 401), (3, 3), (0, 0)] {
-            Inputs::open(&directory).keep("<cib/>", limit);
+            Inputs::open(&directory).store("<cib/>", limit);
             assert_eq!(fs::read_dir(&directory).unwrap().count(), count);
         }
     }

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 /// The limit of signals between a call and its reply.
 const SIGNALS_MAX: usize = 10_000;
+const AUTH_LINE_BYTES_MAX: usize = 1000;
 /// The timeout for a reply. It is long, because `Reload` reads all units again.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -46,13 +47,14 @@ impl AsFd for Bus {
 }
 
 impl Bus {
-    /// Connects and authenticates. `daemon` is true for a bus with a D-Bus daemon, which requires a `Hello` call
+    /// Connects and authenticates. `has_daemon` is true for a bus with a D-Bus daemon, which requires a `Hello` call
     /// first.
-    pub fn connect(socket: &Path, daemon: bool) -> anyhow::Result<Bus> {
+    pub fn connect(socket: &Path, has_daemon: bool) -> anyhow::Result<Bus> {
         let stream = UnixStream::connect(socket).with_context(|| format!("{}", socket.display()))?;
         stream.set_read_timeout(Some(REPLY_TIMEOUT))?;
         stream.set_write_timeout(Some(REPLY_TIMEOUT))?;
         let mut bus = Bus { stream, serial: 0, descriptors: Vec::new() };
+        // EXTERNAL authentication takes the decimal uid, encoded in hex.
         let user: String =
             rustix::process::geteuid().as_raw().to_string().bytes().map(|b| format!("{b:02x}")).collect();
         // The lines are sent together, because systemd would ignore a first call that arrived along with a separate
@@ -61,7 +63,7 @@ impl Bus {
         bus.stream.write_all(greeting.as_bytes())?;
         bus.expect_line("OK ")?;
         bus.expect_line("AGREE_UNIX_FD")?;
-        if daemon {
+        if has_daemon {
             let object = Object {
                 service: "org.freedesktop.DBus",
                 path: "/org/freedesktop/DBus",
@@ -72,17 +74,17 @@ impl Bus {
         Ok(bus)
     }
 
-    fn expect_line(&mut self, wanted: &str) -> anyhow::Result<()> {
+    fn expect_line(&mut self, prefix: &str) -> anyhow::Result<()> {
         let mut line = Vec::new();
         while !line.ends_with(b"\r\n") {
             let mut byte = [0];
-            if line.len() > 1000 || self.receive(&mut byte)? == 0 {
+            if line.len() > AUTH_LINE_BYTES_MAX || self.receive(&mut byte)? == 0 {
                 bail!("the bus closed the connection during authentication");
             }
             line.extend(byte);
         }
         let line = String::from_utf8_lossy(&line);
-        if !line.starts_with(wanted) {
+        if !line.starts_with(prefix) {
             bail!("the bus says: {}", line.trim());
         }
         Ok(())
@@ -148,11 +150,11 @@ impl Bus {
     fn receive(&mut self, buffer: &mut [u8]) -> anyhow::Result<usize> {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(8))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
-        let got = loop {
+        let received = loop {
             let mut into = [IoSliceMut::new(buffer)];
             match recvmsg(&self.stream, &mut into, &mut control, RecvFlags::CMSG_CLOEXEC) {
                 Err(rustix::io::Errno::INTR) => {}
-                got => break got?,
+                received => break received?,
             }
         };
         for message in control.drain() {
@@ -160,6 +162,6 @@ impl Bus {
                 self.descriptors.extend(descriptors);
             }
         }
-        Ok(got.bytes)
+        Ok(received.bytes)
     }
 }

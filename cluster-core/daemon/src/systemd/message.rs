@@ -61,7 +61,8 @@ pub fn encode_call(serial: u32, object: Object, member: &str, args: &[&str]) -> 
     let context = Context::new_dbus(Endian::Little, 0);
     let mut body = Vec::new();
     if !args.is_empty() {
-        let args = args.iter().fold(StructureBuilder::new(), |all, arg| all.add_field(*arg)).build()?;
+        let args =
+            args.iter().fold(StructureBuilder::new(), |builder, arg| builder.add_field(*arg)).build()?;
         body = zvariant::to_bytes(context, &args)?.to_vec();
     }
     let signature = "s".repeat(args.len());

@@ -35,7 +35,7 @@ const ADMIN_DROP_INS: &str = "/etc/systemd/logind.conf.d";
 const SETTING: &str = "InhibitDelayMaxSec";
 const DELAY: &str = "10min";
 /// logind may start later than the core, or restart.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Calls `on_shutdown` when a shutdown begins. The shutdown then waits for this process to exit.
 pub fn watch(on_shutdown: impl Fn() + Send + 'static) -> std::io::Result<()> {
@@ -45,28 +45,28 @@ pub fn watch(on_shutdown: impl Fn() + Send + 'static) -> std::io::Result<()> {
                 "a shutdown of this machine will wait for us for a short time only: {error:#}"
             ));
         }
-        let mut last = String::new();
+        let mut last_warning = String::new();
         loop {
             if let Err(error) = listen(&on_shutdown) {
                 let text = format!("a shutdown of this machine will not wait for us: {error:#}");
-                if text != last {
+                if text != last_warning {
                     log::warning(&text);
-                    last = text;
+                    last_warning = text;
                 }
             }
-            thread::sleep(RETRY);
+            thread::sleep(RETRY_INTERVAL);
         }
     };
     thread::Builder::new().name("shutdown".to_owned()).stack_size(512 << 10).spawn(work).map(drop)
 }
 
 fn raise_inhibit_delay() -> anyhow::Result<()> {
-    let (path, wanted) = (Path::new(DROP_IN), drop_in(Path::new(ADMIN_DROP_INS)));
-    if fs::read_to_string(path).is_ok_and(|text| text == wanted) {
+    let (path, content) = (Path::new(DROP_IN), drop_in(Path::new(ADMIN_DROP_INS)));
+    if fs::read_to_string(path).is_ok_and(|text| text == content) {
         return Ok(());
     }
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    fs::write(path, wanted)?;
+    fs::write(path, content)?;
     let _ = fs::remove_file(path.with_file_name(OLD_NAME));
     let logind = ["kill", "--signal=HUP", "systemd-logind.service"];
     let out = Command::new("systemctl").args(logind).stdin(Stdio::null()).output()?;
@@ -94,8 +94,8 @@ fn listen(on_shutdown: &impl Fn()) -> anyhow::Result<()> {
     let mut bus = Bus::connect(Path::new(SOCKET), true)?;
     let rule = format!("type='signal',interface='{}',member='PrepareForShutdown'", LOGIND.interface);
     bus.call(BUS, "AddMatch", &[&rule])??;
-    let why = "leaves the cluster and hands its services over";
-    bus.call(LOGIND, "Inhibit", &["shutdown", "rhapsody-core", why, "delay"])??;
+    let reason = "leaves the cluster and hands its services over";
+    bus.call(LOGIND, "Inhibit", &["shutdown", "rhapsody-core", reason, "delay"])??;
     // The inhibitor lock lasts as long as these descriptors are open.
     let _locks = bus.take_descriptors();
     bus.wait_for_signals()?;

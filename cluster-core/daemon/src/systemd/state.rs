@@ -3,7 +3,7 @@
 use crate::agent::rc;
 
 /// The outcome of an action: an OCF exit code and an exit reason.
-pub type End = (i32, String);
+pub type Outcome = (i32, String);
 
 /// A unit's `ActiveState` and `SubState`.
 #[derive(Debug, Clone, PartialEq)]
@@ -25,7 +25,7 @@ pub fn is_settled(state: &State) -> bool {
     !state.job && (!is_changing || is_auto_restarting(state))
 }
 
-pub fn serves(state: &State) -> bool {
+pub fn is_running(state: &State) -> bool {
     is_active(&state.active)
 }
 
@@ -33,9 +33,9 @@ pub fn is_active(active_state: &str) -> bool {
     matches!(active_state, "active" | "reloading" | "refreshing")
 }
 
-pub fn judge(unit: &str, state: &State) -> End {
+pub fn to_outcome(unit: &str, state: &State) -> Outcome {
     match state.active.as_str() {
-        _ if serves(state) => (rc::OK, String::new()),
+        _ if is_running(state) => (rc::OK, String::new()),
         "failed" => (rc::NOT_RUNNING, format!("{unit} has failed, see 'journalctl -u {unit}'")),
         // This is an error instead of "not running", because the unit may be back at any moment and must be stopped
         // first.
@@ -60,7 +60,11 @@ mod tests {
         ];
         for (active, sub, code, looping) in table {
             let state = State { active: active.into(), sub: sub.into(), job: false };
-            assert_eq!((judge("x", &state).0, is_auto_restarting(&state)), (code, looping), "{active} {sub}");
+            assert_eq!(
+                (to_outcome("x", &state).0, is_auto_restarting(&state)),
+                (code, looping),
+                "{active} {sub}"
+            );
         }
     }
 }

@@ -40,10 +40,11 @@ enum Phase {
 }
 
 impl Phase {
+    /// Moves to the phase of a new `ActiveState`, and returns the change to report.
     fn advance(&mut self, state: &str, has_job: bool) -> Option<Change> {
         let (next, change) = match state {
             _ if is_active(state) => (Phase::Active, (*self != Phase::Active).then_some(Change::Started)),
-            // Many services answer a stop with an exit code that systemd calls a failure.
+            // Many services end a stop with an exit code that systemd calls a failure.
             _ if has_job || *self == Phase::Down => (Phase::Down, None),
             "deactivating" => (Phase::Ending, None),
             "inactive" => (Phase::Down, None),
@@ -82,7 +83,8 @@ impl Subscription {
     pub fn receive(&mut self) -> anyhow::Result<Option<(String, Change)>> {
         let message = self.bus.next()?;
         let changed = (message.member == "PropertiesChanged").then_some(&message.path);
-        // A quick stop is over before systemd reads the request for its job.
+        // A quick stop is over before systemd reads the request for its job. The third argument of
+        // `JobRemoved` is the unit's name.
         let finished = message.text_at(2).filter(|_| message.member == "JobRemoved").map(object_path);
         for (name, unit) in &mut self.units {
             unit.has_job |= finished.is_some() && finished == unit.path;

@@ -14,7 +14,7 @@ mod stop;
 
 use super::bus::{Bus, Refused};
 use super::message::{Message, Object};
-use super::state::{End, State, is_settled, judge, serves};
+use super::state::{Outcome, State, is_running, is_settled, to_outcome};
 use crate::agent::rc;
 use rhapsody_agents_run::installed::UNIT_KINDS;
 use rhapsody_host::system::{DROP_IN, RUNTIME_UNITS};
@@ -31,14 +31,15 @@ pub(super) const SOCKET: &str = "/run/systemd/private";
 const OLD_DROP_IN: &str = "50-rhapsody.conf";
 /// This target is active from the first start of the core. It stops after the core, and has a job only during a
 /// shutdown.
-const RESOURCES: &str = "rhapsody-resources.target";
+const RESOURCES_TARGET: &str = "rhapsody-resources.target";
 pub(super) const MANAGER: Object = Object {
     service: "org.freedesktop.systemd1",
     path: "/org/freedesktop/systemd1",
     interface: "org.freedesktop.systemd1.Manager",
 };
-/// The first and the longest interval for polling a unit whose state is changing.
-const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(2), Duration::from_millis(100));
+/// The first interval for polling a unit whose state is changing. It doubles with each poll.
+const POLL_MIN: Duration = Duration::from_millis(2);
+const POLL_MAX: Duration = Duration::from_millis(100);
 /// After a failure on this node, a start succeeds only if the unit stays up this long. Otherwise a unit that crashes
 /// soon after each start would be restarted here for ever, whereas a failed start moves it.
 const PROBATION: Duration = Duration::from_secs(2);
@@ -53,20 +54,20 @@ struct Systemd {
 }
 
 /// Performs an action. Prints the exit reason and returns the exit code, as an agent does.
-pub fn run(action: &str, name: &str, limit: Duration) -> i32 {
-    let mut systemd = Systemd { bus: None, deadline: Instant::now() + limit, reported_timeout: false };
+pub fn run(action: &str, name: &str, timeout: Duration) -> i32 {
+    let mut systemd = Systemd { bus: None, deadline: Instant::now() + timeout, reported_timeout: false };
     let unit = full_name(name);
-    let done = match action {
-        "monitor" => systemd.monitor(&unit).inspect(|end| mark_if_ended(&unit, end)),
+    let result = match action {
+        "monitor" => systemd.monitor(&unit).inspect(|outcome| mark_if_ended(&unit, outcome)),
         "probe" => systemd.probe(&unit),
         "start" => systemd.start(&unit),
         "stop" => systemd.stop(&unit),
         "reload" => systemd.reload(&unit),
         other => Err((rc::UNIMPLEMENTED, format!("a unit has no action '{other}'"))),
     };
-    let (code, why) = done.unwrap_or_else(|end| end);
-    if !why.is_empty() {
-        eprintln!("ocf-exit-reason:{why}");
+    let (code, reason) = result.unwrap_or_else(|outcome| outcome);
+    if !reason.is_empty() {
+        eprintln!("ocf-exit-reason:{reason}");
     }
     code
 }
@@ -88,78 +89,79 @@ pub fn full_name(name: &str) -> String {
 }
 
 impl Systemd {
-    fn monitor(&mut self, unit: &str) -> Result<End, End> {
+    fn monitor(&mut self, unit: &str) -> Result<Outcome, Outcome> {
         // A unit counts as running during a reload, or with one pending, however long that takes.
-        let state = self.until(unit, |state| serves(state) || is_settled(state))?;
-        Ok(match self.survivor(unit, &state)? {
-            Some(why) => (rc::GENERIC, why),
-            None => judge(unit, &state),
+        let state = self.poll_until(unit, |state| is_running(state) || is_settled(state))?;
+        Ok(match self.surviving_process(unit, &state)? {
+            Some(reason) => (rc::GENERIC, reason),
+            None => to_outcome(unit, &state),
         })
     }
 
     /// Returns an exit reason if the main process of a failed unit still runs. systemd marks a unit as failed when it
     /// may not (`SendSIGKILL=no`) or cannot kill that process.
-    fn survivor(&mut self, unit: &str, state: &State) -> Result<Option<String>, End> {
+    fn surviving_process(&mut self, unit: &str, state: &State) -> Result<Option<String>, Outcome> {
         if state.active != "failed" || !unit.ends_with(".service") {
             return Ok(None);
         }
         let pid = self.get(unit, "Service", "ExecMainPID")?.number().unwrap_or(0);
-        Ok(lives_in(pid, unit).then(|| format!("{unit} has failed, and its main process {pid} runs on")))
+        Ok(is_in_cgroup(pid, unit).then(|| format!("{unit} has failed, and its main process {pid} runs on")))
     }
 
-    fn reload(&mut self, unit: &str) -> Result<End, End> {
+    fn reload(&mut self, unit: &str) -> Result<Outcome, Outcome> {
         self.job("ReloadUnit", unit)?;
-        Ok(judge(unit, &self.after_job(unit)?))
+        Ok(to_outcome(unit, &self.await_job(unit)?))
     }
 
     /// Monitors the unit, and makes the drop-in match. A stopped unit loses the drop-in that an interrupted stop may
     /// have left. A running unit gets one, even if the cluster did not start it.
-    fn probe(&mut self, unit: &str) -> Result<End, End> {
-        let end = self.monitor(unit)?;
-        if end.0 == rc::NOT_RUNNING {
-            self.hand_back(unit)?;
-        } else if end.0 == rc::OK
+    fn probe(&mut self, unit: &str) -> Result<Outcome, Outcome> {
+        let outcome = self.monitor(unit)?;
+        if outcome.0 == rc::NOT_RUNNING {
+            self.remove_override(unit)?;
+        } else if outcome.0 == rc::OK
             && !drop_in_directory(unit).join(DROP_IN).exists()
             && write_drop_in(unit).is_ok()
         {
             reload_in_background();
         }
-        Ok(end)
+        Ok(outcome)
     }
 
-    fn hand_back(&mut self, unit: &str) -> Result<(), End> {
+    /// Removes the drop-in of a stopped unit, and reloads systemd if it still has the old settings.
+    fn remove_override(&mut self, unit: &str) -> Result<(), Outcome> {
         if remove_drop_in(unit) && self.is_outdated(unit)? {
             reload_in_background();
         }
         Ok(())
     }
 
-    fn start(&mut self, unit: &str) -> Result<End, End> {
+    fn start(&mut self, unit: &str) -> Result<Outcome, Outcome> {
         write_drop_in(unit)?;
         let outdated = self.is_outdated(unit)?;
         let had_failed = fs::remove_file(end_marker(unit)).is_ok() || self.state(unit)?.active == "failed";
         // Resets systemd's start limit, because the cluster decides how often the unit may start.
         let _ = self.manager("ResetFailedUnit", &[unit])?;
         self.job("StartUnit", unit)?;
-        let mut state = self.after_job(unit)?;
+        let mut state = self.await_job(unit)?;
         if outdated {
             reload_in_background();
         }
         let now = Instant::now();
-        let proven = now + PROBATION.min(self.deadline.saturating_duration_since(now) / 2);
-        while had_failed && state.active == "active" && Instant::now() < proven {
-            sleep(POLL_INTERVAL.1);
-            state = self.after_job(unit)?;
+        let probation_end = now + PROBATION.min(self.deadline.saturating_duration_since(now) / 2);
+        while had_failed && state.active == "active" && Instant::now() < probation_end {
+            sleep(POLL_MAX);
+            state = self.await_job(unit)?;
         }
-        Ok(match judge(unit, &state) {
-            (rc::NOT_RUNNING, why) if why.is_empty() => (rc::GENERIC, self.why_not_started(unit)?),
-            (rc::NOT_RUNNING, why) => (rc::GENERIC, why),
-            end => end,
+        Ok(match to_outcome(unit, &state) {
+            (rc::NOT_RUNNING, reason) if reason.is_empty() => (rc::GENERIC, self.why_not_started(unit)?),
+            (rc::NOT_RUNNING, reason) => (rc::GENERIC, reason),
+            outcome => outcome,
         })
     }
 
     /// Explains why a unit is neither active nor failed after its start.
-    fn why_not_started(&mut self, unit: &str) -> Result<String, End> {
+    fn why_not_started(&mut self, unit: &str) -> Result<String, Outcome> {
         if unit.ends_with(".service")
             && self.get(unit, "Service", "Type")?.text().as_deref() == Some("oneshot")
         {
@@ -172,117 +174,127 @@ impl Systemd {
     }
 
     /// Removes the drop-in and reloads, so that the unit's stop is not ordered after the core's.
-    fn release(&mut self, unit: &str) -> Result<(), End> {
+    fn release(&mut self, unit: &str) -> Result<(), Outcome> {
         if remove_drop_in(unit) {
-            self.manager("Reload", &[])?.map_err(failed)?;
+            self.manager("Reload", &[])?.map_err(to_failure)?;
         }
         Ok(())
     }
 
     /// Whether the unit's files have changed since systemd loaded it. A unit that is neither active nor enabled is
     /// loaded again each time.
-    fn is_outdated(&mut self, unit: &str) -> Result<bool, End> {
+    fn is_outdated(&mut self, unit: &str) -> Result<bool, Outcome> {
         Ok(self.get(unit, "Unit", "NeedDaemonReload")?.number() == Some(1))
     }
 
     /// Queues a job. Its outcome must be read from the unit's state.
-    fn job(&mut self, member: &str, unit: &str) -> Result<(), End> {
-        self.manager(member, &[unit, "replace"])?.map(drop).map_err(failed)
+    fn job(&mut self, member: &str, unit: &str) -> Result<(), Outcome> {
+        self.manager(member, &[unit, "replace"])?.map(drop).map_err(to_failure)
     }
 
-    fn settled(&mut self, unit: &str) -> Result<State, End> {
-        self.until(unit, is_settled)
+    fn await_settled(&mut self, unit: &str) -> Result<State, Outcome> {
+        self.poll_until(unit, is_settled)
     }
 
     /// Waits for a start or reload. A shutdown replaces its job with a stop job, which may be ordered after the
     /// core's own stop (as for every socket), so then only the state of the unit counts.
-    fn after_job(&mut self, unit: &str) -> Result<State, End> {
-        let mut pause = POLL_INTERVAL.0;
+    fn await_job(&mut self, unit: &str) -> Result<State, Outcome> {
+        let mut pause = POLL_MIN;
         loop {
-            let state = self.until(unit, |state| is_settled(&State { job: false, ..state.clone() }))?;
-            if !state.job || self.state(RESOURCES)?.job {
+            let state = self.poll_until(unit, |state| is_settled(&State { job: false, ..state.clone() }))?;
+            if !state.job || self.state(RESOURCES_TARGET)?.job {
                 return Ok(state);
             }
             self.wait(pause, &format!("{unit} is {} ({})", state.active, state.sub))?;
-            pause = (pause * 2).min(POLL_INTERVAL.1);
+            pause = (pause * 2).min(POLL_MAX);
         }
     }
 
     /// Polls the unit until its state satisfies `is_done`.
-    fn until(&mut self, unit: &str, is_done: fn(&State) -> bool) -> Result<State, End> {
-        let mut pause = POLL_INTERVAL.0;
+    fn poll_until(&mut self, unit: &str, is_done: fn(&State) -> bool) -> Result<State, Outcome> {
+        let mut pause = POLL_MIN;
         loop {
             let state = self.state(unit)?;
             if is_done(&state) {
                 return Ok(state);
             }
-            if state.job && drop_in_directory(unit).join(DROP_IN).exists() && self.state(RESOURCES)?.job {
+            if state.job
+                && drop_in_directory(unit).join(DROP_IN).exists()
+                && self.state(RESOURCES_TARGET)?.job
+            {
                 self.release(unit)?;
             }
             self.wait(pause, &format!("{unit} is {} ({})", state.active, state.sub))?;
-            pause = (pause * 2).min(POLL_INTERVAL.1);
+            pause = (pause * 2).min(POLL_MAX);
         }
     }
 
     /// Reads the job before the state, so that the state reflects a job that ends between the calls. In the other
     /// order, a service that has just started could look inactive.
-    fn state(&mut self, unit: &str) -> Result<State, End> {
+    fn state(&mut self, unit: &str) -> Result<State, Outcome> {
         let job = self.get(unit, "Unit", "Job")?.number().is_some_and(|job| job != 0);
         let active = self.get(unit, "Unit", "ActiveState")?.text().unwrap_or_default();
         let sub = self.get(unit, "Unit", "SubState")?.text().unwrap_or_default();
         Ok(State { active, sub, job })
     }
 
-    fn get(&mut self, unit: &str, kind: &str, name: &str) -> Result<Message, End> {
-        let path = self.manager("LoadUnit", &[unit])?.map_err(failed)?.text().unwrap_or_default();
+    fn get(&mut self, unit: &str, kind: &str, name: &str) -> Result<Message, Outcome> {
+        let path = self.manager("LoadUnit", &[unit])?.map_err(to_failure)?.text().unwrap_or_default();
         let object = Object { path: &path, interface: "org.freedesktop.DBus.Properties", ..MANAGER };
         let interface = format!("org.freedesktop.systemd1.{kind}");
-        self.call(object, "Get", &[&interface, name])?.map_err(failed)
+        self.call(object, "Get", &[&interface, name])?.map_err(to_failure)
     }
 
-    fn manager(&mut self, member: &str, args: &[&str]) -> Result<Result<Message, Refused>, End> {
+    fn manager(&mut self, member: &str, args: &[&str]) -> Result<Result<Message, Refused>, Outcome> {
         self.call(MANAGER, member, args)
     }
 
     /// Repeats a call until there is a reply. All calls in this module are safe to repeat.
-    fn call(&mut self, object: Object, member: &str, args: &[&str]) -> Result<Result<Message, Refused>, End> {
+    fn call(
+        &mut self,
+        object: Object,
+        member: &str,
+        args: &[&str],
+    ) -> Result<Result<Message, Refused>, Outcome> {
         loop {
             let bus = match self.bus.take() {
                 Some(bus) => Ok(bus),
                 None => Bus::connect(Path::new(SOCKET), false),
             };
-            let lost = match bus.and_then(|mut bus| Ok((bus.call(object, member, args)?, bus))) {
-                Ok((answer, bus)) => {
+            let error = match bus.and_then(|mut bus| Ok((bus.call(object, member, args)?, bus))) {
+                Ok((reply, bus)) => {
                     self.bus = Some(bus);
-                    return Ok(answer);
+                    return Ok(reply);
                 }
                 Err(error) => error,
             };
-            self.wait(POLL_INTERVAL.1 / 5, &format!("systemd does not answer: {lost:#}"))?;
+            self.wait(POLL_MAX / 5, &format!("systemd does not answer: {error:#}"))?;
         }
     }
 
-    fn wait(&mut self, pause: Duration, what: &str) -> Result<(), End> {
+    /// Sleeps for `pause`. Prints `reason` as the exit reason when the timeout is near, and fails [`GRACE`] after it.
+    fn wait(&mut self, pause: Duration, reason: &str) -> Result<(), Outcome> {
         let now = Instant::now();
         if now >= self.deadline + GRACE {
-            return Err((rc::GENERIC, what.to_owned()));
+            return Err((rc::GENERIC, reason.to_owned()));
         }
         if now + pause >= self.deadline && !std::mem::replace(&mut self.reported_timeout, true) {
-            eprintln!("ocf-exit-reason:{what}, and the time for that is over");
+            eprintln!("ocf-exit-reason:{reason}, and the time for that is over");
         }
         sleep(pause);
         Ok(())
     }
 }
 
-fn lives_in(pid: u32, unit: &str) -> bool {
+/// Whether the process is alive in the unit's control group.
+fn is_in_cgroup(pid: u32, unit: &str) -> bool {
     let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).unwrap_or_default();
     groups.split(['/', '\n']).any(|group| group == unit)
 }
 
 /// Records that a monitor found the unit down. systemd keeps no trace of a clean exit, but the next start must know
 /// of it.
-fn mark_if_ended(unit: &str, (code, _): &End) {
+fn mark_if_ended(unit: &str, (code, _): &Outcome) {
     if *code != rc::OK && drop_in_directory(unit).join(DROP_IN).exists() {
         let _ = files::write_volatile(&end_marker(unit), b"", 0o600);
     }
@@ -292,7 +304,7 @@ fn end_marker(unit: &str) -> PathBuf {
     Paths::from_env().run().join("ended").join(unit)
 }
 
-fn write_drop_in(unit: &str) -> Result<(), End> {
+fn write_drop_in(unit: &str) -> Result<(), Outcome> {
     let directory = drop_in_directory(unit);
     fs::create_dir_all(&directory)
         .and_then(|()| fs::write(directory.join(DROP_IN), drop_in(unit)))
@@ -326,7 +338,7 @@ fn daemon_reload() -> Command {
 
 fn drop_in(unit: &str) -> String {
     let mut text = format!(
-        "# Written by rhapsody-core while the cluster manages this unit.\n[Unit]\nBefore={RESOURCES}\n"
+        "# Written by rhapsody-core while the cluster manages this unit.\n[Unit]\nBefore={RESOURCES_TARGET}\n"
     );
     if unit.ends_with(".service") {
         text += "\n[Service]\nRestart=no\nRestartForceExitStatus=\n";
@@ -334,7 +346,7 @@ fn drop_in(unit: &str) -> String {
     text
 }
 
-fn failed(refused: Refused) -> End {
+fn to_failure(refused: Refused) -> Outcome {
     // `InvalidArgs` means that the name is not valid for a unit.
     let missing =
         [".NoSuchUnit", ".UnitMasked", ".InvalidArgs"].iter().any(|name| refused.name.ends_with(name));

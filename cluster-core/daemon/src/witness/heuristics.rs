@@ -13,11 +13,11 @@ pub struct Run(Arc<Processes>);
 type Processes = Mutex<Option<Vec<Process>>>;
 
 impl Run {
-    /// `done` is called on another thread with whether all commands have succeeded.
+    /// `on_done` is called on another thread with whether all commands have succeeded.
     pub fn start(
         commands: Vec<String>,
         timeout_ms: u64,
-        done: impl FnOnce(bool) + Send + 'static,
+        on_done: impl FnOnce(bool) + Send + 'static,
     ) -> std::io::Result<Run> {
         let processes = Arc::new(Mutex::new(Some(Vec::new())));
         let run = Run(processes.clone());
@@ -29,7 +29,7 @@ impl Run {
                         .spawn_scoped(scope, move || passes(line, timeout_ms, processes))
                 };
                 let threads: Vec<_> = commands.iter().map(String::as_str).map(start).collect();
-                done(
+                on_done(
                     threads
                         .into_iter()
                         .all(|thread| thread.is_ok_and(|thread| thread.join().unwrap_or(false))),
@@ -59,11 +59,11 @@ fn passes(line: &str, timeout_ms: u64, processes: &Processes) -> bool {
         return false;
     };
     let command = Command { args: args.to_vec(), timeout_ms, grace_ms: 100, ..Command::new(program) };
-    let started = |pid| match &mut *processes.lock().unwrap_or_else(PoisonError::into_inner) {
+    let on_started = |pid| match &mut *processes.lock().unwrap_or_else(PoisonError::into_inner) {
         Some(processes) => processes.extend(Process::of(pid)),
         None => Process::of(pid).into_iter().for_each(kill),
     };
-    let end = exec::run_announced(&command, started).end;
+    let end = exec::run_announced(&command, on_started).end;
     if let End::Missing(text) | End::Denied(text) | End::NotStarted(text) = &end {
         log::warning(format!("a heuristics command cannot be run: {text}"));
     }

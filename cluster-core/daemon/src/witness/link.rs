@@ -47,14 +47,14 @@ impl Link {
         }
         let (sender, waker) = match &mut self.worker {
             Some(worker) => worker,
-            none => {
+            slot => {
                 let ((sender, outputs), waker) = (channel(), Waker::new()?);
                 let (paths, woken) = (self.paths.clone(), waker.clone());
                 super::thread("witness").spawn(move || {
                     Worker { paths, deliver, connection: 0, stream: None, resolved: None }
                         .run(&outputs, &woken)
                 })?;
-                none.insert((sender, waker))
+                slot.insert((sender, waker))
             }
         };
         let _ = sender.send(output);
@@ -75,9 +75,9 @@ struct Worker {
 impl Worker {
     fn run(mut self, outputs: &Receiver<Output>, waker: &Waker) {
         loop {
-            let mut waits: Vec<_> =
+            let mut poll_fds: Vec<_> =
                 self.stream.iter().map(Stream::poll_fd).chain([waker.poll_fd()]).collect();
-            let _ = rustix::event::poll(&mut waits, None);
+            let _ = rustix::event::poll(&mut poll_fds, None);
             waker.reset();
             let waiting: Vec<Output> = outputs.try_iter().collect();
             // Attempts that the node has abandoned meanwhile are skipped.
@@ -110,7 +110,7 @@ impl Worker {
 
     fn read(&mut self) -> Result<()> {
         if let Some(bytes) =
-            self.stream.as_mut().map(Stream::exchange).transpose()?.filter(|it| !it.is_empty())
+            self.stream.as_mut().map(Stream::exchange).transpose()?.filter(|bytes| !bytes.is_empty())
         {
             (self.deliver)(Input::Received { connection: self.connection, bytes });
             std::thread::sleep(READ_PAUSE);
@@ -121,8 +121,10 @@ impl Worker {
     fn connect(&mut self, settings: &Settings) -> Result<TcpStream> {
         let mut addresses = match ((settings.host.as_str(), settings.port).to_socket_addrs(), &self.resolved)
         {
-            (Ok(found), _) => found.collect(),
-            (Err(_), Some((earlier, found))) if earlier.is_same_witness(settings) => found.clone(),
+            (Ok(resolved_addresses), _) => resolved_addresses.collect(),
+            (Err(_), Some((earlier, resolved_addresses))) if earlier.is_same_witness(settings) => {
+                resolved_addresses.clone()
+            }
             (Err(error), _) => return Err(error.into()),
         };
         self.resolved = Some((settings.clone(), addresses.clone()));

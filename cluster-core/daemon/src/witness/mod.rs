@@ -16,6 +16,7 @@ use rustix::event::{EventfdFlags, PollFd, PollFlags, eventfd};
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 
+/// Converts the `quorum.device` section of corosync.conf into the settings of the witness's client.
 pub fn settings(witness: rhapsody_conf::Witness, token_ms: u64) -> Settings {
     Settings {
         lease_ms: witness.lease_ms(),

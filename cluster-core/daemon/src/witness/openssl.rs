@@ -22,8 +22,18 @@ const SSL_VERIFY_FAIL_IF_NO_PEER_CERT: c_int = 2;
 const SSL_ERROR_WANT_READ: c_int = 2;
 const SSL_OP_NO_TICKET: u64 = 1 << 14;
 const SSL_OP_NO_RENEGOTIATION: u64 = 1 << 30;
+const SSL_CTRL_MODE: c_int = 33;
+const SSL_CTRL_SET_SESS_CACHE_MODE: c_int = 44;
+const SSL_CTRL_SET_MIN_PROTO_VERSION: c_int = 123;
+const SSL_MODE_RELEASE_BUFFERS: c_long = 0x10;
+const SSL_SESS_CACHE_OFF: c_long = 0;
+const TLS1_2_VERSION: c_long = 0x0303;
 /// `SSL_CTX_ctrl`: release idle buffers, cache no sessions, and accept nothing below TLS 1.2.
-const CONTROLS: [(c_int, c_long); 3] = [(33, 0x10), (44, 0), (123, 0x0303)];
+const CONTROLS: [(c_int, c_long); 3] = [
+    (SSL_CTRL_MODE, SSL_MODE_RELEASE_BUFFERS),
+    (SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF),
+    (SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION),
+];
 
 macro_rules! functions {
     ($($name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {
@@ -83,46 +93,46 @@ impl Functions {
 }
 
 pub struct Acceptor {
-    call: Rc<Functions>,
+    api: Rc<Functions>,
     context: Object,
 }
 
 impl Acceptor {
     pub fn new(ca: &Path, identity: &Path) -> Result<Acceptor> {
-        let call =
+        let api =
             Rc::new(load().context("corosync-qdevice can be served only where libssl.so.3 is installed")?);
         let (ca, identity) =
             (CString::new(ca.as_os_str().as_bytes())?, CString::new(identity.as_os_str().as_bytes())?);
         // SAFETY: the context is checked before its use, and the strings outlive the calls.
         unsafe {
-            let context = (call.SSL_CTX_new)((call.TLS_server_method)());
-            ensure!(!context.is_null(), call.error());
-            let acceptor = Acceptor { call: call.clone(), context };
+            let context = (api.SSL_CTX_new)((api.TLS_server_method)());
+            ensure!(!context.is_null(), api.error());
+            let acceptor = Acceptor { api: api.clone(), context };
             for (control, value) in CONTROLS {
-                (call.SSL_CTX_ctrl)(context, control, value, null_mut());
+                (api.SSL_CTX_ctrl)(context, control, value, null_mut());
             }
-            (call.SSL_CTX_set_options)(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
-            (call.SSL_CTX_set_verify)(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, null_mut());
-            let is_ready = (call.SSL_CTX_set_num_tickets)(context, 0) == 1
-                && (call.SSL_CTX_load_verify_file)(context, ca.as_ptr()) == 1
-                && (call.SSL_CTX_use_certificate_file)(context, identity.as_ptr(), SSL_FILETYPE_PEM) == 1
-                && (call.SSL_CTX_use_PrivateKey_file)(context, identity.as_ptr(), SSL_FILETYPE_PEM) == 1;
-            ensure!(is_ready, call.error());
+            (api.SSL_CTX_set_options)(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
+            (api.SSL_CTX_set_verify)(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, null_mut());
+            let is_ready = (api.SSL_CTX_set_num_tickets)(context, 0) == 1
+                && (api.SSL_CTX_load_verify_file)(context, ca.as_ptr()) == 1
+                && (api.SSL_CTX_use_certificate_file)(context, identity.as_ptr(), SSL_FILETYPE_PEM) == 1
+                && (api.SSL_CTX_use_PrivateKey_file)(context, identity.as_ptr(), SSL_FILETYPE_PEM) == 1;
+            ensure!(is_ready, api.error());
             Ok(acceptor)
         }
     }
 
     pub fn accept(&self) -> Result<Box<dyn Session>> {
-        let call = &self.call;
+        let api = &self.api;
         // SAFETY: `ssl` holds its own reference to the context. It owns both buffers, and accepts null for them.
         unsafe {
-            let ssl = (call.SSL_new)(self.context);
-            ensure!(!ssl.is_null(), call.error());
-            let [input, output] = [(); 2].map(|()| (call.BIO_new)((call.BIO_s_mem)()));
-            (call.SSL_set_bio)(ssl, input, output);
-            (call.SSL_set_accept_state)(ssl);
-            let connection = Connection { call: call.clone(), ssl, input, output };
-            ensure!(!input.is_null() && !output.is_null(), call.error());
+            let ssl = (api.SSL_new)(self.context);
+            ensure!(!ssl.is_null(), api.error());
+            let [input, output] = [(); 2].map(|()| (api.BIO_new)((api.BIO_s_mem)()));
+            (api.SSL_set_bio)(ssl, input, output);
+            (api.SSL_set_accept_state)(ssl);
+            let connection = Connection { api: api.clone(), ssl, input, output };
+            ensure!(!input.is_null() && !output.is_null(), api.error());
             Ok(Box::new(connection))
         }
     }
@@ -131,13 +141,13 @@ impl Acceptor {
 impl Drop for Acceptor {
     fn drop(&mut self) {
         // SAFETY: this releases the one reference that `new` took.
-        unsafe { (self.call.SSL_CTX_free)(self.context) }
+        unsafe { (self.api.SSL_CTX_free)(self.context) }
     }
 }
 
 /// The pointers are valid until it is dropped.
 struct Connection {
-    call: Rc<Functions>,
+    api: Rc<Functions>,
     ssl: Object,
     input: Object,
     output: Object,
@@ -156,16 +166,16 @@ fn drain(out: &mut Vec<u8>, read: impl Fn(*mut u8, c_int) -> c_int) -> c_int {
 
 impl Session for Connection {
     fn decrypt(&mut self, bytes: &[u8]) -> Result<Vec<u8>> {
-        let (call, mut data, length) = (&self.call, Vec::new(), c_int::try_from(bytes.len())?);
+        let (api, mut data, length) = (&self.api, Vec::new(), c_int::try_from(bytes.len())?);
         // SAFETY: each buffer is passed with its length.
         unsafe {
-            (call.ERR_clear_error)();
+            (api.ERR_clear_error)();
             ensure!(
-                length == 0 || (call.BIO_write)(self.input, bytes.as_ptr(), length) == length,
-                call.error()
+                length == 0 || (api.BIO_write)(self.input, bytes.as_ptr(), length) == length,
+                api.error()
             );
-            let result = drain(&mut data, |buffer, length| (call.SSL_read)(self.ssl, buffer, length));
-            ensure!((call.SSL_get_error)(self.ssl, result) == SSL_ERROR_WANT_READ, call.error());
+            let result = drain(&mut data, |buffer, length| (api.SSL_read)(self.ssl, buffer, length));
+            ensure!((api.SSL_get_error)(self.ssl, result) == SSL_ERROR_WANT_READ, api.error());
         }
         Ok(data)
     }
@@ -173,25 +183,25 @@ impl Session for Connection {
     fn encrypt(&mut self, data: &[u8]) -> Result<()> {
         let length = c_int::try_from(data.len())?;
         // SAFETY: the buffer is passed with its length.
-        let written = unsafe { (self.call.SSL_write)(self.ssl, data.as_ptr(), length) };
-        ensure!(written == length, self.call.error());
+        let written = unsafe { (self.api.SSL_write)(self.ssl, data.as_ptr(), length) };
+        ensure!(written == length, self.api.error());
         Ok(())
     }
 
     fn take_output(&mut self, out: &mut Vec<u8>) {
         // SAFETY: the buffer is passed with its length.
-        drain(out, |buffer, length| unsafe { (self.call.BIO_read)(self.output, buffer, length) });
+        drain(out, |buffer, length| unsafe { (self.api.BIO_read)(self.output, buffer, length) });
     }
 
     fn peer_certificate(&self) -> Option<Vec<u8>> {
         // SAFETY: `ssl` keeps the certificate alive, and the first call gives the length that the second one writes.
         unsafe {
             let certificate =
-                Some((self.call.SSL_get0_peer_certificate)(self.ssl)).filter(|it| !it.is_null())?;
+                Some((self.api.SSL_get0_peer_certificate)(self.ssl)).filter(|pointer| !pointer.is_null())?;
             let length =
-                usize::try_from((self.call.i2d_X509)(certificate, null_mut())).ok().filter(|n| *n > 0)?;
+                usize::try_from((self.api.i2d_X509)(certificate, null_mut())).ok().filter(|n| *n > 0)?;
             let mut der = vec![0; length];
-            (self.call.i2d_X509)(certificate, &mut der.as_mut_ptr());
+            (self.api.i2d_X509)(certificate, &mut der.as_mut_ptr());
             Some(der)
         }
     }
@@ -200,6 +210,6 @@ impl Session for Connection {
 impl Drop for Connection {
     fn drop(&mut self) {
         // SAFETY: nothing else owns it; the buffers are freed with it.
-        unsafe { (self.call.SSL_free)(self.ssl) }
+        unsafe { (self.api.SSL_free)(self.ssl) }
     }
 }

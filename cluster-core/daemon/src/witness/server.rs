@@ -18,7 +18,7 @@ use std::time::Duration;
 
 const PORT: u16 = 5403;
 const STATUS_TIMEOUT: Option<Duration> = Some(Duration::from_secs(10));
-/// A rejected client retries several times a second.
+/// The log is rate-limited, because a rejected client retries several times a second.
 const LOG_LINES_PER_MINUTE: u32 = 300;
 
 /// `arguments` follow the word `witness`.
@@ -55,7 +55,7 @@ impl Shared {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn answer_status(&self, mut socket: &UnixStream, address: &str) -> Result<()> {
+    fn serve_status(&self, mut socket: &UnixStream, address: &str) -> Result<()> {
         socket.set_read_timeout(STATUS_TIMEOUT)?;
         socket.set_write_timeout(STATUS_TIMEOUT)?;
         let (verbose, cluster): (bool, Option<String>) = serde_json::from_reader(socket.take(4096))?;
@@ -81,13 +81,13 @@ fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
 
     let waker = Waker::new()?;
     let (shared, woken) = (server.clone(), waker.clone());
-    let done = move |cluster: &_, number| {
+    let on_stored = move |cluster: &_, number| {
         shared.lock().stored(mono_ms(), cluster, number);
         woken.wake();
     };
     let shared = server.clone();
     let writer =
-        Writer::start(directory, done, move |is_writable| shared.lock().set_disk_writable(is_writable))?;
+        Writer::start(directory, on_stored, move |is_writable| shared.lock().set_disk_writable(is_writable))?;
 
     let (socket, shared, address) =
         (paths.witness_socket(), server.clone(), listener.local_addr()?.to_string());
@@ -97,7 +97,7 @@ fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
         UnixListener::bind(&socket).with_context(|| format!("cannot listen on {}", socket.display()))?;
     log::info(format!("the witness listens on {address}"));
     super::thread("status").spawn(move || {
-        status.incoming().flatten().for_each(|socket| drop(shared.answer_status(&socket, &address)))
+        status.incoming().flatten().for_each(|socket| drop(shared.serve_status(&socket, &address)))
     })?;
     files::write_volatile(&paths.witness_pid(), format!("{}\n", Process::current()).as_bytes(), 0o600)?;
     systemd::ready();
@@ -110,7 +110,8 @@ fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
         writer,
         streams: BTreeMap::new(),
         accepted: 0,
-        logged: (0, 0),
+        log_minute: 0,
+        log_lines: 0,
     };
     loop {
         let deadline = server.lock().deadline();
@@ -127,21 +128,22 @@ struct Sockets {
     writer: Writer,
     streams: BTreeMap<ConnectionId, Stream>,
     accepted: ConnectionId,
-    /// The current minute, and the lines logged in it.
-    logged: (u64, u32),
+    /// The minute in which the last line was logged, and the number of lines in that minute.
+    log_minute: u64,
+    log_lines: u32,
 }
 
 impl Sockets {
     fn wait(&self, waker: &Waker, deadline: Option<u64>) -> Vec<ConnectionId> {
         let others = [waker.poll_fd(), PollFd::new(&self.listener, PollFlags::IN)];
-        let mut waits: Vec<_> = self.streams.values().map(Stream::poll_fd).chain(others).collect();
+        let mut poll_fds: Vec<_> = self.streams.values().map(Stream::poll_fd).chain(others).collect();
         let timeout =
             deadline.map(|at| executor::timespec(Duration::from_millis(at.saturating_sub(mono_ms()))));
-        let _ = rustix::event::poll(&mut waits, timeout.as_ref());
+        let _ = rustix::event::poll(&mut poll_fds, timeout.as_ref());
         waker.reset();
         self.streams
             .keys()
-            .zip(waits)
+            .zip(poll_fds)
             .filter(|(_, wait)| !wait.revents().is_empty())
             .map(|(id, _)| *id)
             .collect()
@@ -200,8 +202,9 @@ impl Sockets {
             Output::Store { cluster, number, memory } => self.writer.store(cluster, number, memory),
             Output::Log(text) => {
                 let minute = mono_ms() / 60_000;
-                self.logged = (minute, if self.logged.0 == minute { self.logged.1 + 1 } else { 1 });
-                if self.logged.1 <= LOG_LINES_PER_MINUTE {
+                self.log_lines = if self.log_minute == minute { self.log_lines + 1 } else { 1 };
+                self.log_minute = minute;
+                if self.log_lines <= LOG_LINES_PER_MINUTE {
                     log::info(text);
                 }
             }
@@ -209,11 +212,12 @@ impl Sockets {
         Ok(())
     }
 
+    /// Starts a TLS session: with rustls for Rhapsody's own client, and with [`openssl`] for corosync-qdevice.
     fn session(&mut self, own_client: bool) -> Result<Box<dyn tls::Session>> {
         match &mut self.openssl {
             _ if own_client => self.rustls.accept(),
             Some(acceptor) => acceptor.accept(),
-            none => none
+            slot => slot
                 .insert(openssl::Acceptor::new(&self.paths.witness_ca(), &self.paths.witness_identity())?)
                 .accept(),
         }

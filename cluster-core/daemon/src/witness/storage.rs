@@ -11,9 +11,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::Thread;
 use std::time::Duration;
 
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// A file that is deleted to make room for a write to a full disk.
-const RESERVE: &str = "reserve";
+const RESERVE_FILE: &str = "reserve";
 const RESERVE_BYTES: u64 = 64 << 10;
 
 #[derive(Serialize, Deserialize)]
@@ -29,13 +29,13 @@ pub fn load(directory: &Path) -> Result<Vec<(ClusterId, Memory)>> {
         listed.with_context(|| format!("cannot open {}", directory.display()))?;
     let read = |path: PathBuf| {
         let parse = || anyhow::Ok(serde_json::from_slice::<File>(&std::fs::read(&path)?)?);
-        let failed = || {
+        let context = || {
             format!(
                 "cannot read {} (it can be deleted while all nodes of its cluster are up)",
                 path.display()
             )
         };
-        parse().map(|file| (file.cluster, file.memory)).with_context(failed)
+        parse().map(|file| (file.cluster, file.memory)).with_context(context)
     };
     entries
         .iter()
@@ -53,7 +53,7 @@ fn write(directory: &Path, cluster: &ClusterId, memory: &Memory) -> Result<()> {
     let path = directory.join(format!("{kind}-{readable}-{}.json", &hash[..32]));
     let bytes = serde_json::to_vec(&File { cluster: cluster.clone(), memory: memory.clone() })?;
     let attempt = || files::write_whole(&path, &bytes, 0o600);
-    let written = attempt().or_else(|error| match std::fs::remove_file(directory.join(RESERVE)) {
+    let written = attempt().or_else(|error| match std::fs::remove_file(directory.join(RESERVE_FILE)) {
         Ok(()) => attempt(),
         Err(_) => Err(error),
     });
@@ -62,7 +62,7 @@ fn write(directory: &Path, cluster: &ClusterId, memory: &Memory) -> Result<()> {
 }
 
 fn reserve(directory: &Path) {
-    if let Ok(file) = std::fs::File::options().append(true).create(true).open(directory.join(RESERVE)) {
+    if let Ok(file) = std::fs::File::options().append(true).create(true).open(directory.join(RESERVE_FILE)) {
         let _ = rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, RESERVE_BYTES);
     }
 }
@@ -84,26 +84,26 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Starts the thread. `done` is called after each write, and `checked` regularly with whether the disk is
+    /// Starts the thread. `on_stored` is called after each write, and `on_checked` regularly with whether the disk is
     /// writable.
     pub fn start(
         directory: PathBuf,
-        done: impl Fn(&ClusterId, u64) + Send + 'static,
-        checked: impl Fn(bool) + Send + 'static,
+        on_stored: impl Fn(&ClusterId, u64) + Send + 'static,
+        on_checked: impl Fn(bool) + Send + 'static,
     ) -> Result<Writer> {
         let queue = Arc::<Mutex<Queue>>::default();
         let (shared, mut pending) = (queue.clone(), Queue::new());
         let thread = super::thread("disk").spawn(move || {
             loop {
-                checked(pending.is_empty() && is_writable(&directory));
+                on_checked(pending.is_empty() && is_writable(&directory));
                 if pending.is_empty() {
-                    std::thread::park_timeout(RETRY)
+                    std::thread::park_timeout(RETRY_INTERVAL)
                 } else {
-                    std::thread::sleep(RETRY)
+                    std::thread::sleep(RETRY_INTERVAL)
                 }
                 pending.append(&mut shared.lock().unwrap_or_else(PoisonError::into_inner));
                 pending.retain(|cluster, (number, memory)| {
-                    let written = write(&directory, cluster, memory).map(|()| done(cluster, *number));
+                    let written = write(&directory, cluster, memory).map(|()| on_stored(cluster, *number));
                     written.inspect_err(|error| log::error(format!("{error:#}"))).is_err()
                 });
             }

@@ -70,9 +70,9 @@ impl Stream {
     fn decrypt(&mut self, bytes: &[u8]) -> Result<Vec<u8>> {
         let Some(session) = &mut self.session else { return Ok(bytes.to_vec()) };
         let data = session.decrypt(bytes)?;
-        if let Some(wanted) = self.peer_name.take_if(|_| !data.is_empty()) {
+        if let Some(expected) = self.peer_name.take_if(|_| !data.is_empty()) {
             let name = session.peer_certificate().and_then(|certificate| tls::common_name(&certificate));
-            ensure!(name.as_deref() == Some(wanted.as_bytes()), "its certificate is not for {wanted:?}");
+            ensure!(name.as_deref() == Some(expected.as_bytes()), "its certificate is not for {expected:?}");
         }
         Ok(data)
     }
@@ -121,19 +121,19 @@ mod tests {
 
     fn echo(client: Box<dyn Session>, server: Box<dyn Session>) -> Result<Vec<u8>> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
-        let mut near = Stream::new(TcpStream::connect(listener.local_addr()?)?)?;
-        let mut far = Stream::new(listener.accept()?.0)?;
-        far.start_tls(server, "site".to_owned(), &[])?;
-        near.start_tls(client, tls::SERVER_NAME.to_owned(), &[])?;
-        near.send(b"ping")?;
+        let mut client_end = Stream::new(TcpStream::connect(listener.local_addr()?)?)?;
+        let mut server_end = Stream::new(listener.accept()?.0)?;
+        server_end.start_tls(server, "site".to_owned(), &[])?;
+        client_end.start_tls(client, tls::SERVER_NAME.to_owned(), &[])?;
+        client_end.send(b"ping")?;
         for _ in 0..5000 {
-            let asked = far.exchange()?;
-            if !asked.is_empty() {
-                far.send(&asked)?;
+            let request = server_end.exchange()?;
+            if !request.is_empty() {
+                server_end.send(&request)?;
             }
-            let answer = near.exchange()?;
-            if !answer.is_empty() {
-                return Ok(answer);
+            let response = client_end.exchange()?;
+            if !response.is_empty() {
+                return Ok(response);
             }
             std::thread::sleep(std::time::Duration::from_millis(1));
         }
@@ -160,11 +160,11 @@ mod tests {
                 openssl::Acceptor::new(&ca, &identity).unwrap().accept(),
             ];
             for session in sessions {
-                let answer = echo(tls::connect(&ca, &directory.join(client)).unwrap(), session.unwrap());
+                let response = echo(tls::connect(&ca, &directory.join(client)).unwrap(), session.unwrap());
                 assert_eq!(
-                    answer.as_ref().is_ok_and(|data| data == b"ping"),
+                    response.as_ref().is_ok_and(|data| data == b"ping"),
                     works,
-                    "{client} {server}: {answer:?}"
+                    "{client} {server}: {response:?}"
                 );
             }
         }

@@ -115,12 +115,12 @@ impl Cluster {
         until(|| self.try_client(node))
     }
 
-    pub fn try_ask(&self, node: usize, request: Request) -> Result<Response, ClientError> {
+    pub fn try_request(&self, node: usize, request: Request) -> Result<Response, ClientError> {
         Client::connect_to(&self.root(node).join("run/rhapsody/core.sock"), "test")?.request(request)
     }
 
     pub fn cib(&self, node: usize) -> Cib {
-        match self.ask(node, Request::Snapshot) {
+        match self.request_ok(node, Request::Snapshot) {
             Response::Snapshot { cib } => Cib::parse(&cib).unwrap(),
             other => panic!("{other:?}"),
         }
@@ -135,7 +135,7 @@ impl Cluster {
         let version = old.version();
         let base = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
         let (user, groups) = (Some("test".to_owned()), Vec::new());
-        self.try_ask(node, Request::Apply { patch, base, force: false, user, groups })
+        self.try_request(node, Request::Apply { patch, base, force: false, user, groups })
     }
 
     /// Sets a cluster property.
@@ -153,7 +153,7 @@ impl Cluster {
         })
     }
 
-    pub fn ask(&self, node: usize, request: Request) -> Response {
+    pub fn request_ok(&self, node: usize, request: Request) -> Response {
         self.client(node).request(request).unwrap()
     }
 }

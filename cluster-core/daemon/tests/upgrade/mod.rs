@@ -16,7 +16,7 @@ fn with_files(number: u8, format: u32) -> Cluster {
 }
 
 fn fenced(cluster: &Cluster) -> Vec<String> {
-    let Response::FenceHistory { events } = cluster.ask(1, Request::FenceHistory) else {
+    let Response::FenceHistory { events } = cluster.request_ok(1, Request::FenceHistory) else {
         panic!("no history")
     };
     assert!(events.iter().all(|event| event.state == FenceState::Success), "{events:?}");
@@ -26,7 +26,7 @@ fn fenced(cluster: &Cluster) -> Vec<String> {
 fn start(cluster: &mut Cluster) {
     cluster.start(1);
     until(|| {
-        matches!(cluster.try_ask(1, Request::Members), Ok(Response::Members { dc: Some(_), .. }))
+        matches!(cluster.try_request(1, Request::Members), Ok(Response::Members { dc: Some(_), .. }))
             .then_some(())
     });
 }
@@ -77,7 +77,7 @@ fn fencing_history_of_format_0_lasts_until_it_is_cleaned_up() {
         cluster.crash(1);
     }
     start(&mut cluster);
-    cluster.ask(1, Request::CleanFenceHistory { node: Some("n3".into()) });
+    cluster.request_ok(1, Request::CleanFenceHistory { node: Some("n3".into()) });
     until(|| (!fs::read_to_string(&imported).unwrap().contains("n3")).then_some(()));
     cluster.crash(1);
     start(&mut cluster);

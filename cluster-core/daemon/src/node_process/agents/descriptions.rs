@@ -35,7 +35,7 @@ pub struct Program {
 }
 
 impl Program {
-    pub fn of(locations: &AgentLocations, resource: &ActionResource) -> Option<Program> {
+    pub fn stat(locations: &AgentLocations, resource: &ActionResource) -> Option<Program> {
         let (path, _) =
             locations.ocf_agent(resource.provider.as_deref().unwrap_or("heartbeat"), &resource.agent)?;
         let file = std::fs::metadata(&path).ok()?;
@@ -48,12 +48,12 @@ impl Descriptions {
     pub fn read(cached: &[u8], locations: &AgentLocations) -> Descriptions {
         let mut by_name: BTreeMap<String, Entry> = serde_json::from_slice(cached).unwrap_or_default();
         by_name.retain(|_, entry| {
-            entry.program.is_some() && entry.program == Program::of(locations, &entry.resource)
+            entry.program.is_some() && entry.program == Program::stat(locations, &entry.resource)
         });
         Descriptions { by_name, changed: false }
     }
 
-    pub fn of(&self, resource: &ActionResource) -> Option<&Described> {
+    pub fn get(&self, resource: &ActionResource) -> Option<&Described> {
         self.by_name.get(&agent_name(resource)).map(|entry| &entry.described)
     }
 
@@ -95,11 +95,11 @@ mod tests {
         let described = Described { agent: Default::default(), reload: "reload".into() };
         install(b"one");
         let mut first = Descriptions::default();
-        first.add(resource.clone(), Program::of(&locations, &resource), described.clone());
+        first.add(resource.clone(), Program::stat(&locations, &resource), described.clone());
         let cached = first.take_if_changed().unwrap();
-        assert_eq!(Descriptions::read(&cached, &locations).of(&resource), Some(&described));
-        assert_eq!(Descriptions::read(&cached[..20], &locations).of(&resource), None, "torn");
+        assert_eq!(Descriptions::read(&cached, &locations).get(&resource), Some(&described));
+        assert_eq!(Descriptions::read(&cached[..20], &locations).get(&resource), None, "torn");
         install(b"another");
-        assert_eq!(Descriptions::read(&cached, &locations).of(&resource), None);
+        assert_eq!(Descriptions::read(&cached, &locations).get(&resource), None);
     }
 }

@@ -3,7 +3,7 @@
 mod descriptions;
 mod vetting;
 
-use crate::agent::{self, AgentLocations, Plan, Reading, described, fence, secrets};
+use crate::agent::{self, AgentLocations, ExitConvention, Plan, described, fence, secrets};
 use crate::executor::protocol::{KnownOperation, OperationResult, Run};
 pub use descriptions::Descriptions;
 use descriptions::Program;
@@ -15,8 +15,9 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Runs of fence agents and metadata calls are numbered from here, so that they never collide with operations.
-const FENCE_NUMBERS: u64 = 1 << 63;
+const FIRST_FENCE_RUN: u64 = 1 << 63;
 
+/// The runs of resource and fence agents that this node process has requested.
 pub struct Agents {
     locations: AgentLocations,
     running: BTreeMap<u64, Running>,
@@ -37,7 +38,8 @@ enum Running {
     /// The metadata of a program, which is then run as a fence agent.
     Vetting {
         agent: String,
-        then: Box<Run>,
+        /// The run that starts if the check passes.
+        pending: Box<Run>,
     },
     Description(Box<ActionResource>, Option<Program>),
 }
@@ -45,7 +47,7 @@ enum Running {
 /// The executor stores this with a run, so that a later node process can interpret its result.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Tag {
-    reading: Reading,
+    reading: ExitConvention,
     #[serde(flatten)]
     purpose: Purpose,
     /// The resource, if it has `lrm://` parameters.
@@ -59,7 +61,7 @@ pub enum Step {
     Run(Box<Run>),
     Executed { executed: Executed, never_started: bool },
     Fenced { id: u64, result: FenceResult },
-    Described { agent: Agent, has_answered: bool },
+    Described { agent: Agent, has_metadata: bool },
 }
 
 impl Agents {
@@ -68,7 +70,7 @@ impl Agents {
             locations,
             running: BTreeMap::new(),
             // These numbers differ from those of earlier node processes, whose runs may still be in progress.
-            last_number: FENCE_NUMBERS | (incarnation << 12 & (FENCE_NUMBERS - 1)),
+            last_number: FIRST_FENCE_RUN | (incarnation << 12 & (FIRST_FENCE_RUN - 1)),
             descriptions: Descriptions::default(),
             fence_agents: BTreeSet::new(),
         }
@@ -81,7 +83,7 @@ impl Agents {
     /// Takes over the operations of an earlier node process.
     pub fn adopt(&mut self, known: &[KnownOperation]) -> Vec<(u64, Purpose)> {
         let mut operations = Vec::new();
-        for known in known.iter().filter(|known| known.id < FENCE_NUMBERS) {
+        for known in known.iter().filter(|known| known.id < FIRST_FENCE_RUN) {
             if let Ok(tag) = serde_json::from_str::<Tag>(&known.tag) {
                 operations.push((known.id, tag.purpose.clone()));
                 self.running.insert(known.id, Running::Operation(tag));
@@ -92,7 +94,10 @@ impl Agents {
 
     /// Fence agents of an earlier node process. They must be ended, because their target may have rejoined.
     pub fn orphans(known: &[KnownOperation]) -> impl Iterator<Item = u64> {
-        known.iter().filter(|known| known.id >= FENCE_NUMBERS && known.result.is_none()).map(|known| known.id)
+        known
+            .iter()
+            .filter(|known| known.id >= FIRST_FENCE_RUN && known.result.is_none())
+            .map(|known| known.id)
     }
 
     pub fn execute(
@@ -103,7 +108,7 @@ impl Agents {
     ) -> Step {
         let (id, resource) = (operation.id, &operation.resource);
         let (plan, reading) =
-            match self.descriptions.of(resource).filter(|_| operation.task == "reload-agent") {
+            match self.descriptions.get(resource).filter(|_| operation.task == "reload-agent") {
                 Some(described) => agent::plan(
                     &self.locations,
                     &Operation { task: described.reload.clone(), ..operation.clone() },
@@ -112,13 +117,13 @@ impl Agents {
             };
         let command = match plan {
             Plan::Run(command) => *command,
-            Plan::Answer { status, rc, reason: exit_reason } => {
+            Plan::Immediate { status, rc, reason: exit_reason } => {
                 let stderr = String::new();
                 let executed = Executed { id, status, rc, exit_reason, stderr, exec_ms: 0, queue_ms: 0 };
                 return Step::Executed { executed, never_started: false };
             }
         };
-        let secrets_of = secrets::any(&operation.params).then(|| resource.id.clone());
+        let secrets_of = secrets::has_placeholder(&operation.params).then(|| resource.id.clone());
         let tag = Tag { reading, purpose, secrets_of };
         let run = Run {
             id,
@@ -139,9 +144,12 @@ impl Agents {
         };
         let target = request.target.as_deref().unwrap_or("itself");
         let label = format!("{} of {} for {target}", request.action, request.device);
-        let secrets_of = secrets::any(&request.params).then(|| request.device.clone());
-        let mut run =
-            self.begin(Running::Fence { id, agent: request.agent.clone(), secrets_of }, label, command);
+        let secrets_of = secrets::has_placeholder(&request.params).then(|| request.device.clone());
+        let mut run = self.register_run(
+            Running::Fence { id, agent: request.agent.clone(), secrets_of },
+            label,
+            command,
+        );
         run.start_before_mono_ms = Some(request.exec_before_ms).filter(|at| *at > 0);
         Step::Run(Box::new(if request.action == "metadata" { run } else { self.vet(&request.agent, run) }))
     }
@@ -149,14 +157,14 @@ impl Agents {
     pub fn describe(&mut self, resource: ActionResource) -> Step {
         let name = agent_name(&resource);
         let Some(command) = described::metadata_command(&self.locations, &resource) else {
-            return Step::Described { agent: Agent { name, ..Agent::default() }, has_answered: false };
+            return Step::Described { agent: Agent { name, ..Agent::default() }, has_metadata: false };
         };
-        let program = Program::of(&self.locations, &resource);
+        let program = Program::stat(&self.locations, &resource);
         let running = Running::Description(Box::new(resource), program);
-        Step::Run(Box::new(self.begin(running, format!("meta-data of {name}"), command)))
+        Step::Run(Box::new(self.register_run(running, format!("meta-data of {name}"), command)))
     }
 
-    fn begin(&mut self, running: Running, label: String, command: Command) -> Run {
+    fn register_run(&mut self, running: Running, label: String, command: Command) -> Run {
         self.last_number += 1;
         self.running.insert(self.last_number, running);
         Run { id: self.last_number, tag: String::new(), label, command, start_before_mono_ms: None }
@@ -171,8 +179,8 @@ impl Agents {
     /// Interprets the result of a run. `None` for a fence agent of an earlier node process.
     pub fn finished(&mut self, id: u64, result: &OperationResult) -> Option<Step> {
         Some(match self.running.remove(&id)? {
-            Running::Operation(tag) => self.read(id, &tag, result),
-            Running::Vetting { agent, then } => return self.vetted(agent, then, result),
+            Running::Operation(tag) => self.operation_result(id, &tag, result),
+            Running::Vetting { agent, pending } => return self.vetted(agent, pending, result),
             Running::Fence { id, agent, secrets_of } => {
                 if fence::is_metadata(&result.finished) {
                     self.fence_agents.insert(agent);
@@ -181,16 +189,16 @@ impl Agents {
             }
             Running::Description(resource, program) => {
                 let described = described::read(&resource, &result.finished);
-                let (agent, has_answered) = (described.agent.clone(), result.finished.end == End::Exited(0));
-                if has_answered {
+                let (agent, has_metadata) = (described.agent.clone(), result.finished.end == End::Exited(0));
+                if has_metadata {
                     self.descriptions.add(*resource, program, described);
                 }
-                Step::Described { agent, has_answered }
+                Step::Described { agent, has_metadata }
             }
         })
     }
 
-    fn read(&self, id: u64, tag: &Tag, result: &OperationResult) -> Step {
+    fn operation_result(&self, id: u64, tag: &Tag, result: &OperationResult) -> Step {
         let queue_ms = result.started_mono_ms.saturating_sub(tag.purpose.ordered_ms());
         let mut executed =
             agent::read(id, tag.reading, &self.scrubbed(tag.secrets_of.as_deref(), result), queue_ms);

@@ -10,7 +10,7 @@ fn agents() -> (TempDir, Agents) {
     let root = temp.path();
     let locations = AgentLocations {
         fence_directories: vec![],
-        own_agents: Some("/x/agent".into()),
+        built_in_agents: Some("/x/agent".into()),
         ..AgentLocations::find(&Paths::below(root))
     };
     (temp, Agents::new(locations, 7))
@@ -107,12 +107,12 @@ fn the_operations_of_an_earlier_incarnation_are_read() {
     let (_root, mut agents) = agents();
     let known = [
         KnownOperation { id: 1, tag: tag.to_owned(), result: None },
-        KnownOperation { id: FENCE_NUMBERS + 1, tag: String::new(), result: None },
+        KnownOperation { id: FIRST_FENCE_RUN + 1, tag: String::new(), result: None },
     ];
     assert!(matches!(&agents.adopt(&known)[..], [(1, purpose)] if purpose.ordered_ms() == 5));
-    assert!(Agents::orphans(&known).eq([FENCE_NUMBERS + 1]));
+    assert!(Agents::orphans(&known).eq([FIRST_FENCE_RUN + 1]));
     assert_eq!(executed(agents.finished(1, &result(End::Exited(3), ""))), (OpStatus::Done, 7, false));
-    assert!(agents.finished(FENCE_NUMBERS + 1, &result(End::Exited(0), "")).is_none());
+    assert!(agents.finished(FIRST_FENCE_RUN + 1, &result(End::Exited(0), "")).is_none());
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn an_agent_reloads_by_the_action_in_its_metadata() {
     let text = "<resource-agent><actions><action name='reload'/></actions></resource-agent>";
     let end = agents.finished(metadata.id, &result(End::Exited(0), text));
     assert!(
-        matches!(end, Some(Step::Described { agent, has_answered: true }) if agent.fixed == Some(vec![]))
+        matches!(end, Some(Step::Described { agent, has_metadata: true }) if agent.fixed == Some(vec![]))
     );
     assert_eq!(run(execute(&mut agents, &reload)).command.args.last().map(String::as_str), Some("reload"));
 }

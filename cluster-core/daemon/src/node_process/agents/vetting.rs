@@ -1,6 +1,6 @@
 //! Runs a program as a fence agent only after it has described itself as one.
 
-use super::{Agents, FENCE_NUMBERS, Running, Step};
+use super::{Agents, FIRST_FENCE_RUN, Running, Step};
 use crate::agent::fence;
 use crate::executor::protocol::{OperationResult, Run};
 use rhapsody_agents_run::exec::End;
@@ -16,21 +16,27 @@ impl Agents {
         let Ok(command) = fence::metadata(&self.locations, agent, run.command.timeout_ms) else { return run };
         // The check delays the run. An operation on a device is harmless when late, so only fencing keeps its
         // deadline.
-        run.start_before_mono_ms.take_if(|_| run.id < FENCE_NUMBERS);
-        let vetting = Running::Vetting { agent: agent.to_owned(), then: Box::new(run) };
-        self.begin(vetting, format!("metadata of {agent}"), command)
+        run.start_before_mono_ms.take_if(|_| run.id < FIRST_FENCE_RUN);
+        let vetting = Running::Vetting { agent: agent.to_owned(), pending: Box::new(run) };
+        self.register_run(vetting, format!("metadata of {agent}"), command)
     }
 
-    pub(super) fn vetted(&mut self, agent: String, then: Box<Run>, result: &OperationResult) -> Option<Step> {
+    /// Handles the end of the metadata call: starts the pending run, or fails it.
+    pub(super) fn vetted(
+        &mut self,
+        agent: String,
+        pending: Box<Run>,
+        result: &OperationResult,
+    ) -> Option<Step> {
         if fence::is_metadata(&result.finished) {
             self.fence_agents.insert(agent);
-            return Some(Step::Run(then));
+            return Some(Step::Run(pending));
         }
         let mut result = result.clone();
         if matches!(result.finished.end, End::Exited(_)) {
             result.finished.end =
                 End::Missing(format!("{agent} is not a fence agent: it returns no metadata"));
         }
-        self.finished(then.id, &result)
+        self.finished(pending.id, &result)
     }
 }

@@ -1,14 +1,14 @@
 //! Stops a unit. The stop is complete only when none of its processes and parts is left, which can be later than the
 //! end of systemd's job.
 
-use super::{POLL_INTERVAL, RESOURCES, Systemd, failed, lives_in};
+use super::{POLL_MAX, RESOURCES_TARGET, Systemd, is_in_cgroup, to_failure};
 use crate::agent::rc;
-use crate::systemd::state::{End, State, serves};
+use crate::systemd::state::{Outcome, State, is_running};
 use std::process::{Command, Stdio};
 
 /// The properties that are read before the stop, because systemd forgets an inactive unit.
 #[derive(Default)]
-struct Before {
+struct UnitBeforeStop {
     /// 0 if the unit has no main process.
     main_pid: u32,
     /// The unit is active, but systemd tracks no process of it. Only the result of `ExecStop` shows whether it has
@@ -20,32 +20,29 @@ struct Before {
 }
 
 impl Systemd {
-    pub(super) fn stop(&mut self, unit: &str) -> Result<End, End> {
+    pub(super) fn stop(&mut self, unit: &str) -> Result<Outcome, Outcome> {
         let before = match self.before_stop(unit) {
-            Err((rc::INSTALLED, _)) => Before::default(),
+            Err((rc::INSTALLED, _)) => UnitBeforeStop::default(),
             before => before?,
         };
         let mut state = self.stop_once(unit)?;
         // A start in the meantime, such as by a socket or another unit, replaces the stop job.
         while !matches!(state.active.as_str(), "inactive" | "failed") {
-            self.wait(
-                POLL_INTERVAL.1,
-                &format!("{unit} was stopped and is {} ({})", state.active, state.sub),
-            )?;
+            self.wait(POLL_MAX, &format!("{unit} was stopped and is {} ({})", state.active, state.sub))?;
             state = self.stop_once(unit)?;
         }
-        while let Some(why) = self.survivor(unit, &state)? {
-            self.wait(POLL_INTERVAL.1, &why)?;
+        while let Some(reason) = self.surviving_process(unit, &state)? {
+            self.wait(POLL_MAX, &reason)?;
         }
         // With `KillMode=none`, systemd does not wait for the main process.
-        while lives_in(before.main_pid, unit) {
+        while is_in_cgroup(before.main_pid, unit) {
             self.wait(
-                POLL_INTERVAL.1,
+                POLL_MAX,
                 &format!("{unit} was stopped, and its main process {} runs on", before.main_pid),
             )?;
         }
         for part in &before.parts {
-            self.settled(part)?;
+            self.await_settled(part)?;
         }
         if before.depends_on_stop_command && state.active == "failed" && has_failed(&stop_commands(unit)?) {
             return Ok((
@@ -53,18 +50,18 @@ impl Systemd {
                 format!("the ExecStop of {unit} has failed, see 'journalctl -u {unit}'"),
             ));
         }
-        self.hand_back(unit)?;
+        self.remove_override(unit)?;
         Ok((rc::OK, String::new()))
     }
 
-    fn before_stop(&mut self, unit: &str) -> Result<Before, End> {
+    fn before_stop(&mut self, unit: &str) -> Result<UnitBeforeStop, Outcome> {
         let mut parts = self.get(unit, "Unit", "ConsistsOf")?.texts().unwrap_or_default();
         parts.retain(|part| part.ends_with(".service"));
         if !unit.ends_with(".service") {
-            return Ok(Before { parts, ..Before::default() });
+            return Ok(UnitBeforeStop { parts, ..UnitBeforeStop::default() });
         }
         let main_pid = self.get(unit, "Service", "MainPID")?.number().unwrap_or(0);
-        Ok(Before {
+        Ok(UnitBeforeStop {
             main_pid,
             depends_on_stop_command: main_pid == 0 && self.must_clean_up_itself(unit)?,
             parts,
@@ -72,37 +69,37 @@ impl Systemd {
     }
 
     /// For a service without a main process: whether systemd leaves all cleanup to the service's own stop command.
-    fn must_clean_up_itself(&mut self, unit: &str) -> Result<bool, End> {
+    fn must_clean_up_itself(&mut self, unit: &str) -> Result<bool, Outcome> {
         let state = self.state(unit)?;
         let is_spared =
             matches!(self.get(unit, "Service", "KillMode")?.text().as_deref(), Some("none" | "process"));
-        Ok(serves(&state) && (state.sub == "exited" || is_spared))
+        Ok(is_running(&state) && (state.sub == "exited" || is_spared))
     }
 
-    fn stop_once(&mut self, unit: &str) -> Result<State, End> {
-        let shuts_down = self.state(RESOURCES)?.job;
+    fn stop_once(&mut self, unit: &str) -> Result<State, Outcome> {
+        let shuts_down = self.state(RESOURCES_TARGET)?.job;
         if shuts_down {
             self.release(unit)?;
         }
         // Mounts and sockets are ordered before all services, so during a shutdown their stop would wait for the
         // core's.
         let mode = if shuts_down && !unit.ends_with(".service") { "ignore-dependencies" } else { "replace" };
-        match self.manager("StopUnit", &[unit, mode])?.map_err(failed) {
+        match self.manager("StopUnit", &[unit, mode])?.map_err(to_failure) {
             Err((rc::INSTALLED, _)) => {
                 Ok(State { active: "inactive".into(), sub: String::new(), job: false })
             }
-            done => done.and_then(|_| self.settled(unit)),
+            result => result.and_then(|_| self.await_settled(unit)),
         }
     }
 }
 
 /// Returns one line for each `ExecStop` command, with its exit status.
-fn stop_commands(unit: &str) -> Result<String, End> {
-    let shown = Command::new("systemctl")
+fn stop_commands(unit: &str) -> Result<String, Outcome> {
+    let output = Command::new("systemctl")
         .args(["show", "--property=ExecStop", "--", unit])
         .stdin(Stdio::null())
         .output();
-    match shown {
+    match output {
         Ok(out) if out.status.success() => Ok(String::from_utf8_lossy(&out.stdout).into_owned()),
         _ => Err((rc::GENERIC, format!("{unit} has failed at its stop, and systemctl does not tell how"))),
     }
