@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 const TIMEOUT_MS: u64 = 30_000;
 /// The default timestamp format, in the syntax of `date`.
-const TIMESTAMP: &str = "%H:%M:%S.%06N";
+const TIMESTAMP_FORMAT: &str = "%H:%M:%S.%06N";
 
 /// Alerts run as this account, as in Pacemaker, or as [`NOBODY`] if it does not exist.
 const ACCOUNT: &str = "hacluster";
@@ -29,6 +29,7 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// The value of `CRM_alert_kind`.
     pub fn word(self) -> &'static str {
         match self {
             Kind::Node => "node",
@@ -59,27 +60,31 @@ pub struct Target {
     pub path: String,
     pub recipient: Option<String>,
     pub timeout_ms: u64,
+    /// The `timestamp-format`, in the syntax of `date`.
     pub timestamp: String,
+    /// The instance attributes, which the agent gets as environment variables.
     pub options: BTreeMap<String, String>,
 }
 
 impl Target {
+    /// The id of the alert.
     pub fn alert(&self) -> &str {
         self.id.split(' ').next().unwrap_or_default()
     }
 
-    /// `facts` are the variables without their prefix. Options that are local secrets are left out.
+    /// Builds the agent's command. `variables` are the `CRM_alert_*` variables without that prefix. Options that are
+    /// local secrets are left out.
     pub fn command<'a>(
         &self,
         surroundings: &Surroundings,
-        facts: impl IntoIterator<Item = (&'a str, String)>,
+        variables: impl IntoIterator<Item = (&'a str, String)>,
     ) -> Command {
         let mut command = Command::new("/usr/bin/setpriv").timeout_ms(self.timeout_ms);
         surroundings.give(&mut command);
         let mut command = as_account(command, &self.path);
         command.env.extend(self.options.clone().into_iter().filter(|(_, value)| value != PLACEHOLDER));
         let recipient = self.recipient.clone().map(|value| ("recipient", value));
-        for (name, value) in facts.into_iter().chain([("version", VERSION.to_owned())]).chain(recipient) {
+        for (name, value) in variables.into_iter().chain([("version", VERSION.to_owned())]).chain(recipient) {
             // The second name is that of scripts for ocf:pacemaker:ClusterMon.
             command.env.insert(format!("CRM_notify_{name}"), value.clone());
             command.env.insert(format!("CRM_alert_{name}"), value);
@@ -101,7 +106,7 @@ pub fn failure(end: &End) -> Option<String> {
         End::Exited(code) => format!("its program exited with status {code}"),
         End::Signaled(signal) => format!("its program was killed by signal {signal}"),
         End::TimedOut => "its program did not end in time".to_owned(),
-        End::Missing(why) | End::Denied(why) | End::NotStarted(why) => why.clone(),
+        End::Missing(reason) | End::Denied(reason) | End::NotStarted(reason) => reason.clone(),
     })
 }
 
@@ -128,28 +133,34 @@ fn set_account(command: &mut Command, passwd: &str) {
 /// The targets of an event. `name` is that of the attribute that changed.
 pub fn targets(cib: &Cib, kind: Kind, name: Option<&str>, now: i64) -> Vec<Target> {
     let Some(section) = cib.alerts() else { return Vec::new() };
-    let mut found = Vec::new();
-    for alert in cib.children_named(section, "alert").filter(|alert| wants(cib, *alert, kind, name)) {
-        let own = Settings::default().with(cib, alert, now);
+    let mut targets = Vec::new();
+    for alert in cib.children_named(section, "alert").filter(|alert| is_selected(cib, *alert, kind, name)) {
+        let alert_settings = Settings::default().with(cib, alert, now);
         let recipients: Vec<Element> = cib.children_named(alert, "recipient").collect();
         if recipients.is_empty() {
-            found.extend(own.clone().target(cib, alert, None));
+            targets.extend(alert_settings.clone().target(cib, alert, None));
         }
         for recipient in recipients {
-            found.extend(own.clone().with(cib, recipient, now).target(cib, alert, Some(recipient)));
+            targets.extend(alert_settings.clone().with(cib, recipient, now).target(
+                cib,
+                alert,
+                Some(recipient),
+            ));
         }
     }
-    found
+    targets
 }
 
 /// Whether an alert selects this event. Without a `select` element, it gets everything but attributes.
-fn wants(cib: &Cib, alert: Element, kind: Kind, name: Option<&str>) -> bool {
+fn is_selected(cib: &Cib, alert: Element, kind: Kind, name: Option<&str>) -> bool {
     let Some(element) = kind.select() else { return true };
     let Some(select) = cib.child(alert, "select") else { return kind != Kind::Attribute };
     let Some(selected) = cib.child(select, element) else { return false };
-    let mut names =
-        cib.children_named(selected, "attribute").filter_map(|one| cib.attr(one, "name")).peekable();
-    names.peek().is_none() || names.any(|one| Some(one) == name)
+    let mut names = cib
+        .children_named(selected, "attribute")
+        .filter_map(|attribute| cib.attr(attribute, "name"))
+        .peekable();
+    names.peek().is_none() || names.any(|attribute| Some(attribute) == name)
 }
 
 #[derive(Clone, Default)]
@@ -160,13 +171,13 @@ struct Settings {
 
 impl Settings {
     /// Adds the settings of an element. Those of a recipient are added last, and override those of its alert.
-    fn with(mut self, cib: &Cib, at: Element, now: i64) -> Settings {
+    fn with(mut self, cib: &Cib, element: Element, now: i64) -> Settings {
         let rules = RuleContext::at(now);
-        let of = |kind: &str| {
-            nvpair::resolve(cib, at, kind, &rules).into_iter().map(|(n, v)| (n.into(), v.into()))
+        let values_of = |kind: &str| {
+            nvpair::resolve(cib, element, kind, &rules).into_iter().map(|(n, v)| (n.into(), v.into()))
         };
-        self.meta.extend(of("meta_attributes"));
-        self.options.extend(of("instance_attributes"));
+        self.meta.extend(values_of("meta_attributes"));
+        self.options.extend(values_of("instance_attributes"));
         self
     }
 
@@ -174,14 +185,22 @@ impl Settings {
         if self.meta.get("enabled").is_some_and(|text| rhapsody_cib::boolean::parse(text) == Some(false)) {
             return None;
         }
-        let text = |e: Element, name: &str| cib.attr(e, name).unwrap_or_default().to_owned();
+        let text = |element: Element, name: &str| cib.attr(element, name).unwrap_or_default().to_owned();
         let timeout = self.meta.get("timeout").and_then(|text| duration::parse_ms(text));
         Some(Target {
-            id: format!("{} {}", text(alert, "id"), recipient.map(|e| text(e, "id")).unwrap_or_default()),
+            id: format!(
+                "{} {}",
+                text(alert, "id"),
+                recipient.map(|element| text(element, "id")).unwrap_or_default()
+            ),
             path: text(alert, "path"),
-            recipient: recipient.map(|e| text(e, "value")),
+            recipient: recipient.map(|element| text(element, "value")),
             timeout_ms: timeout.filter(|ms| *ms > 0).unwrap_or(TIMEOUT_MS),
-            timestamp: self.meta.get("timestamp-format").cloned().unwrap_or_else(|| TIMESTAMP.to_owned()),
+            timestamp: self
+                .meta
+                .get("timestamp-format")
+                .cloned()
+                .unwrap_or_else(|| TIMESTAMP_FORMAT.to_owned()),
             options: self.options,
         })
     }
@@ -206,13 +225,13 @@ mod tests {
     fn agents_get_the_home_of_their_account() {
         let root = "root:x:0:0:root:/root:/bin/sh\n";
         let both = format!("{root}hacluster:x:105:109::/var/lib/pacemaker:/bin/false\n");
-        for (passwd, want) in [
+        for (passwd, expected) in [
             (both.as_str(), ["--reuid=105", "hacluster", "/var/lib/pacemaker"]),
             (root, ["--reuid=65534", "nobody", "/"]),
         ] {
             let mut command = Command::new("setpriv").env("HOME", "/root");
             set_account(&mut command, passwd);
-            assert_eq!([&command.args[0], &command.env["USER"], &command.env["HOME"]], want);
+            assert_eq!([&command.args[0], &command.env["USER"], &command.env["HOME"]], expected);
         }
     }
 
@@ -228,7 +247,7 @@ mod tests {
         let found = targets(&cib, Kind::Node, None, 0);
         assert_eq!(
             (found[0].timeout_ms, found[0].timestamp.as_str(), &found[0].recipient),
-            (30_000, TIMESTAMP, &None)
+            (30_000, TIMESTAMP_FORMAT, &None)
         );
         let two = &found[2];
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Runs an agent's action directly on this machine, for a user who wants to see its output.
+//! Runs an agent's action manually, outside the cluster's control, for commands such as `resource debug-start`.
 
 use crate::exec::{self, Command, End, Finished};
 use crate::installed::{Installed, ocf_environment};
@@ -15,6 +15,7 @@ pub struct Call<'a> {
     pub action: &'a str,
     /// The resource's id.
     pub instance: &'a str,
+    /// The resource's instance attributes.
     pub options: &'a [(String, String)],
     /// Meta attributes, which agents see as `OCF_RESKEY_CRM_meta_NAME`.
     pub meta: &'a [(String, String)],
@@ -53,9 +54,9 @@ impl Installed {
     fn call_ocf(&self, call: &Call<'_>, started: impl FnOnce(u32)) -> Option<Finished> {
         let (program, args) = self.program(call.agent)?;
         let mut options: BTreeMap<String, String> = call.options.iter().cloned().collect();
-        if let Err(why) = local_secrets::resolve(&call.surroundings.secrets, call.instance, &mut options) {
+        if let Err(reason) = local_secrets::resolve(&call.surroundings.secrets, call.instance, &mut options) {
             let (stdout, stderr) = (String::new(), String::new());
-            return Some(Finished { end: End::Missing(why), stdout, stderr, cut: false, elapsed_ms: 0 });
+            return Some(Finished { end: End::Missing(reason), stdout, stderr, cut: false, elapsed_ms: 0 });
         }
         let mut command =
             Command { args, ..Command::new(program) }.arg(call.action).timeout_ms(call.timeout_ms);

@@ -16,14 +16,15 @@ pub(crate) fn reset_state(command: &mut Command) {
     unsafe {
         command.pre_exec(|| {
             libc::umask(0o022);
+            // These are the standard signals, without the real-time ones.
             for signal in 1..=31 {
                 if signal != libc::SIGKILL && signal != libc::SIGSTOP {
                     libc::signal(signal, libc::SIG_DFL);
                 }
             }
-            let mut none = std::mem::MaybeUninit::<libc::sigset_t>::uninit();
-            libc::sigemptyset(none.as_mut_ptr());
-            libc::sigprocmask(libc::SIG_SETMASK, none.as_ptr(), std::ptr::null_mut());
+            let mut empty_set = std::mem::MaybeUninit::<libc::sigset_t>::uninit();
+            libc::sigemptyset(empty_set.as_mut_ptr());
+            libc::sigprocmask(libc::SIG_SETMASK, empty_set.as_ptr(), std::ptr::null_mut());
             if libc::sched_getscheduler(0) != libc::SCHED_OTHER {
                 let default = libc::sched_param { sched_priority: 0 };
                 libc::sched_setscheduler(0, libc::SCHED_OTHER, &default);

@@ -4,7 +4,8 @@
 use rhapsody_host::Paths;
 use std::collections::BTreeMap;
 
-/// systemd sets these for the daemon itself. The locale is left out because agents parse the output of programs.
+/// systemd sets these for the daemon itself. The locale is left out because agents parse the output of programs. An
+/// entry that ends in `_` is a prefix.
 const NOT_INHERITED: [&str; 16] = [
     "HOME",
     "INVOCATION_ID",
@@ -26,9 +27,10 @@ const NOT_INHERITED: [&str; 16] = [
 ];
 
 pub(crate) fn load(paths: &Paths) -> BTreeMap<String, String> {
-    let own = std::env::vars_os();
-    let own = own.filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    let mut variables = inherited(own.collect());
+    let process_variables = std::env::vars_os();
+    let process_variables = process_variables
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    let mut variables = inherited(process_variables.collect());
     for bytes in paths.agent_environment().iter().filter_map(|file| std::fs::read(file).ok()) {
         variables.extend(parse(&String::from_utf8_lossy(&bytes)));
     }
@@ -37,15 +39,16 @@ pub(crate) fn load(paths: &Paths) -> BTreeMap<String, String> {
 
 /// The variables to pass on. There are none unless systemd has started this process, because agents must not depend
 /// on a user's shell.
-fn inherited(mut own: BTreeMap<String, String>) -> BTreeMap<String, String> {
-    let is_service = own.contains_key("INVOCATION_ID");
+fn inherited(mut process_variables: BTreeMap<String, String>) -> BTreeMap<String, String> {
+    let is_service = process_variables.contains_key("INVOCATION_ID");
     let matches = |name: &str, pattern: &str| match pattern {
         "LANG" => matches!(name, "LANG" | "LANGUAGE"),
         prefix if prefix.ends_with('_') => name.starts_with(prefix),
         whole => name == whole,
     };
-    own.retain(|name, _| is_service && !NOT_INHERITED.iter().any(|pattern| matches(name, pattern)));
-    own
+    process_variables
+        .retain(|name, _| is_service && !NOT_INHERITED.iter().any(|pattern| matches(name, pattern)));
+    process_variables
 }
 
 /// The syntax of `EnvironmentFile=` in systemd.exec(5), and `export` before a name. Other lines are skipped.
@@ -55,12 +58,13 @@ fn parse(text: &str) -> Vec<(String, String)> {
     let mut variables = Vec::new();
     while !rest.is_empty() {
         let (line, after) = rest.split_once('\n').unwrap_or((rest, ""));
-        let Some((left, name)) = line.split_once('=').and_then(|(left, _)| Some((left, name(left)?))) else {
+        let Some((left, name)) = line.split_once('=').and_then(|(left, _)| Some((left, parse_name(left)?)))
+        else {
             rest = after;
             continue;
         };
         let mut chars = rest[left.len() + 1..].chars();
-        let value = value(&mut chars);
+        let value = parse_value(&mut chars);
         rest = chars.as_str();
         if !value.contains('\0') {
             variables.push((name.to_owned(), value));
@@ -69,7 +73,8 @@ fn parse(text: &str) -> Vec<(String, String)> {
     variables
 }
 
-fn name(text: &str) -> Option<&str> {
+/// The variable's name in the text before a `=`, if it is valid.
+fn parse_name(text: &str) -> Option<&str> {
     let text = text.trim();
     let name = text.strip_prefix("export ").unwrap_or(text).trim_start();
     let begins = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
@@ -77,7 +82,7 @@ fn name(text: &str) -> Option<&str> {
 }
 
 /// Reads up to the first line break that is neither quoted nor escaped.
-fn value(chars: &mut std::str::Chars<'_>) -> String {
+fn parse_value(chars: &mut std::str::Chars<'_>) -> String {
     let mut value = String::new();
     // Quotes count only before the first unquoted character, and blanks only between such characters.
     let (mut unquoted, mut length) = (false, 0);
@@ -124,7 +129,7 @@ mod tests {
 
     #[test]
     fn files_are_read_as_systemd_reads_them() {
-        for (text, want) in [
+        for (text, expected) in [
             ("\u{feff}A=1\r\n# B=2\n; C=3\nno assignment\n1D=4\n\nE=\n", "A=1|E="),
             ("  export A = two  words \n", "A=two  words"),
             ("A='$x \\ \"y\"\nz'\nB=\"\\$x \\n \\\" \"", "A=$x \\ \"y\"\nz|B=$x \\n \" "),
@@ -133,15 +138,15 @@ mod tests {
         ] {
             let read: Vec<String> =
                 parse(text).iter().map(|(name, value)| format!("{name}={value}")).collect();
-            assert_eq!(read.join("|"), want, "{text:?}");
+            assert_eq!(read.join("|"), expected, "{text:?}");
         }
     }
 
     #[test]
     fn only_a_service_passes_its_environment_on() {
         let names = |names: &[&str]| {
-            let own = names.iter().map(|name| ((*name).to_owned(), String::new()));
-            inherited(own.collect()).into_keys().collect::<Vec<_>>()
+            let process_variables = names.iter().map(|name| ((*name).to_owned(), String::new()));
+            inherited(process_variables.collect()).into_keys().collect::<Vec<_>>()
         };
         let unit = ["INVOCATION_ID", "NOTIFY_SOCKET", "LC_ALL", "OCF_RESKEY_ip", "USERS", "https_proxy"];
         assert_eq!(names(&unit), ["USERS", "https_proxy"]);
@@ -154,8 +159,8 @@ mod tests {
         #[test]
         fn a_quoted_value_is_read_back(value in "[a-zé =#'\"\\\\$\n\t]{0,20}") {
             let quoted = value.replace('\\', "\\\\").replace('"', "\\\"");
-            let want = vec![("A".to_owned(), value), ("B".to_owned(), "1".to_owned())];
-            prop_assert_eq!(parse(&format!("A=\"{quoted}\"\nB=1")), want);
+            let expected = vec![("A".to_owned(), value), ("B".to_owned(), "1".to_owned())];
+            prop_assert_eq!(parse(&format!("A=\"{quoted}\"\nB=1")), expected);
         }
 
         #[test]

@@ -115,14 +115,14 @@ pub fn run(command: &Command) -> Finished {
 /// Like [`run`]. Once the program runs, `started` is called with its process id, which is also that of its process
 /// group.
 pub fn run_announced(command: &Command, started: impl FnOnce(u32)) -> Finished {
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let mut stdout = Capture::beginning(command.stdout_bytes_max);
     let mut stderr = Capture::end(command.stderr_bytes_max);
     let end = match spawn(command) {
         Ok(child) => {
             started(child.id());
             let group = Pid::from_child(&child);
-            supervise(child, command, begin, &mut stdout, &mut stderr).unwrap_or_else(|error| {
+            supervise(child, command, started_at, &mut stdout, &mut stderr).unwrap_or_else(|error| {
                 // The caller may retry, and two calls must not overlap.
                 let _ = kill_process_group(group, Signal::KILL);
                 End::NotStarted(format!("lost sight of it: {error}"))
@@ -135,7 +135,7 @@ pub fn run_announced(command: &Command, started: impl FnOnce(u32)) -> Finished {
         cut: stdout.cut || stderr.cut,
         stdout: stdout.text(),
         stderr: stderr.text(),
-        elapsed_ms: begin.elapsed().as_millis() as u64,
+        elapsed_ms: started_at.elapsed().as_millis() as u64,
     }
 }
 
@@ -174,15 +174,16 @@ enum Sent {
     Kill,
 }
 
+/// Feeds stdin, collects the output and enforces the timeout, until the child has exited.
 fn supervise(
     mut child: process::Child,
     command: &Command,
-    begin: Instant,
+    started_at: Instant,
     stdout: &mut Capture,
     stderr: &mut Capture,
 ) -> io::Result<End> {
     let group = Pid::from_child(&child);
-    let ended = pidfd_open(group, PidfdFlags::empty())?;
+    let pidfd = pidfd_open(group, PidfdFlags::empty())?;
     let mut input = child.stdin.take();
     let mut unwritten = command.stdin.as_deref().unwrap_or("").as_bytes();
     let mut out = child.stdout.take();
@@ -194,9 +195,10 @@ fn supervise(
         rustix::io::ioctl_fionbio(pipe, true)?;
     }
     let mut sent = Sent::Nothing;
-    let mut deadline = begin.checked_add(Duration::from_millis(command.timeout_ms));
+    let mut deadline = started_at.checked_add(Duration::from_millis(command.timeout_ms));
     loop {
-        let mut waits = vec![PollFd::new(&ended, PollFlags::IN)];
+        let mut poll_fds = vec![PollFd::new(&pidfd, PollFlags::IN)];
+        // The position of stdin, stdout and stderr in `poll_fds`, or `usize::MAX` for a closed stream.
         let mut poll_index = [usize::MAX; 3];
         let streams: [(Option<rustix::fd::BorrowedFd<'_>>, PollFlags); 3] = [
             (input.as_ref().map(|p| p.as_fd()), PollFlags::OUT),
@@ -205,33 +207,35 @@ fn supervise(
         ];
         for (slot, (stream, flags)) in streams.into_iter().enumerate() {
             if let Some(fd) = stream {
-                poll_index[slot] = waits.len();
-                waits.push(PollFd::from_borrowed_fd(fd, flags));
+                poll_index[slot] = poll_fds.len();
+                poll_fds.push(PollFd::from_borrowed_fd(fd, flags));
             }
         }
-        let left = deadline.map(|at| at.saturating_duration_since(Instant::now()).min(WAIT_MAX));
-        let timespec = left
-            .map(|left| Timespec { tv_sec: left.as_secs() as i64, tv_nsec: i64::from(left.subsec_nanos()) });
-        match poll(&mut waits, timespec.as_ref()) {
+        let remaining = deadline.map(|at| at.saturating_duration_since(Instant::now()).min(WAIT_MAX));
+        let timespec = remaining.map(|remaining| Timespec {
+            tv_sec: remaining.as_secs() as i64,
+            tv_nsec: i64::from(remaining.subsec_nanos()),
+        });
+        match poll(&mut poll_fds, timespec.as_ref()) {
             Ok(_) | Err(rustix::io::Errno::INTR) => {}
             Err(error) => return Err(error.into()),
         }
-        let ready: Vec<bool> = waits.iter().map(|wait| !wait.revents().is_empty()).collect();
-        let hit = |slot: usize| ready.get(poll_index[slot]).copied().unwrap_or(false);
-        let (write, read_out, read_err) = (hit(0), hit(1), hit(2));
-        if write && !feed(&mut input, &mut unwritten) {
+        let ready: Vec<bool> = poll_fds.iter().map(|wait| !wait.revents().is_empty()).collect();
+        let is_ready = |slot: usize| ready.get(poll_index[slot]).copied().unwrap_or(false);
+        let (can_write, read_out, read_err) = (is_ready(0), is_ready(1), is_ready(2));
+        if can_write && !write_stdin(&mut input, &mut unwritten) {
             input = None;
         }
-        if read_out && !stdout.fill(&mut out, READ_ROUND) {
+        if read_out && !stdout.fill(&mut out, READ_BYTES_MAX) {
             out = None;
         }
-        if read_err && !stderr.fill(&mut err, READ_ROUND) {
+        if read_err && !stderr.fill(&mut err, READ_BYTES_MAX) {
             err = None;
         }
         if ready[0] {
             // Reads what the program wrote before its exit, without waiting for output from its daemons.
-            stdout.fill(&mut out, READ_LAST);
-            stderr.fill(&mut err, READ_LAST);
+            stdout.fill(&mut out, LAST_READ_BYTES_MAX);
+            stderr.fill(&mut err, LAST_READ_BYTES_MAX);
             if sent != Sent::Nothing {
                 // The child is not reaped yet, so the id of its group cannot have been reused.
                 let _ = kill_process_group(group, Signal::KILL);
@@ -268,12 +272,12 @@ fn supervise(
 /// must.
 const WAIT_MAX: Duration = Duration::from_millis(500);
 /// The limit for one read from a stream, before the other streams and the deadline are checked.
-const READ_ROUND: usize = 256 << 10;
+const READ_BYTES_MAX: usize = 256 << 10;
 /// The limit for the last read after the exit. A pipe holds 64 KiB by default, and can be raised to 1 MiB.
-const READ_LAST: usize = 1 << 20;
+const LAST_READ_BYTES_MAX: usize = 1 << 20;
 
 /// Writes as much as the pipe accepts. Returns false if all is written, or the reader has closed it.
-fn feed(input: &mut Option<process::ChildStdin>, unwritten: &mut &[u8]) -> bool {
+fn write_stdin(input: &mut Option<process::ChildStdin>, unwritten: &mut &[u8]) -> bool {
     let Some(pipe) = input else { return false };
     while !unwritten.is_empty() {
         match pipe.write(unwritten) {

@@ -9,26 +9,30 @@ use rhapsody_host::Paths;
 use std::collections::BTreeMap;
 
 /// The exit status of `status` for a machine that is off.
-const OFF: i32 = 2;
+const EXIT_OFF: i32 = 2;
 /// A `pcmk_ACTION_action` may name anything, and only these are known to switch nothing.
-const READING: &[&str] =
+const READ_ONLY_ACTIONS: &[&str] =
     &["status", "stat", "monitor", "list", "list-status", "gethosts", "hostlist", "metadata", "validate-all"];
 
 /// The end of the error text for a refused query. Such an error implies nothing about the device.
 pub const NOT_RUN: &str = "could switch the machine, so it was not run";
 
+/// A read-only request to a fence device.
 pub struct Query<'a> {
     /// The id of the stonith resource.
     pub device: &'a str,
     pub agent: &'a AgentName,
+    /// The cluster's name of the action: `status`, `list` or `monitor`.
     pub action: &'a str,
     /// The agent's input, with its own name for the action.
     pub params: BTreeMap<String, String>,
     pub timeout_ms: u64,
 }
 
+/// The result of a successful [`Query`].
 pub struct Reply {
     pub stdout: String,
+    /// A `status` query has found the machine powered off.
     pub is_off: bool,
 }
 
@@ -61,8 +65,8 @@ impl Installed {
             _ if finished.stdout.len() >= LIST_BYTES_MAX => {
                 Err(format!("the answer to '{action}' is longer than {} MiB", LIST_BYTES_MAX >> 20))
             }
-            End::Exited(code) if code == 0 || (code == OFF && action == "status") => {
-                Ok(Reply { stdout: finished.stdout, is_off: code == OFF })
+            End::Exited(code) if code == 0 || (code == EXIT_OFF && action == "status") => {
+                Ok(Reply { stdout: finished.stdout, is_off: code == EXIT_OFF })
             }
             End::TimedOut => Err(format!("no answer to '{action}' within {} s", timeout_ms / 1000)),
             _ => Err(format!("'{action}' failed: {}", finished.stderr.trim())),
@@ -75,7 +79,7 @@ fn input(mut params: BTreeMap<String, String>) -> Option<String> {
     // A line break would begin another parameter, and `option` is the older name of `action`.
     params.retain(|name, value| name != "option" && !name.contains(['\n', '=']) && !value.contains('\n'));
     let action = params.remove("action")?;
-    let is_safe = READING.contains(&action.trim().trim_matches('"').to_lowercase().as_str());
+    let is_safe = READ_ONLY_ACTIONS.contains(&action.trim().trim_matches('"').to_lowercase().as_str());
     let lines: String = params.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
     is_safe.then(|| format!("{lines}action={action}\n"))
 }

@@ -45,13 +45,15 @@ const METADATA_TIMEOUT_MS: u64 = 20_000;
 const METADATA_BYTES_MAX: usize = 1 << 20;
 const VALIDATE_TIMEOUT_MS: u64 = 20_000;
 
+/// The agents that are installed on this machine.
 #[derive(Debug, Clone)]
 pub struct Installed {
     ocf_root: PathBuf,
     fence_directory: PathBuf,
     init_directory: PathBuf,
     unit_directories: Vec<PathBuf>,
-    own: Option<PathBuf>,
+    /// `rhapsody-agent`, which contains the built-in agents.
+    built_in_program: Option<PathBuf>,
     cache: Cache,
 }
 
@@ -64,7 +66,7 @@ impl Installed {
             fence_directory: PathBuf::from("/usr/sbin"),
             init_directory: PathBuf::from(system::INIT_SCRIPTS),
             unit_directories: UNIT_PATH.map(PathBuf::from).to_vec(),
-            own: own_program(),
+            built_in_program: find_built_in_program(),
             cache: Cache::system(),
         }
     }
@@ -81,20 +83,23 @@ impl Installed {
     pub fn program(&self, name: &AgentName) -> Option<(PathBuf, Vec<String>)> {
         match (name.standard.as_str(), name.provider.as_deref()) {
             ("ocf", Some(provider)) => {
-                let path = self.resource_d().join(plain(provider)?).join(plain(&name.kind)?);
+                let path = self.resource_d().join(plain_name(provider)?).join(plain_name(&name.kind)?);
                 if is_program(&path) {
                     return Some((path, Vec::new()));
                 }
-                let ours = (provider == "rhapsody" && OWN_OCF_AGENTS.contains(&name.kind.as_str()))
+                let is_built_in = (provider == "rhapsody" && OWN_OCF_AGENTS.contains(&name.kind.as_str()))
                     || (provider == "heartbeat" && STAND_INS.contains(&name.kind.as_str()));
-                let own = self.own.clone().filter(|_| ours)?;
-                Some((own, vec![format!("ocf:rhapsody:{}", name.kind)]))
+                let built_in_program = self.built_in_program.clone().filter(|_| is_built_in)?;
+                Some((built_in_program, vec![format!("ocf:rhapsody:{}", name.kind)]))
             }
             ("stonith", None) => {
-                let path = plain(&name.kind).map(|kind| self.fence_directory.join(kind));
+                let path = plain_name(&name.kind).map(|kind| self.fence_directory.join(kind));
                 match path.filter(|path| is_fence_agent(path)) {
                     Some(path) => Some((path, Vec::new())),
-                    None => Some((self.own.clone().filter(|_| is_own(&name.kind))?, vec![name.kind.clone()])),
+                    None => Some((
+                        self.built_in_program.clone().filter(|_| is_own(&name.kind))?,
+                        vec![name.kind.clone()],
+                    )),
                 }
             }
             ("lsb", None) => Some((self.script(&name.kind)?, Vec::new())),
@@ -120,7 +125,7 @@ impl Installed {
         let name = name.strip_suffix(kind).unwrap_or(name);
         // An instance `name@instance` has a file of its own, or comes from the template `name@`.
         let template = name.split_once('@').map(|(template, _)| format!("{template}@{kind}"));
-        let files = [Some(format!("{}{kind}", plain(name)?)), template].into_iter().flatten();
+        let files = [Some(format!("{}{kind}", plain_name(name)?)), template].into_iter().flatten();
         let mut paths =
             files.flat_map(|file| self.unit_directories.iter().map(move |directory| directory.join(&file)));
         paths.find(|path| path.exists())
@@ -152,7 +157,7 @@ impl Installed {
         }
     }
 
-    fn listing(directory: &Path) -> Vec<String> {
+    fn sorted_names(directory: &Path) -> Vec<String> {
         let Ok(entries) = std::fs::read_dir(directory) else { return Vec::new() };
         let mut names: Vec<String> =
             entries.flatten().filter_map(|entry| entry.file_name().into_string().ok()).collect();
@@ -161,40 +166,40 @@ impl Installed {
     }
 
     fn ocf_agents(&self) -> BTreeSet<(String, String)> {
-        let mut found = BTreeSet::new();
+        let mut agents = BTreeSet::new();
         let directory = self.resource_d();
-        for provider in Self::listing(&directory) {
-            for kind in Self::listing(&directory.join(&provider)) {
+        for provider in Self::sorted_names(&directory) {
+            for kind in Self::sorted_names(&directory.join(&provider)) {
                 // Agents' helper files are in the same directory, but are hidden or not executable.
                 if !kind.starts_with('.') && is_program(&directory.join(&provider).join(&kind)) {
-                    found.insert((provider.clone(), kind));
+                    agents.insert((provider.clone(), kind));
                 }
             }
         }
-        if self.own.is_some() {
+        if self.built_in_program.is_some() {
             for (provider, kinds) in [("rhapsody", OWN_OCF_AGENTS), ("heartbeat", STAND_INS)] {
-                found.extend(kinds.iter().map(|kind| (provider.to_owned(), (*kind).to_owned())));
+                agents.extend(kinds.iter().map(|kind| (provider.to_owned(), (*kind).to_owned())));
             }
         }
-        found
+        agents
     }
 
     fn services(&self) -> BTreeSet<String> {
-        let mut found = BTreeSet::new();
+        let mut services = BTreeSet::new();
         for directory in &self.unit_directories {
-            found.extend(
-                Self::listing(directory)
+            services.extend(
+                Self::sorted_names(directory)
                     .iter()
                     .filter_map(|unit| unit.strip_suffix(".service").map(str::to_owned)),
             );
         }
-        found
+        services
     }
 }
 
 impl Agents for Installed {
     fn installed(&self) -> Vec<AgentName> {
-        let mut agents: Vec<AgentName> = Self::listing(&self.init_directory)
+        let mut agents: Vec<AgentName> = Self::sorted_names(&self.init_directory)
             .iter()
             .filter(|script| {
                 is_program(&self.init_directory.join(script))
@@ -209,10 +214,10 @@ impl Agents for Installed {
                 .map(|(provider, kind)| AgentName::new("ocf", Some(&provider), &kind)),
         );
         agents.extend(self.services().iter().map(|unit| AgentName::new("systemd", None, unit)));
-        let fence = Self::listing(&self.fence_directory);
+        let fence = Self::sorted_names(&self.fence_directory);
         let mut fence: BTreeSet<String> =
             fence.into_iter().filter(|name| is_fence_agent(&self.fence_directory.join(name))).collect();
-        if self.own.is_some() {
+        if self.built_in_program.is_some() {
             fence.extend(OWN_FENCE_AGENTS.iter().map(|name| (*name).to_owned()));
         }
         agents.extend(fence.iter().map(|kind| AgentName::stonith(kind)));
@@ -372,14 +377,14 @@ pub fn is_own(fence_agent: &str) -> bool {
 
 fn is_glue_plugin(directory: &Path, name: &str) -> bool {
     match name.strip_prefix("external/") {
-        Some(script) => plain(script).is_some() && is_program(&directory.join(name)),
-        None => plain(name).is_some() && directory.join(format!("stonith2/{name}.so")).is_file(),
+        Some(script) => plain_name(script).is_some() && is_program(&directory.join(name)),
+        None => plain_name(name).is_some() && directory.join(format!("stonith2/{name}.so")).is_file(),
     }
 }
 
 /// The path that the init script `name` would have: `name` itself if it is absolute, or else a file in `directory`.
 pub fn init_script(directory: &Path, name: &str) -> Option<PathBuf> {
-    if name.starts_with('/') { Some(PathBuf::from(name)) } else { Some(directory.join(plain(name)?)) }
+    if name.starts_with('/') { Some(PathBuf::from(name)) } else { Some(directory.join(plain_name(name)?)) }
 }
 
 /// The init script that `service:NAME` stands for where systemd runs; `None` if it is the unit. The script goes
@@ -388,9 +393,11 @@ pub fn service_script(directory: &Path, name: &str) -> Option<PathBuf> {
     script_before_unit(init_script(directory, name)?, name, Path::new("/"))
 }
 
+/// Returns `script`, unless the service has to be managed through its unit. `root` is `/`, except in tests.
 fn script_before_unit(script: PathBuf, name: &str, root: &Path) -> Option<PathBuf> {
     let exists = |directory: &str, file: &str| {
-        plain(name).is_some() && root.join(&directory[1..]).join(format!("{name}.service{file}")).exists()
+        plain_name(name).is_some()
+            && root.join(&directory[1..]).join(format!("{name}.service{file}")).exists()
     };
     // A service that was started as a unit stays one until it is stopped, because a script would not know its
     // processes.
@@ -408,33 +415,33 @@ fn script_before_unit(script: PathBuf, name: &str, root: &Path) -> Option<PathBu
 }
 
 /// Returns `name` if it is a plain file name, which cannot lead out of its directory.
-pub(crate) fn plain(name: &str) -> Option<&str> {
+pub(crate) fn plain_name(name: &str) -> Option<&str> {
     (!name.is_empty() && !name.contains('/') && !name.contains('\0') && name != "." && name != "..")
         .then_some(name)
 }
 
 /// Whether this is a file with an execute permission.
 pub fn is_program(path: &Path) -> bool {
-    std::fs::metadata(path).is_ok_and(|found| found.is_file() && found.permissions().mode() & 0o111 != 0)
+    std::fs::metadata(path).is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
 }
 
 /// Whether a program may be run as a fence agent. Fence agents share their directory with other system programs, and
 /// run as root for any user who may configure one. So the name must begin with `fence_`, and the file must be
 /// writable only by root or this process's user.
 pub fn is_fence_agent(path: &Path) -> bool {
-    let named = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"fence_"));
-    let ours = |found: std::fs::Metadata| {
-        let owner = found.uid();
-        (owner == 0 || owner == rustix::process::geteuid().as_raw()) && found.mode() & 0o022 == 0
+    let has_prefix = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"fence_"));
+    let is_protected = |file: std::fs::Metadata| {
+        let owner = file.uid();
+        (owner == 0 || owner == rustix::process::geteuid().as_raw()) && file.mode() & 0o022 == 0
     };
     // Distributions ship these two without the sbd program that they need. The built-in agents are used then.
     let needs_sbd = path.ends_with("fence_sbd") || path.ends_with("fence_watchdog");
     let is_usable = !needs_sbd || is_program(&path.with_file_name("sbd"));
-    named && is_usable && is_program(path) && std::fs::metadata(path).is_ok_and(ours)
+    has_prefix && is_usable && is_program(path) && std::fs::metadata(path).is_ok_and(is_protected)
 }
 
 /// Finds `rhapsody-agent`: next to the running program, or else in an installed location.
-fn own_program() -> Option<PathBuf> {
+fn find_built_in_program() -> Option<PathBuf> {
     let sibling = std::env::current_exe()
         .ok()
         .and_then(|exe| exe.parent().map(|directory| directory.join("rhapsody-agent")));
@@ -453,7 +460,7 @@ mod tests {
 
     #[test]
     fn names_stay_in_their_directory() {
-        let agents = Installed { cache: Cache::none(), own: None, ..Installed::system() };
+        let agents = Installed { cache: Cache::none(), built_in_program: None, ..Installed::system() };
         for name in ["ocf:..:x", "ocf:heartbeat:../../../bin/sh", "stonith:../bin/sh"] {
             if let Ok(name) = AgentName::parse(name) {
                 assert_eq!(agents.program(&name), None, "{name}");
@@ -481,7 +488,7 @@ mod tests {
         }
         let agents = Installed {
             cache: Cache::none(),
-            own: None,
+            built_in_program: None,
             fence_directory: directory.to_owned(),
             ..Installed::system()
         };
@@ -497,7 +504,7 @@ mod tests {
 
     #[test]
     fn a_missing_agent_is_reported() {
-        let agents = Installed { cache: Cache::none(), own: None, ..Installed::system() };
+        let agents = Installed { cache: Cache::none(), built_in_program: None, ..Installed::system() };
         let name = AgentName::parse("ocf:nobody:nothing").unwrap();
         assert!(agents.metadata(&name).unwrap_err().agent == "ocf:nobody:nothing");
         assert_eq!(agents.validate(&name, &[]), Validation::Unknown);
@@ -510,7 +517,7 @@ mod tests {
         let below = |path: &PathBuf| directory.join(path.strip_prefix("/").unwrap());
         let system = Installed::system();
         let unit_directories = system.unit_directories.iter().map(below).collect();
-        let agents = Installed { cache: Cache::none(), own: None, unit_directories, ..system };
+        let agents = Installed { cache: Cache::none(), built_in_program: None, unit_directories, ..system };
         let script = directory.join("control").to_string_lossy().into_owned();
         for (file, standard, name) in [
             ("run/systemd/generator/srv.mount", "systemd", "srv.mount"),

@@ -1,11 +1,12 @@
 //! Parameters whose value in the CIB is `lrm://`. Pacemaker's `cibsecret` keeps the real value in a file on each
 //! node, and that is what the agent must get.
 
-use crate::installed::plain;
+use crate::installed::plain_name;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+/// The value in the CIB that stands for a local secret.
 pub const PLACEHOLDER: &str = "lrm://";
 
 /// Replaces each placeholder with its value. Parameters whose file cannot be read are removed, and the error names
@@ -20,14 +21,16 @@ pub fn resolve(
         if value != PLACEHOLDER {
             return true;
         }
-        let file = of_resource(directory, resource).zip(plain(name)).map(|(all, name)| all.join(name));
+        let file = resource_directory(directory, resource)
+            .zip(plain_name(name))
+            .map(|(secrets, name)| secrets.join(name));
         let secret =
             file.ok_or_else(|| "its name is not that of a file".to_owned()).and_then(|file| read(&file));
         match secret {
             Ok(secret) => *value = secret,
-            Err(why) => {
+            Err(reason) => {
                 result = Err(format!(
-                    "parameter '{name}' is a secret ({PLACEHOLDER}) that this node lacks: {why}"
+                    "parameter '{name}' is a secret ({PLACEHOLDER}) that this node lacks: {reason}"
                 ));
                 return false;
             }
@@ -39,13 +42,13 @@ pub fn resolve(
 
 /// All secrets of a resource, to be hidden in what its agent prints.
 pub fn values(directory: &Path, resource: &str) -> impl Iterator<Item = String> + use<> {
-    let files = of_resource(directory, resource).and_then(|all| fs::read_dir(all).ok());
+    let files = resource_directory(directory, resource).and_then(|secrets| fs::read_dir(secrets).ok());
     files.into_iter().flatten().flatten().filter_map(|file| read(&file.path()).ok())
 }
 
-/// The instances of a clone share their secrets.
-fn of_resource(directory: &Path, resource: &str) -> Option<PathBuf> {
-    Some(directory.join(plain(resource.split(':').next()?)?))
+/// The directory with a resource's secrets. The instances of a clone share their secrets.
+fn resource_directory(directory: &Path, resource: &str) -> Option<PathBuf> {
+    Some(directory.join(plain_name(resource.split(':').next()?)?))
 }
 
 fn read(file: &Path) -> Result<String, String> {

@@ -39,10 +39,12 @@ impl Cache {
         Cache { directory }
     }
 
+    /// A cache that stores nothing.
     pub fn none() -> Self {
         Cache { directory: None }
     }
 
+    /// A cache in the given directory.
     pub fn at(directory: impl Into<PathBuf>) -> Self {
         Cache { directory: Some(directory.into()) }
     }
@@ -58,22 +60,22 @@ impl Cache {
     /// The cached metadata of the agent at `path`, unless that file has changed.
     pub fn get(&self, name: &str, path: &Path) -> Option<Metadata> {
         let entry: Entry = serde_json::from_slice(&fs::read(self.file(name)?).ok()?).ok()?;
-        let now = fs::metadata(path).ok()?;
-        let same = entry.version == VERSION
+        let stat = fs::metadata(path).ok()?;
+        let is_current = entry.version == VERSION
             && entry.path == path
-            && entry.size == now.size()
-            && entry.mtime_ns == mtime_ns(&now);
-        same.then_some(entry.metadata)
+            && entry.size == stat.size()
+            && entry.mtime_ns == mtime_ns(&stat);
+        is_current.then_some(entry.metadata)
     }
 
     /// Stores an agent's metadata. The cache file is written atomically.
     pub fn put(&self, name: &str, path: &Path, metadata: &Metadata) {
-        let (Some(file), Ok(now)) = (self.file(name), fs::metadata(path)) else { return };
+        let (Some(file), Ok(stat)) = (self.file(name), fs::metadata(path)) else { return };
         let entry = Entry {
             version: VERSION,
             path: path.to_owned(),
-            mtime_ns: mtime_ns(&now),
-            size: now.size(),
+            mtime_ns: mtime_ns(&stat),
+            size: stat.size(),
             metadata: metadata.clone(),
         };
         let Ok(text) = serde_json::to_vec(&entry) else { return };
@@ -81,8 +83,8 @@ impl Cache {
     }
 }
 
-fn mtime_ns(of: &fs::Metadata) -> i64 {
-    of.mtime().wrapping_mul(1_000_000_000).wrapping_add(of.mtime_nsec())
+fn mtime_ns(stat: &fs::Metadata) -> i64 {
+    stat.mtime().wrapping_mul(1_000_000_000).wrapping_add(stat.mtime_nsec())
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Asks the core for a place in a resource's operation queue, so that a call from outside overlaps no other.
 //!
-//! One connection is one permit, and each message is a line of JSON. The client sends a [`Request`], and the core answers
-//! with a `Result<(), String>`. The client then names its agent's process. If the core needs the resource, it sends an
-//! error and kills that process group itself, so a client that has stalled holds nothing up.
+//! One connection is one permit, and each message is a line of JSON. The client sends a [`Request`], and the core
+//! responds with a `Result<(), String>`. The client then names its agent's process. If the core needs the resource,
+//! it sends an error and kills that process group itself, so a client that has stalled holds nothing up.
 
 use rhapsody_host::{Paths, Process};
 use serde::{Deserialize, Serialize};
@@ -11,11 +11,12 @@ use std::os::unix::net::UnixStream;
 use std::time::{Duration, Instant};
 
 /// The timeout for a core that hangs. A working core refuses a request sooner.
-const ANSWER_TIME: Duration = Duration::from_secs(65);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(65);
 /// A query is retried for this long while the cluster keeps revoking its permit.
-const QUERY_RETRY_TIME: Duration = Duration::from_secs(25);
+const QUERY_RETRY_TIMEOUT: Duration = Duration::from_secs(25);
 const QUERY_RETRY_PAUSE: Duration = Duration::from_millis(200);
 
+/// The purpose of a permit, which decides its priority against the operations of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -28,11 +29,13 @@ pub enum Kind {
     Manual,
 }
 
+/// The first message of a client.
 #[derive(Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Request {
     pub kind: Kind,
     pub resource: String,
+    /// The timeout of the agent that is to run.
     pub timeout_ms: u64,
 }
 
@@ -49,10 +52,10 @@ impl Permit {
     ) -> Option<Result<Permit, String>> {
         let mut permit = Permit(BufReader::new(UnixStream::connect(paths.permit_socket()).ok()?));
         let wait_ms = if kind == Kind::Manual { timeout_ms } else { 0 };
-        let _ = permit.0.get_ref().set_read_timeout(Some(ANSWER_TIME + Duration::from_millis(wait_ms)));
+        let _ = permit.0.get_ref().set_read_timeout(Some(RESPONSE_TIMEOUT + Duration::from_millis(wait_ms)));
         permit.send(&Request { kind, resource: resource.to_owned(), timeout_ms });
-        let answer = permit.receive().unwrap_or_else(|| Err("the core did not answer".to_owned()));
-        Some(answer.map(|()| permit))
+        let response = permit.receive().unwrap_or_else(|| Err("the core did not answer".to_owned()));
+        Some(response.map(|()| permit))
     }
 
     /// Runs a query of a device under a permit, and again if that is revoked. `None`: as for [`acquire`](Self::acquire).
@@ -65,10 +68,10 @@ impl Permit {
         let began = Instant::now();
         loop {
             let result = Permit::acquire(paths, Kind::Query, device, timeout_ms)?.and_then(|permit| {
-                let answer = query(&permit);
-                permit.release().map(|()| answer)
+                let outcome = query(&permit);
+                permit.release().map(|()| outcome)
             });
-            if result.is_ok() || began.elapsed() >= QUERY_RETRY_TIME {
+            if result.is_ok() || began.elapsed() >= QUERY_RETRY_TIMEOUT {
                 return Some(result);
             }
             std::thread::sleep(QUERY_RETRY_PAUSE);
@@ -99,7 +102,7 @@ impl Permit {
     }
 }
 
-/// A message as it is sent.
+/// Encodes a message as one line of JSON.
 pub fn line(message: &impl Serialize) -> String {
     serde_json::to_string(message).unwrap_or_default() + "\n"
 }

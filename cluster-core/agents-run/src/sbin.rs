@@ -16,11 +16,11 @@ const STAMP: &str = ".sources";
 /// because programs are installed while the cluster runs, and costs a few system calls if nothing has changed.
 pub(crate) fn merge(merged: &Path, sources: &[&Path]) -> io::Result<()> {
     let state = |source: &&Path| {
-        let modified = fs::metadata(source).ok().map(|it| (it.mtime(), it.mtime_nsec()));
+        let modified = fs::metadata(source).ok().map(|metadata| (metadata.mtime(), metadata.mtime_nsec()));
         format!("{} {modified:?}\n", source.display())
     };
     let stamp: String = sources.iter().map(state).collect();
-    if fs::read_to_string(merged.join(STAMP)).is_ok_and(|known| known == stamp) {
+    if fs::read_to_string(merged.join(STAMP)).is_ok_and(|stored| stored == stamp) {
         return Ok(());
     }
     tolerate_existing(fs::create_dir(merged))?;

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+/// The paths and variables that make up the environment of every agent on this machine.
 #[derive(Debug, Clone)]
 pub struct Surroundings {
     /// The directory of the cluster's tools, which comes first in the PATH of agents.
@@ -19,7 +20,9 @@ pub struct Surroundings {
     pub secrets: PathBuf,
     /// `HA_RSCTMP`: state of agents that a reboot must clear.
     pub temporary: PathBuf,
+    /// `HA_LOGFILE`: the file to which agents log.
     pub log_file: PathBuf,
+    /// Whether a syslog socket exists, so that agents can log to it.
     pub syslog: bool,
     /// `RHAPSODY_ROOT`, for the tools.
     pub root: Option<PathBuf>,
@@ -63,7 +66,7 @@ impl Surroundings {
     /// Adds the variables that every agent gets to a command.
     pub fn give(&self, command: &mut Command) {
         let path = |path: &Path| path.to_string_lossy().into_owned();
-        let usual = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+        let default_path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
         let mut set = |name: &str, value: &str| command.env.insert(name.to_owned(), value.to_owned());
         set("LANG", "C");
         set("HOME", "/root");
@@ -76,10 +79,11 @@ impl Surroundings {
         for (name, value) in &self.environment {
             set(name, value);
         }
-        let own = self.environment.get("PATH").map_or("", String::as_str);
-        let own: Vec<&str> = own.split(':').filter(|directory| directory.starts_with('/')).collect();
-        let missing = usual.split(':').filter(|directory| !own.contains(directory));
-        let search: Vec<&str> = own.iter().copied().chain(missing).collect();
+        let configured = self.environment.get("PATH").map_or("", String::as_str);
+        let configured: Vec<&str> =
+            configured.split(':').filter(|directory| directory.starts_with('/')).collect();
+        let missing = default_path.split(':').filter(|directory| !configured.contains(directory));
+        let search: Vec<&str> = configured.iter().copied().chain(missing).collect();
         set("PATH", &format!("{}:{}", self.tools.display(), search.join(":")));
         for name in ["HA_cluster_type", "HA_quorum_type", "PCMK_cluster_type", "PCMK_quorum_type"] {
             set(name, "corosync");
@@ -120,8 +124,8 @@ pub fn program(name: &str) -> Option<PathBuf> {
 /// The installed directory of tools that belongs to this program. For a program that is not installed, one is created
 /// in `run`.
 fn tools(run: &Path, program_directory: Option<&Path>, cli: Option<PathBuf>) -> PathBuf {
-    let of_prefix = program_directory.and_then(Path::parent).map(|prefix| prefix.join("lib/rhapsody/tools"));
-    if let Some(directory) = of_prefix.filter(|directory| directory.is_dir()) {
+    let in_prefix = program_directory.and_then(Path::parent).map(|prefix| prefix.join("lib/rhapsody/tools"));
+    if let Some(directory) = in_prefix.filter(|directory| directory.is_dir()) {
         return directory;
     }
     let installed = PathBuf::from("/usr/lib/rhapsody/tools");
