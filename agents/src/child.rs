@@ -18,11 +18,12 @@ pub struct CommandLine {
 impl CommandLine {
     pub fn read(env: &Env, name: &str) -> Result<Option<CommandLine>, Failure> {
         let Some(text) = env.get(name) else { return Ok(None) };
-        let words = match env.flag("shell", false) {
-            true => ["/bin/sh", "-c", text].map(str::to_owned).to_vec(),
-            false => shlex::split(text)
+        let words = if env.flag("shell", false) {
+            ["/bin/sh", "-c", text].map(str::to_owned).to_vec()
+        } else {
+            shlex::split(text)
                 .filter(|words| !words.is_empty())
-                .ok_or_else(|| Failure::configured(format!("{name} is empty, or has an unclosed quote")))?,
+                .ok_or_else(|| Failure::configured(format!("{name} is empty, or has an unclosed quote")))?
         };
         // Many programs would ignore a shell operator as an argument, and silently give a wrong result.
         if let Some(word) = words.iter().find(|word| ["|", "||", "&&", ">", "<"].contains(&word.as_str())) {
@@ -31,21 +32,21 @@ impl CommandLine {
         Ok(Some(CommandLine { words, user: env.get("user").map(str::to_owned) }))
     }
 
-    /// Runs the command for at most `limit`. It inherits the agent's stderr.
-    pub fn run(&self, limit: Duration) -> Result<(), String> {
+    /// Runs the command for at most `timeout`. It inherits the agent's stderr.
+    pub fn run(&self, timeout: Duration) -> Result<(), String> {
         let mut command = Command::new(&self.words[0]);
         command.args(&self.words[1..]).stdout(Stdio::null());
         if let Some(user) = &self.user {
             let passwd = std::fs::read_to_string(rhapsody_host::system::PASSWD).unwrap_or_default();
             let (uid, gid) =
-                account(&passwd, user).ok_or_else(|| format!("there is no local user {user}"))?;
+                uid_and_gid(&passwd, user).ok_or_else(|| format!("there is no local user {user}"))?;
             command.uid(uid).gid(gid);
         }
-        run(&mut command, "", limit).map(drop)
+        run(&mut command, "", timeout).map(drop)
     }
 }
 
-fn account(passwd: &str, user: &str) -> Option<(u32, u32)> {
+fn uid_and_gid(passwd: &str, user: &str) -> Option<(u32, u32)> {
     passwd.lines().find_map(|line| match line.split(':').collect::<Vec<_>>()[..] {
         [name, _, uid, gid, ..] if name == user => uid.parse().ok().zip(gid.parse().ok()),
         _ => None,
@@ -53,19 +54,19 @@ fn account(passwd: &str, user: &str) -> Option<(u32, u32)> {
 }
 
 /// Returns stdout, if that is piped. The error names the program but not its arguments, which may be secrets.
-pub fn run(command: &mut Command, input: &str, limit: Duration) -> Result<String, String> {
+pub fn run(command: &mut Command, input: &str, timeout: Duration) -> Result<String, String> {
     let name = command.get_program().to_string_lossy().into_owned();
     let spawned = command.stdin(Stdio::piped()).process_group(0).spawn();
     let mut child = spawned.map_err(|error| format!("cannot run {name}: {error}"))?;
     let (group, input) = (Pid::from_child(&child), input.to_owned());
-    let ended = within(limit, move || {
-        // A program may end without reading it; its exit status decides.
+    let ended = with_timeout(timeout, move || {
+        // A program may end without reading its input; its exit status decides.
         let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
         child.wait_with_output()
     });
     let Some(output) = ended else {
         let _ = kill_process_group(group, Signal::KILL);
-        return Err(format!("{name} did not end within {limit:?}"));
+        return Err(format!("{name} did not end within {timeout:?}"));
     };
     let output = output.map_err(|error| format!("cannot wait for {name}: {error}"))?;
     match output.status.code() {
@@ -75,11 +76,14 @@ pub fn run(command: &mut Command, input: &str, limit: Duration) -> Result<String
     }
 }
 
-/// Runs `work` on a thread. Returns `None` if it exceeds `limit`; the thread then runs on until the process exits.
-pub fn within<T: Send + 'static>(limit: Duration, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+/// Runs `work` on a thread. Returns `None` if it exceeds `timeout`; the thread then runs on until the process exits.
+pub fn with_timeout<T: Send + 'static>(
+    timeout: Duration,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Option<T> {
     let (sender, result) = mpsc::channel();
     std::thread::Builder::new().spawn(move || sender.send(work()).is_ok()).ok()?;
-    result.recv_timeout(limit).ok()
+    result.recv_timeout(timeout).ok()
 }
 
 #[cfg(test)]

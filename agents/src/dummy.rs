@@ -20,10 +20,8 @@ pub fn run(action: &str, env: &Env) -> Outcome {
         "start" | "migrate_from" => start(env),
         "stop" | "migrate_to" => stop(env),
         "monitor" | "status" => monitor(env),
-        "reload" | "reload-agent" => match state_file(env).exists() {
-            true => Ok(Exit::Success),
-            false => Ok(Exit::NotRunning),
-        },
+        "reload" | "reload-agent" if state_file(env).exists() => Ok(Exit::Success),
+        "reload" | "reload-agent" => Ok(Exit::NotRunning),
         "validate-all" => validate(env),
         _ => Err(unimplemented(
             "Dummy",
@@ -51,7 +49,7 @@ fn start(env: &Env) -> Outcome {
         .create(true)
         .append(true)
         .open(&path)
-        .map_err(|e| Failure::generic(format!("cannot write state file {}: {e}", path.display())))?;
+        .map_err(|error| Failure::generic(format!("cannot write state file {}: {error}", path.display())))?;
     Ok(Exit::Success)
 }
 
@@ -59,21 +57,21 @@ fn stop(env: &Env) -> Outcome {
     let path = state_file(env);
     match fs::remove_file(&path) {
         Ok(()) => Ok(Exit::Success),
-        Err(e) if e.kind() == ErrorKind::NotFound => Ok(Exit::Success),
-        Err(e) => Err(Failure::generic(format!("cannot remove state file {}: {e}", path.display()))),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Exit::Success),
+        Err(error) => Err(Failure::generic(format!("cannot remove state file {}: {error}", path.display()))),
     }
 }
 
 fn monitor(env: &Env) -> Outcome {
     let path = state_file(env);
     match fs::metadata(&path) {
-        Ok(m) if m.is_file() => Ok(Exit::Success),
+        Ok(metadata) if metadata.is_file() => Ok(Exit::Success),
         Ok(_) => Err(Failure::generic(format!("{} exists but is not a file", path.display()))),
-        Err(e) if e.kind() == ErrorKind::NotFound && env.is_probe() => Ok(Exit::NotRunning),
-        Err(e) if e.kind() == ErrorKind::NotFound => {
+        Err(error) if error.kind() == ErrorKind::NotFound && env.is_probe() => Ok(Exit::NotRunning),
+        Err(error) if error.kind() == ErrorKind::NotFound => {
             Err(Failure::new(Exit::NotRunning, format!("no state file {}", path.display())))
         }
-        Err(e) => Err(Failure::generic(format!("cannot read state file {}: {e}", path.display()))),
+        Err(error) => Err(Failure::generic(format!("cannot read state file {}: {error}", path.display()))),
     }
 }
 

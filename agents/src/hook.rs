@@ -15,6 +15,8 @@ const PARAMETERS: &[Parameter] = &[
     SHELL,
     USER,
 ];
+/// The timeout of `start` and `stop` in the metadata.
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(40);
 const DESCRIPTION: &str = "Runs a command at its start, and another at its stop. Their results are ignored, and \
                            each is killed after half of the operation's timeout.";
 const ACTIONS: &str = r#"<action name="start" timeout="40s"/>
@@ -37,10 +39,10 @@ pub fn run(action: &str, env: &Env) -> Outcome {
         "start" => {
             rhapsody_host::files::write_volatile(&file, b"", 0o600)
                 .map_err(|error| Failure::generic(format!("cannot write {}: {error}", file.display())))?;
-            call(env, "on_start");
+            run_command(env, "on_start");
         }
         "stop" if file.exists() => {
-            call(env, "on_stop");
+            run_command(env, "on_stop");
             let _ = std::fs::remove_file(&file);
         }
         "monitor" if !file.exists() => return Ok(Exit::NotRunning),
@@ -56,10 +58,11 @@ pub fn run(action: &str, env: &Env) -> Outcome {
     Ok(Exit::Success)
 }
 
-fn call(env: &Env, name: &str) {
-    let limit = env.time_limit().unwrap_or(Duration::from_secs(40)) / 2;
+/// Runs the command in the parameter `name`, if it is set. A failure is only printed.
+fn run_command(env: &Env, name: &str) {
+    let timeout = env.operation_timeout().unwrap_or(DEFAULT_TIMEOUT) / 2;
     let line = CommandLine::read(env, name).map_err(|failure| failure.reason);
-    if let Err(reason) = line.and_then(|line| line.map_or(Ok(()), |line| line.run(limit))) {
+    if let Err(reason) = line.and_then(|line| line.map_or(Ok(()), |line| line.run(timeout))) {
         eprintln!("ocf-exit-reason:{name}: {reason}");
     }
 }

@@ -22,16 +22,16 @@ impl Trust {
 
     #[allow(deprecated, reason = "ring has no post-quantum algorithms")]
     fn config(&self) -> Result<TlsConfig, String> {
-        let found = match self {
+        let certificates = match self {
             Trust::System => rustls_native_certs::load_native_certs().certs,
             Trust::File(file) => {
                 Some(rustls_native_certs::load_certs_from_paths(Some(file.as_ref()), None).certs)
-                    .filter(|found| !found.is_empty())
+                    .filter(|certificates| !certificates.is_empty())
                     .ok_or_else(|| format!("cannot read a certificate from {file}"))?
             }
             Trust::Any => Vec::new(),
         };
-        let roots: Vec<_> = found.iter().map(|der| Certificate::from_der(der).to_owned()).collect();
+        let roots: Vec<_> = certificates.iter().map(|der| Certificate::from_der(der).to_owned()).collect();
         Ok(TlsConfig::builder()
             .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
             .root_certs(RootCerts::new_with_certs(&roots))
@@ -47,12 +47,12 @@ pub fn parse_url(text: &str) -> Result<Uri, String> {
 }
 
 /// Builds a client that follows no redirects and treats no status as an error.
-pub fn client(url: &Uri, trust: &Trust, proxy: Option<Proxy>, limit: Duration) -> Result<Agent, String> {
+pub fn client(url: &Uri, trust: &Trust, proxy: Option<Proxy>, timeout: Duration) -> Result<Agent, String> {
     let mut config = Agent::config_builder()
         .http_status_as_error(false)
         .max_redirects(0)
         .proxy(proxy)
-        .timeout_global(Some(limit))
+        .timeout_global(Some(timeout))
         .user_agent("rhapsody-agent");
     // Reading the system's authorities costs more than the rest of a check.
     if url.scheme_str() == Some("https") {
@@ -61,13 +61,13 @@ pub fn client(url: &Uri, trust: &Trust, proxy: Option<Proxy>, limit: Duration) -
     Ok(config.build().into())
 }
 
-pub fn no_answer(limit: Duration) -> String {
-    format!("no answer within {limit:?}")
+pub fn timeout_message(timeout: Duration) -> String {
+    format!("no answer within {timeout:?}")
 }
 
-pub fn describe(error: Error, limit: Duration) -> String {
+pub fn describe(error: Error, timeout: Duration) -> String {
     match error {
-        Error::Timeout(_) => no_answer(limit),
+        Error::Timeout(_) => timeout_message(timeout),
         Error::Io(error) => error.to_string(),
         Error::BadUri(_) => "the URL is not valid".to_owned(),
         other => other.to_string(),

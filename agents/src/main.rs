@@ -52,10 +52,11 @@ enum Agent {
 
 fn main() -> ExitCode {
     let mut args = std::env::args_os();
-    let called = args.next().unwrap_or_default();
+    let argv0 = args.next().unwrap_or_default();
     let mut args: Vec<String> = args.map(lossy).collect();
-    let own = Path::new(&called).file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
-    let agent = match find(&own) {
+    let program_name =
+        Path::new(&argv0).file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
+    let agent = match find(&program_name) {
         Some(agent) => agent,
         None if args.is_empty() => return usage("no agent was named"),
         None => {
@@ -117,8 +118,8 @@ usage: rhapsody-agent ocf:rhapsody:IPaddr2 start|stop|monitor|validate-all|meta-
 Resource agents take their parameters from OCF_RESKEY_* variables.
 ";
 
-fn usage(wrong: &str) -> ExitCode {
-    eprint!("Error: {wrong}\n{USAGE}");
+fn usage(problem: &str) -> ExitCode {
+    eprint!("Error: {problem}\n{USAGE}");
     ExitCode::from(Exit::Unimplemented as u8)
 }
 
@@ -134,7 +135,7 @@ fn lossy(arg: OsString) -> String {
     arg.to_string_lossy().into_owned()
 }
 
-/// The error for an unsupported action. `has` lists the supported ones.
-fn unimplemented(agent: &str, action: &str, has: &str) -> Failure {
-    Failure::new(Exit::Unimplemented, format!("{agent} has no action {action}; it has {has}"))
+/// The error for an unsupported action. `supported` lists the supported ones.
+fn unimplemented(agent: &str, action: &str, supported: &str) -> Failure {
+    Failure::new(Exit::Unimplemented, format!("{agent} has no action {action}; it has {supported}"))
 }

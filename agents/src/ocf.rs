@@ -108,7 +108,7 @@ impl Env {
     }
 
     /// The timeout of this operation.
-    pub fn time_limit(&self) -> Option<Duration> {
+    pub fn operation_timeout(&self) -> Option<Duration> {
         self.get("CRM_meta_timeout")?.parse().ok().filter(|ms| *ms > 0).map(Duration::from_millis)
     }
 

@@ -18,22 +18,22 @@ impl Wire {
     /// If namespaces cannot be created, reports the missing requirement and returns `None`.
     fn new(name: &str) -> Option<Wire> {
         let holder = || {
-            let mut c = Command::new("unshare");
+            let mut command = Command::new("unshare");
             if !rustix::process::geteuid().is_root() {
                 return None; // moving a veth between user namespaces needs root
             }
-            c.args(["--net", "sleep", "120"]);
-            c.stdin(Stdio::null()).stdout(Stdio::null()).spawn().ok()
+            command.args(["--net", "sleep", "120"]);
+            command.stdin(Stdio::null()).stdout(Stdio::null()).spawn().ok()
         };
         let (Some(a), Some(b)) = (holder(), holder()) else {
             rhapsody_needs::missing(&format!("{name} needs root, unshare, nsenter and ip"));
             return None;
         };
         let wire = Wire { a, b, dir: TempDir::new().unwrap() };
-        let own = std::fs::read_link("/proc/self/ns/net").unwrap();
+        let our_namespace = std::fs::read_link("/proc/self/ns/net").unwrap();
         for child in [&wire.a, &wire.b] {
             let link = format!("/proc/{}/ns/net", child.id());
-            until("a namespace", || std::fs::read_link(&link).is_ok_and(|l| l != own));
+            until("a namespace", || std::fs::read_link(&link).is_ok_and(|l| l != our_namespace));
         }
         let peer = wire.b.id().to_string();
         wire.ip_a(&format!("link add eth0 type veth peer name eth0 netns {peer}"));
@@ -47,9 +47,9 @@ impl Wire {
     }
 
     fn inside(&self, side: &Child, program: &str) -> Command {
-        let mut c = Command::new("nsenter");
-        c.args(["-t", &side.id().to_string(), "-n", "--", program]);
-        c
+        let mut command = Command::new("nsenter");
+        command.args(["-t", &side.id().to_string(), "-n", "--", program]);
+        command
     }
 
     fn ip(&self, side: &Child, words: &str) -> String {
@@ -64,13 +64,13 @@ impl Wire {
 
     /// Runs the agent in `a`.
     fn agent(&self, action: &str, params: &[(&str, &str)]) -> Output {
-        let mut c = self.inside(&self.a, env!("CARGO_BIN_EXE_rhapsody-agent"));
-        c.args(["ocf:rhapsody:IPaddr2", action]);
-        c.env("HA_RSCTMP", self.dir.path());
+        let mut command = self.inside(&self.a, env!("CARGO_BIN_EXE_rhapsody-agent"));
+        command.args(["ocf:rhapsody:IPaddr2", action]);
+        command.env("HA_RSCTMP", self.dir.path());
         for (name, value) in params {
-            c.env(format!("OCF_RESKEY_{name}"), value);
+            command.env(format!("OCF_RESKEY_{name}"), value);
         }
-        c.output().unwrap()
+        command.output().unwrap()
     }
 
     fn code(&self, action: &str, params: &[(&str, &str)]) -> i32 {
@@ -113,9 +113,9 @@ fn text(bytes: &[u8]) -> String {
 }
 
 fn until(what: &str, mut f: impl FnMut() -> bool) {
-    let end = Instant::now() + Duration::from_secs(5);
+    let deadline = Instant::now() + Duration::from_secs(5);
     while !f() {
-        assert!(Instant::now() < end, "waited five seconds for {what}");
+        assert!(Instant::now() < deadline, "waited five seconds for {what}");
         std::thread::sleep(Duration::from_millis(5));
     }
 }
@@ -123,15 +123,15 @@ fn until(what: &str, mut f: impl FnMut() -> bool) {
 #[test]
 fn start_monitor_stop_are_exact_and_idempotent() {
     let Some(wire) = Wire::new("cycle") else { return };
-    let p = [("ip", VIP)];
+    let params = [("ip", VIP)];
     let recurring = [("ip", VIP), ("CRM_meta_interval", "10000")];
-    assert_eq!(wire.code("monitor", &p), 7, "a probe");
-    assert_eq!(wire.code("stop", &p), 0);
+    assert_eq!(wire.code("monitor", &params), 7, "a probe");
+    assert_eq!(wire.code("stop", &params), 0);
     let out = wire.agent("monitor", &recurring);
     assert_eq!(out.status.code(), Some(7));
     assert!(text(&out.stderr).starts_with("ocf-exit-reason:10.9.0.200 is on no"));
     for _ in 0..2 {
-        let out = wire.agent("start", &p);
+        let out = wire.agent("start", &params);
         assert_eq!(out.status.code(), Some(0), "{}", text(&out.stderr));
         // Interface and prefix come from the route, the broadcast address from the prefix.
         let shown = wire.ip_a("-o addr show dev eth0");
@@ -140,10 +140,10 @@ fn start_monitor_stop_are_exact_and_idempotent() {
     }
     until("the sender", || wire.senders().len() == 1);
     for _ in 0..2 {
-        assert_eq!(wire.code("stop", &p), 0);
+        assert_eq!(wire.code("stop", &params), 0);
         assert!(!wire.ip_a("-o addr show dev eth0").contains(VIP));
         until("the sender's end", || wire.senders().is_empty());
-        assert_eq!(wire.code("monitor", &p), 7);
+        assert_eq!(wire.code("monitor", &params), 7);
     }
 }
 
@@ -151,10 +151,10 @@ fn start_monitor_stop_are_exact_and_idempotent() {
 fn stop_finds_the_address_whatever_its_prefix() {
     let Some(wire) = Wire::new("prefix") else { return };
     wire.ip_a(&format!("addr add {VIP}/32 dev eth0"));
-    let p = [("ip", VIP), ("cidr_netmask", "24")];
-    assert_eq!(wire.code("monitor", &p), 0, "an address that answers is active");
-    assert_eq!(wire.code("start", &p), 0);
-    assert_eq!(wire.code("stop", &p), 0);
+    let params = [("ip", VIP), ("cidr_netmask", "24")];
+    assert_eq!(wire.code("monitor", &params), 0, "an address that answers is active");
+    assert_eq!(wire.code("start", &params), 0);
+    assert_eq!(wire.code("stop", &params), 0);
     assert!(!wire.ip_a("-o addr show").contains(VIP));
 }
 
@@ -168,8 +168,8 @@ fn neighbours_learn_at_start_and_when_the_link_returns() {
     };
     for ip in [VIP, v6] {
         forget(ip);
-        let p = [("ip", ip), ("nodad", "true"), ("arp_interval", "50")];
-        let out = wire.agent("start", &p);
+        let params = [("ip", ip), ("nodad", "true"), ("arp_interval", "50")];
+        let out = wire.agent("start", &params);
         assert_eq!(out.status.code(), Some(0), "{}", text(&out.stderr));
         let mac = wire.mac_a();
         until("the first announcement", || wire.neighbour(ip).contains(&mac));
@@ -180,8 +180,8 @@ fn neighbours_learn_at_start_and_when_the_link_returns() {
         forget(ip);
         until("the announcement after link-up", || wire.neighbour(ip).contains(&mac));
         // The sender exits by itself if the address is removed externally.
-        let wide = if ip == VIP { 24 } else { 64 };
-        wire.ip_a(&format!("addr del {ip}/{wide} dev eth0"));
+        let prefix = if ip == VIP { 24 } else { 64 };
+        wire.ip_a(&format!("addr del {ip}/{prefix} dev eth0"));
         until("the sender's end", || wire.senders().is_empty());
     }
 }

@@ -21,8 +21,8 @@ pub fn send(alert: &Alert) -> Result<(), String> {
 fn message(alert: &Alert) -> Result<String, String> {
     let one_line = |text: &str| text.replace(char::is_control, " ");
     let text = alert.text();
-    let first = text.split_once(". ").map_or(text.as_str(), |(first, _)| first);
-    let subject: String = one_line(first).chars().take(SUBJECT_CHARS_MAX).collect();
+    let first_sentence = text.split_once(". ").map_or(text.as_str(), |(first_sentence, _)| first_sentence);
+    let subject: String = one_line(first_sentence).chars().take(SUBJECT_CHARS_MAX).collect();
     let subject =
         if subject.is_ascii() { subject } else { format!("=?UTF-8?B?{}?=", STANDARD.encode(subject)) };
     let from = alert.option("from").map(|from| format!("From: {}\n", one_line(from))).unwrap_or_default();

@@ -31,7 +31,7 @@ impl Alert {
         recipient.ok_or_else(|| "the alert has no recipient".to_owned())
     }
 
-    fn is_wanted(&self) -> bool {
+    fn is_selected(&self) -> bool {
         matches!(self.event_field("kind"), "failover" | "readiness" | "test")
             || self.option("events") == Some("all")
     }
@@ -62,12 +62,13 @@ impl Alert {
     }
 }
 
+/// Reads the alert from the environment, and passes it to `send` if its kind is selected.
 pub fn main(send: fn(&Alert) -> Result<(), String>) -> ExitCode {
     let variables = std::env::vars_os().map(|(name, value)| (crate::lossy(name), crate::lossy(value)));
     let alert = Alert(variables.collect());
     let sent = match alert.event_field("kind") {
         "" => Err("this is an alert program, which the cluster runs; see 'rhapsody alert --help'".to_owned()),
-        _ if alert.is_wanted() => send(&alert),
+        _ if alert.is_selected() => send(&alert),
         _ => Ok(()),
     };
     sent.inspect_err(|reason| eprintln!("{reason}")).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
@@ -75,7 +76,7 @@ pub fn main(send: fn(&Alert) -> Result<(), String>) -> ExitCode {
 
 #[test]
 fn single_events_are_sent_only_on_request() {
-    assert!(Alert::of(&[("CRM_alert_kind", "failover")]).is_wanted());
-    assert!(!Alert::of(&[("CRM_alert_kind", "node")]).is_wanted());
-    assert!(Alert::of(&[("CRM_alert_kind", "node"), ("events", "all")]).is_wanted());
+    assert!(Alert::of(&[("CRM_alert_kind", "failover")]).is_selected());
+    assert!(!Alert::of(&[("CRM_alert_kind", "node")]).is_selected());
+    assert!(Alert::of(&[("CRM_alert_kind", "node"), ("events", "all")]).is_selected());
 }

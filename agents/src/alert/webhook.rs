@@ -37,8 +37,8 @@ fn body(alert: &Alert) -> Value {
 
 #[test]
 fn the_body_has_a_text_and_the_details() {
-    let facts =
+    let variables =
         [("CRM_alert_kind", "failover"), ("CRM_alert_desc", "\"n1\""), ("CRM_alert_details", "{\"a\":1}")];
-    let sent = body(&Alert::of(&facts));
+    let sent = body(&Alert::of(&variables));
     assert_eq!((&sent["text"], &sent["details"]["a"]), (&json!("\"n1\""), &json!(1)));
 }

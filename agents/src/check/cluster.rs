@@ -8,21 +8,23 @@ use std::time::Duration;
 /// A monitor makes at most four calls, and they must fit into its timeout.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(3);
 
-fn tool(name: &str, words: &[&str]) -> Result<String, String> {
-    child::run(Command::new(name).args(words).stdout(Stdio::piped()).stderr(Stdio::null()), "", TOOL_TIMEOUT)
+fn run_tool(name: &str, args: &[&str]) -> Result<String, String> {
+    child::run(Command::new(name).args(args).stdout(Stdio::piped()).stderr(Stdio::null()), "", TOOL_TIMEOUT)
 }
 
 /// Sets a transient attribute of this node; an empty value deletes it. Returns whether that worked.
 pub fn publish(name: &str, value: &str) -> bool {
     let change: &[&str] = if value.is_empty() { &["--delete"] } else { &["--update", value] };
-    tool("attrd_updater", &[&["--name", name], change].concat()).inspect_err(|why| eprintln!("{why}")).is_ok()
+    run_tool("attrd_updater", &[&["--name", name], change].concat())
+        .inspect_err(|reason| eprintln!("{reason}"))
+        .is_ok()
 }
 
 /// Whether the resource is unmanaged or in maintenance. False if the query fails.
 pub fn is_unmanaged(resource: &str) -> bool {
     let meta = |name| {
         let value =
-            tool("crm_resource", &["--resource", resource, "--meta", "--get-parameter", name]).ok()?;
+            run_tool("crm_resource", &["--resource", resource, "--meta", "--get-parameter", name]).ok()?;
         Some(value.trim().to_ascii_lowercase())
     };
     meta("is-managed").is_some_and(|value| ["false", "no", "n", "off", "0"].contains(&value.as_str()))

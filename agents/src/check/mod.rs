@@ -16,13 +16,17 @@ use crate::unimplemented;
 use state::{Limits, State};
 use std::fs;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::retry_window::{Duration, Instant};
 use target::Target;
 
 /// The delay between attempts during a start.
-const RETRY: Duration = Duration::from_millis(250);
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 /// A node's attributes are lost when the cluster restarts on it in maintenance, so they are set again this often.
-const REPUBLISH: Duration = Duration::from_secs(30);
+const REPUBLISH_INTERVAL: Duration = Duration::from_secs(30);
+/// The timeout of `start` in the metadata.
+const DEFAULT_START_TIMEOUT: Duration = Duration::from_secs(60);
+/// A start stops retrying at most this long before its timeout.
+const START_MARGIN_MAX: Duration = Duration::from_secs(7);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
@@ -55,7 +59,7 @@ impl Settings {
         Ok(Settings {
             target: Target::read(env)?,
             // An attempt must end before the operation times out, because a timeout would bypass the `fall` count.
-            timeout: env.time_limit().map_or(timeout, |limit| timeout.min(limit / 2)),
+            timeout: env.operation_timeout().map_or(timeout, |limit| timeout.min(limit / 2)),
             limits: Limits { fall: count("fall", 3)?, rise: count("rise", 2)? },
         })
     }
@@ -83,8 +87,8 @@ impl Check<'_> {
             "monitor" if self.env.is_probe() => {}
             "monitor" => self.monitor(&settings()?)?,
             _ => {
-                let has = "start, stop, monitor, test, reload-agent, validate-all and meta-data";
-                return Err(unimplemented("A check", action, has));
+                let supported = "start, stop, monitor, test, reload-agent, validate-all and meta-data";
+                return Err(unimplemented("A check", action, supported));
             }
         }
         Ok(Exit::Success)
@@ -128,11 +132,9 @@ impl Check<'_> {
 
     /// Fails unless the service is unmanaged. An administrator may then have stopped it on purpose, and a failure would
     /// count against it afterwards.
-    fn fail(&self, reason: String) -> Result<(), Failure> {
-        match self.env.get("CRM_meta_container").is_some_and(cluster::is_unmanaged) {
-            true => Ok(()),
-            false => Err(Failure::generic(reason)),
-        }
+    fn fail_unless_unmanaged(&self, reason: String) -> Result<(), Failure> {
+        let is_unmanaged = self.env.get("CRM_meta_container").is_some_and(cluster::is_unmanaged);
+        if is_unmanaged { Ok(()) } else { Err(Failure::generic(reason)) }
     }
 
     fn start(&self, settings: &Settings) -> Result<(), Failure> {
@@ -141,18 +143,18 @@ impl Check<'_> {
             self.store(State::default().after(&settings.attempt(), Limits { fall: 1, rise: 1 }));
             return Ok(());
         }
-        let limit = self.env.time_limit().unwrap_or(Duration::from_secs(60));
+        let limit = self.env.operation_timeout().unwrap_or(DEFAULT_START_TIMEOUT);
         // Stop retrying shortly before the operation's timeout, which would lose the reason for the failure.
-        let (began, time) = (Instant::now(), limit - (limit / 4).min(Duration::from_secs(7)));
+        let (began, retry_window) = (Instant::now(), limit - (limit / 4).min(START_MARGIN_MAX));
         while let Err(reason) = settings.attempt() {
-            if began.elapsed() + RETRY + settings.timeout >= time {
-                self.fail(format!(
+            if began.elapsed() + RETRY_INTERVAL + settings.timeout >= retry_window {
+                self.fail_unless_unmanaged(format!(
                     "the check did not pass within {} s: {reason}",
                     began.elapsed().as_secs()
                 ))?;
                 break;
             }
-            std::thread::sleep(RETRY);
+            std::thread::sleep(RETRY_INTERVAL);
         }
         // This also clears the failures that were published before the service was recovered.
         self.store(State::default());
@@ -167,10 +169,16 @@ impl Check<'_> {
         };
         let mut state = before.after(&result, limits);
         let age = || fs::metadata(self.file()).ok()?.modified().ok()?.elapsed().ok();
-        state.is_published &= self.kind == Kind::Service || age().is_some_and(|age| age < REPUBLISH);
-        if let (Kind::Service, true, Err(reason)) = (self.kind, state.is_down, &result) {
+        state.is_published &= self.kind == Kind::Service || age().is_some_and(|age| age < REPUBLISH_INTERVAL);
+        if self.kind == Kind::Service
+            && state.is_down
+            && let Err(reason) = &result
+        {
             // Nothing is published with the failure; see `stop`.
-            self.fail(format!("the check failed ({0} of {0} in a row): {reason}", limits.fall))?;
+            self.fail_unless_unmanaged(format!(
+                "the check failed ({0} of {0} in a row): {reason}",
+                limits.fall
+            ))?;
         }
         if state != before || !state.is_published {
             self.store(state);

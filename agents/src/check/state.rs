@@ -12,6 +12,7 @@ pub struct State {
     pub is_published: bool,
 }
 
+/// The numbers of consecutive failures (`fall`) and passes (`rise`) that change the state.
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {
     pub fall: u32,
@@ -37,6 +38,7 @@ impl State {
         format!("{} {} {} {}", self.is_down, self.streak, self.is_published, self.notice)
     }
 
+    /// The state after one more result.
     pub fn after(&self, result: &Result<(), String>, Limits { fall, rise }: Limits) -> State {
         let streak = self.streak.saturating_add(1);
         let (is_down, streak, notice) = match result {

@@ -64,17 +64,17 @@ impl Target {
     }
 
     /// Tests the target once. The error is visible to every user, so it contains no response body or command output.
-    pub fn attempt(&self, limit: Duration) -> Result<(), String> {
+    pub fn attempt(&self, timeout: Duration) -> Result<(), String> {
         match self.clone() {
-            Target::Url(request) => request.send(limit),
+            Target::Url(request) => request.send(timeout),
             // On a thread, because resolving a name has no timeout.
             Target::Port(host, port) => {
-                child::within(limit, move || TcpStream::connect((host.as_str(), port)))
-                    .ok_or_else(|| http::no_answer(limit))?
+                child::with_timeout(timeout, move || TcpStream::connect((host.as_str(), port)))
+                    .ok_or_else(|| http::timeout_message(timeout))?
                     .map(drop)
                     .map_err(|error| format!("port {port}: {error}"))
             }
-            Target::Command(line) => line.run(limit),
+            Target::Command(line) => line.run(timeout),
             Target::Interface(name) => match std::fs::read(format!("/sys/class/net/{name}/carrier")) {
                 Ok(state) if state.starts_with(b"1") => Ok(()),
                 _ => Err(format!("{name} is down, or has no carrier")),
@@ -99,13 +99,13 @@ impl Request {
         })
     }
 
-    fn send(&self, limit: Duration) -> Result<(), String> {
+    fn send(&self, timeout: Duration) -> Result<(), String> {
         // Ignore any proxy in the environment, which would test the service from another host, and the proxy with it.
-        let mut request = http::client(&self.url, &self.trust, None, limit)?.get(&self.url);
+        let mut request = http::client(&self.url, &self.trust, None, timeout)?.get(&self.url);
         if let Some(host) = &self.host_header {
             request = request.header("Host", host);
         }
-        let mut response = request.call().map_err(|error| http::describe(error, limit))?;
+        let mut response = request.call().map_err(|error| http::describe(error, timeout))?;
         let status = response.status().as_u16();
         if !(self.statuses.contains(&status) || self.statuses.is_empty() && (200..400).contains(&status)) {
             return Err(format!("HTTP status {status}"));
@@ -116,7 +116,7 @@ impl Request {
         match read {
             _ if String::from_utf8_lossy(&body).contains(text) => Ok(()),
             Ok(_) => Err("the answer lacks the expected text".to_owned()),
-            Err(error) => Err(http::describe(error.into(), limit)),
+            Err(error) => Err(http::describe(error.into(), timeout)),
         }
     }
 }
@@ -127,7 +127,7 @@ mod tests {
     use std::io::Write;
     use std::net::TcpListener;
 
-    fn attempt(response: &'static str, more: &[(&str, &str)]) -> Result<(), String> {
+    fn attempt(response: &'static str, extra_parameters: &[(&str, &str)]) -> Result<(), String> {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/health", server.local_addr().unwrap());
         std::thread::spawn(move || {
@@ -135,7 +135,7 @@ mod tests {
             assert!(client.read(&mut [0; 4096]).unwrap() > 0);
             client.write_all(response.as_bytes()).unwrap();
         });
-        Target::read(&Env::of(&[&[("url", url.as_str())], more].concat()))
+        Target::read(&Env::of(&[&[("url", url.as_str())], extra_parameters].concat()))
             .unwrap()
             .attempt(Duration::from_secs(20))
     }

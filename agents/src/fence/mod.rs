@@ -14,6 +14,9 @@ use std::time::Duration;
 use options::Options;
 
 const SOCKET: &str = "/run/rhapsody-lab/supervisor.sock";
+const IO_TIMEOUT: Duration = Duration::from_secs(20);
+const RESPONSE_BYTES_MAX: u64 = 4096;
+const DELAY_MAX_S: u64 = 3600;
 
 const OK: u8 = 0;
 const FAILED: u8 = 1;
@@ -23,15 +26,15 @@ const OFF: u8 = 2;
 pub fn main(args: Vec<String>) -> u8 {
     let options = match Options::read(&args, std::io::stdin().lock()) {
         Ok(options) => options,
-        Err(text) => return error(&text),
+        Err(text) => return report_error(&text),
     };
     match run(&options) {
         Ok(code) => code,
-        Err(text) => error(&text),
+        Err(text) => report_error(&text),
     }
 }
 
-fn error(text: &str) -> u8 {
+fn report_error(text: &str) -> u8 {
     eprintln!("Error: {text}");
     FAILED
 }
@@ -83,7 +86,7 @@ fn run(options: &Options) -> Result<u8, String> {
             if let Some(delay) = options.get("delay") {
                 let seconds: u64 =
                     delay.parse().map_err(|_| format!("delay={delay} is not a number of seconds"))?;
-                std::thread::sleep(Duration::from_secs(seconds.min(3600)));
+                std::thread::sleep(Duration::from_secs(seconds.min(DELAY_MAX_S)));
             }
             if action != "on" {
                 lab.power(plug, "off")?;
@@ -107,15 +110,16 @@ fn run(options: &Options) -> Result<u8, String> {
     }
 }
 
+/// The lab's supervisor, by the path of its socket.
 struct Supervisor<'a>(&'a str);
 
 impl Supervisor<'_> {
     /// Switches the power, and then confirms the new state with a separate status request.
-    fn power(&self, plug: &str, to: &str) -> Result<(), String> {
-        self.request(&format!("{to} {plug}"))?;
+    fn power(&self, plug: &str, wanted_state: &str) -> Result<(), String> {
+        self.request(&format!("{wanted_state} {plug}"))?;
         match self.request(&format!("status {plug}"))? {
-            now if now == to => Ok(()),
-            now => Err(format!("{plug} is {now} after it was told to go {to}")),
+            state if state == wanted_state => Ok(()),
+            state => Err(format!("{plug} is {state} after it was told to go {wanted_state}")),
         }
     }
 
@@ -125,12 +129,12 @@ impl Supervisor<'_> {
         let mut stream = UnixStream::connect(path).map_err(|e| {
             format!("cannot reach the lab's supervisor at {path}: {e}; is this a node of a lab?")
         })?;
-        let limit = Some(Duration::from_secs(20));
-        stream.set_read_timeout(limit).map_err(io_error)?;
-        stream.set_write_timeout(limit).map_err(io_error)?;
+        let io_timeout = Some(IO_TIMEOUT);
+        stream.set_read_timeout(io_timeout).map_err(io_error)?;
+        stream.set_write_timeout(io_timeout).map_err(io_error)?;
         stream.write_all(format!("{line}\n").as_bytes()).map_err(io_error)?;
         let mut response = String::new();
-        BufReader::new(stream.take(4096)).read_line(&mut response).map_err(io_error)?;
+        BufReader::new(stream.take(RESPONSE_BYTES_MAX)).read_line(&mut response).map_err(io_error)?;
         match response.trim_end().split_once(' ') {
             Some(("ok", rest)) => Ok(rest.to_owned()),
             Some(("error", text)) => Err(text.to_owned()),

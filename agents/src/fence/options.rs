@@ -82,7 +82,7 @@ impl Options {
                         Some((flag, value)) => (flag, Some(value)),
                         None => (arg.as_str(), None),
                     };
-                    let known = FLAGS.iter().find(|(s, l, _)| flag == *s || flag == *l);
+                    let known = FLAGS.iter().find(|(short, long, _)| flag == *short || flag == *long);
                     let Some((.., name)) = known else {
                         return Err(format!("unknown option {arg}; see --help"));
                     };

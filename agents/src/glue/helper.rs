@@ -4,42 +4,48 @@
 //! tried. A node that does not run the main service first waits, so that it loses if two nodes fence each other.
 
 use super::metadata::Parameter;
-use super::{OK, Plugin, no_action};
+use super::{OK, Plugin, unsupported_action};
 use crate::fence::options::Options;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+const STANDBY_WAIT_MAX_S: u64 = 3600;
+
 pub const PLUGIN: Plugin = Plugin {
     name: "external/stonith-helper",
-    about: "Takes a machine that answers at none of its addresses for down, and leaves others to the next device",
+    description: "Takes a machine that answers at none of its addresses for down, and leaves others to the next device",
     parameters: &[
-        Parameter { name: "hostlist", required: true, about: "The machines that this is about" },
+        Parameter { name: "hostlist", required: true, description: "The machines that this is about" },
         Parameter {
             name: "dead_check_target",
             required: false,
-            about: "Addresses of the machine; it is down if none of them answers a ping",
+            description: "Addresses of the machine; it is down if none of them answers a ping",
         },
         Parameter {
             name: "standby_check_command",
             required: false,
-            about: "Succeeds on the node that runs what matters: only others wait before they give up",
+            description: "Succeeds on the node that runs what matters: only others wait before they give up",
         },
-        Parameter { name: "standby_wait_time", required: false, about: "So many seconds, 15 by default" },
+        Parameter {
+            name: "standby_wait_time",
+            required: false,
+            description: "So many seconds, 15 by default",
+        },
     ],
     hosts: "hostlist",
-    act,
+    perform,
 };
 
-fn act(action: &str, options: &Options) -> Result<u8, String> {
+fn perform(action: &str, options: &Options) -> Result<u8, String> {
     match action {
         "monitor" => return Ok(OK),
         "reboot" | "off" => {}
-        other => return Err(no_action(&PLUGIN, other)),
+        other => return Err(unsupported_action(&PLUGIN, other)),
     }
     let host = options.plug()?;
     let targets = options.get("dead_check_target").unwrap_or_default();
     let mut targets = targets.split([' ', ',']).filter(|target| !target.is_empty()).peekable();
-    let why = match targets.peek() {
+    let reason = match targets.peek() {
         None => "no dead_check_target is set".to_owned(),
         Some(_) => match find_alive(targets)? {
             None => return Ok(OK),
@@ -50,9 +56,9 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
         let wait = options.get("standby_wait_time").unwrap_or("15");
         let wait: u64 =
             wait.parse().map_err(|_| format!("standby_wait_time={wait} is not a number of seconds"))?;
-        std::thread::sleep(Duration::from_secs(wait.min(3600)));
+        std::thread::sleep(Duration::from_secs(wait.min(STANDBY_WAIT_MAX_S)));
     }
-    Err(format!("{host} is not known to be down ({why}); the next device has to see to it"))
+    Err(format!("{host} is not known to be down ({reason}); the next device has to see to it"))
 }
 
 /// Pings all targets in parallel, and returns the first that is not known to be down.

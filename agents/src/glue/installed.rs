@@ -22,8 +22,8 @@ impl Installed {
     }
 
     pub fn main(&self, args: &[String]) -> u8 {
-        let done = Options::read(args, std::io::stdin().lock()).and_then(|options| self.run(&options));
-        done.inspect_err(|text| eprintln!("Error: {text}")).map_or(FAILED, |()| OK)
+        let result = Options::read(args, std::io::stdin().lock()).and_then(|options| self.run(&options));
+        result.inspect_err(|text| eprintln!("Error: {text}")).map_or(FAILED, |()| OK)
     }
 
     fn run(&self, options: &Options) -> Result<(), String> {
@@ -70,6 +70,7 @@ impl Installed {
             other => return Err(format!("{} has no action {other}", self.name)),
         };
         let given = self.parameters().filter_map(|name| Some((name, options.get(name)?)));
+        // A `port` that only repeats the node's name is the cluster's target, and no parameter of the plugin.
         command.envs(given.filter(|(name, value)| *name != "port" || Some(*value) != node));
         Ok(command)
     }

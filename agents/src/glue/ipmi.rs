@@ -1,37 +1,49 @@
 //! `external/ipmi`: translates cluster-glue's parameters and runs `fence_ipmilan`.
 
 use super::metadata::Parameter;
-use super::{FAILED, Plugin, no_action};
+use super::{FAILED, Plugin, unsupported_action};
 use crate::fence::options::Options;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
 pub const PLUGIN: Plugin = Plugin {
     name: "external/ipmi",
-    about: "A management board; the same as stonith:fence_ipmilan, whose parameters are called otherwise",
+    description: "A management board; the same as stonith:fence_ipmilan, whose parameters are called otherwise",
     parameters: &[
-        Parameter { name: "hostname", required: true, about: "The machine that it switches" },
-        Parameter { name: "ipaddr", required: true, about: "Address of the board (fence_ipmilan: ip)" },
-        Parameter { name: "userid", required: true, about: "User of the board (fence_ipmilan: username)" },
-        Parameter { name: "passwd", required: true, about: "The user's password (fence_ipmilan: password)" },
-        Parameter { name: "interface", required: false, about: "lan or lanplus (fence_ipmilan: lanplus=1)" },
-        Parameter { name: "ipport", required: false, about: "Port of the board" },
-        Parameter { name: "priv", required: false, about: "Privilege level (fence_ipmilan: privlvl)" },
+        Parameter { name: "hostname", required: true, description: "The machine that it switches" },
+        Parameter { name: "ipaddr", required: true, description: "Address of the board (fence_ipmilan: ip)" },
+        Parameter {
+            name: "userid",
+            required: true,
+            description: "User of the board (fence_ipmilan: username)",
+        },
+        Parameter {
+            name: "passwd",
+            required: true,
+            description: "The user's password (fence_ipmilan: password)",
+        },
+        Parameter {
+            name: "interface",
+            required: false,
+            description: "lan or lanplus (fence_ipmilan: lanplus=1)",
+        },
+        Parameter { name: "ipport", required: false, description: "Port of the board" },
+        Parameter { name: "priv", required: false, description: "Privilege level (fence_ipmilan: privlvl)" },
         Parameter {
             name: "ipmitool",
             required: false,
-            about: "Path of ipmitool (fence_ipmilan: ipmitool_path)",
+            description: "Path of ipmitool (fence_ipmilan: ipmitool_path)",
         },
     ],
     hosts: "hostname",
-    act,
+    perform,
 };
 
 const AGENT: &str = "/usr/sbin/fence_ipmilan";
 
-fn act(action: &str, options: &Options) -> Result<u8, String> {
+fn perform(action: &str, options: &Options) -> Result<u8, String> {
     if !matches!(action, "on" | "off" | "reboot" | "status" | "monitor") {
-        return Err(no_action(&PLUGIN, action));
+        return Err(unsupported_action(&PLUGIN, action));
     }
     let missing = |error| {
         format!(
@@ -41,13 +53,13 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
     let mut agent = Command::new(AGENT).stdin(Stdio::piped()).spawn().map_err(missing)?;
     if let Some(mut stdin) = agent.stdin.take() {
         // Ignore a broken pipe: if the agent exits early, its exit code reports the error.
-        let _ = stdin.write_all(translated(action, options).as_bytes());
+        let _ = stdin.write_all(ipmilan_input(action, options).as_bytes());
     }
     let status = agent.wait().map_err(|error| format!("{AGENT} does not end: {error}"))?;
     Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED))
 }
 
-fn translated(action: &str, options: &Options) -> String {
+fn ipmilan_input(action: &str, options: &Options) -> String {
     let mut text = format!("action={action}\n");
     for (old, new) in [
         ("ipaddr", "ip"),
@@ -72,5 +84,5 @@ fn parameters_are_translated_for_fence_ipmilan() {
     let old = "ipaddr=192.0.2.9\nuserid=admin\npasswd=a=b\ninterface=lanplus\nhostname=n2\nnodename=n2\n";
     let options = Options::read(&[], old.as_bytes()).unwrap();
     let new = "action=off\nip=192.0.2.9\nusername=admin\npassword=a=b\nlanplus=1\n";
-    assert_eq!(translated("off", &options), new);
+    assert_eq!(ipmilan_input("off", &options), new);
 }

@@ -1,26 +1,26 @@
 //! `meatware`: manual fencing. An operator switches the machine off and confirms it.
 
 use super::metadata::Parameter;
-use super::{OK, Plugin, no_action};
+use super::{OK, Plugin, unsupported_action};
 use crate::fence::options::Options;
 use std::time::Duration;
 
 pub const PLUGIN: Plugin = Plugin {
     name: "meatware",
-    about: "A person switches the machine off, then runs 'meatclient -c NODE' or 'rhapsody stonith confirm NODE'",
+    description: "A person switches the machine off, then runs 'meatclient -c NODE' or 'rhapsody stonith confirm NODE'",
     parameters: &[Parameter {
         name: "hostlist",
         required: true,
-        about: "The machines that this is asked for",
+        description: "The machines that this is asked for",
     }],
     hosts: "hostlist",
-    act,
+    perform,
 };
 
 /// Longer than any fencing timeout: the cluster kills the agent at its timeout, and retries.
 const FOREVER: Duration = Duration::from_secs(24 * 3600);
 
-fn act(action: &str, options: &Options) -> Result<u8, String> {
+fn perform(action: &str, options: &Options) -> Result<u8, String> {
     match action {
         "monitor" => Ok(OK),
         "reboot" | "off" => {
@@ -32,6 +32,6 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
             std::thread::sleep(FOREVER);
             Err(format!("no operator has confirmed that {host} is down"))
         }
-        other => Err(no_action(&PLUGIN, other)),
+        other => Err(unsupported_action(&PLUGIN, other)),
     }
 }

@@ -6,22 +6,22 @@ use std::fmt::Write;
 pub struct Parameter {
     pub name: &'static str,
     pub required: bool,
-    pub about: &'static str,
+    pub description: &'static str,
 }
 
 /// Renders the XML. All names and texts are constants that need no escaping.
 pub fn text(plugin: &Plugin) -> String {
-    let (name, about) = (plugin.name, plugin.about);
+    let (name, description) = (plugin.name, plugin.description);
     let mut text = format!(
-        "<?xml version=\"1.0\" ?>\n<resource-agent name=\"{name}\" shortdesc=\"{about}\">\n<longdesc>{about}\
+        "<?xml version=\"1.0\" ?>\n<resource-agent name=\"{name}\" shortdesc=\"{description}\">\n<longdesc>{description}\
          </longdesc>\n<parameters>\n"
     );
-    for Parameter { name, required, about } in plugin.parameters {
+    for Parameter { name, required, description } in plugin.parameters {
         let required = u8::from(*required);
         let _ = writeln!(
             text,
             "\t<parameter name=\"{name}\" unique=\"0\" required=\"{required}\"><content type=\"string\" />\
-             <shortdesc lang=\"en\">{about}</shortdesc></parameter>"
+             <shortdesc lang=\"en\">{description}</shortdesc></parameter>"
         );
     }
     text.push_str("</parameters>\n<actions>\n");

@@ -18,12 +18,12 @@ const FAILED: u8 = 1;
 /// The description and implementation of one fence device.
 struct Plugin {
     name: &'static str,
-    about: &'static str,
+    description: &'static str,
     parameters: &'static [Parameter],
-    /// The parameter that names the machines that the device fences. Empty if `act` implements `list` itself.
+    /// The parameter that names the machines that the device fences. Empty if `perform` implements `list` itself.
     hosts: &'static str,
     /// Runs an action, and returns the exit code or an error message.
-    act: fn(&str, &Options) -> Result<u8, String>,
+    perform: fn(&str, &Options) -> Result<u8, String>,
 }
 
 pub fn ipmi(args: Vec<String>) -> u8 {
@@ -51,8 +51,8 @@ pub fn fence_watchdog(args: Vec<String>) -> u8 {
 }
 
 fn main(plugin: &Plugin, args: &[String]) -> u8 {
-    let done = Options::read(args, std::io::stdin().lock()).and_then(|options| run(plugin, &options));
-    done.unwrap_or_else(|text| {
+    let result = Options::read(args, std::io::stdin().lock()).and_then(|options| run(plugin, &options));
+    result.unwrap_or_else(|text| {
         eprintln!("Error: {text}");
         FAILED
     })
@@ -69,12 +69,17 @@ fn run(plugin: &Plugin, options: &Options) -> Result<u8, String> {
             Ok(OK)
         }
         "validate-all" => {
-            let missing = plugin.parameters.iter().find(|p| p.required && options.get(p.name).is_none());
-            missing.map_or(Ok(OK), |p| Err(format!("{} needs the parameter {}", plugin.name, p.name)))
+            let missing = plugin
+                .parameters
+                .iter()
+                .find(|parameter| parameter.required && options.get(parameter.name).is_none());
+            missing.map_or(Ok(OK), |parameter| {
+                Err(format!("{} needs the parameter {}", plugin.name, parameter.name))
+            })
         }
         // cluster-glue's name for `reboot`.
-        "reset" => (plugin.act)("reboot", options),
-        action => (plugin.act)(action, options),
+        "reset" => (plugin.perform)("reboot", options),
+        action => (plugin.perform)(action, options),
     }
 }
 
@@ -83,7 +88,7 @@ fn hosts<'a>(plugin: &Plugin, options: &'a Options) -> Result<impl Iterator<Item
     Ok(hosts.split([' ', ',', '\t']).filter(|host| !host.is_empty()))
 }
 
-fn no_action(plugin: &Plugin, action: &str) -> String {
+fn unsupported_action(plugin: &Plugin, action: &str) -> String {
     format!("{} has no action {action}", plugin.name)
 }
 

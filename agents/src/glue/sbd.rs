@@ -1,7 +1,7 @@
 //! `fence_sbd` and `external/sbd`, which write a poison pill to shared disks, and `fence_watchdog`.
 
 use super::metadata::Parameter;
-use super::{OK, Plugin, no_action};
+use super::{OK, Plugin, unsupported_action};
 use crate::fence::options::Options;
 use rhapsody_host::Paths;
 use rhapsody_watchdog::disk::{Disk, host_name};
@@ -14,15 +14,15 @@ use std::time::Duration;
 /// The exit code of `status` for a node that is off.
 const OFF: u8 = 2;
 
-const fn optional(name: &'static str, about: &'static str) -> Parameter {
-    Parameter { name, required: false, about }
+const fn optional(name: &'static str, description: &'static str) -> Parameter {
+    Parameter { name, required: false, description }
 }
 
 const UNUSED: &str = "Accepted, without effect";
 
 pub const FENCE_SBD: Plugin = Plugin {
     name: "fence_sbd",
-    about: "Fences a node by a message on shared disks",
+    description: "Fences a node by a message on shared disks",
     parameters: &[
         optional("devices", "The disks, separated by commas; by default those of SBD_DEVICE"),
         optional("plug", "The name of the slot"),
@@ -34,7 +34,7 @@ pub const FENCE_SBD: Plugin = Plugin {
         optional("sbd_path", UNUSED),
     ],
     hosts: "",
-    act,
+    perform,
 };
 
 pub const EXTERNAL_SBD: Plugin = Plugin {
@@ -49,19 +49,20 @@ pub const EXTERNAL_SBD: Plugin = Plugin {
 
 pub const FENCE_WATCHDOG: Plugin = Plugin {
     name: "fence_watchdog",
-    about: "Stands for the wait of stonith-watchdog-timeout, and limits it to pcmk_host_list",
+    description: "Stands for the wait of stonith-watchdog-timeout, and limits it to pcmk_host_list",
     parameters: &[],
     hosts: "",
-    act: |action, _| match action {
+    perform: |action, _| match action {
         "monitor" | "list" => Ok(OK),
         _ => Err("only the cluster can wait for a watchdog; use 'rhapsody stonith fence'".to_owned()),
     },
 };
 
-fn act(action: &str, options: &Options) -> Result<u8, String> {
+fn perform(action: &str, options: &Options) -> Result<u8, String> {
     let disks = disks(options)?;
-    let slots = || on_majority(&disks, |path| Disk::open(path)?.slots()).map(|all| all.concat());
-    let dumps = options.get("crashdump").is_some_and(|value| matches!(value, "1" | "true" | "yes" | "on"));
+    let slots = || on_majority(&disks, |path| Disk::open(path)?.slots()).map(|per_disk| per_disk.concat());
+    let wants_crashdump =
+        options.get("crashdump").is_some_and(|value| matches!(value, "1" | "true" | "yes" | "on"));
     match action {
         "monitor" => slots().map(|_| OK),
         "list" => {
@@ -78,10 +79,10 @@ fn act(action: &str, options: &Options) -> Result<u8, String> {
             Ok(if slots.iter().any(|slot| slot.command.is_some_and(Command::is_pill)) { OFF } else { OK })
         }
         "on" => send(&disks, options, Command::Clear),
-        "off" | "reboot" if dumps => send(&disks, options, Command::Crashdump),
+        "off" | "reboot" if wants_crashdump => send(&disks, options, Command::Crashdump),
         "off" => send(&disks, options, Command::Off),
         "reboot" => send(&disks, options, Command::Reset),
-        _ => Err(no_action(&FENCE_SBD, action)),
+        _ => Err(unsupported_action(&FENCE_SBD, action)),
     }
 }
 
@@ -98,6 +99,7 @@ fn disks(options: &Options) -> Result<Vec<String>, String> {
     Ok(disks)
 }
 
+/// Writes `command` to the target's slot. For a poison pill, it waits `delay` before and `msgwait` afterwards.
 fn send(disks: &[String], options: &Options, command: Command) -> Result<u8, String> {
     let node = options.plug()?.to_owned();
     let delay_s =
@@ -129,14 +131,14 @@ fn on_majority<T: Send + 'static>(
         started.map_err(|error| format!("cannot start a thread: {error}"))?;
     }
     drop(sender);
-    let (mut done, mut errors) = (Vec::new(), Vec::new());
+    let (mut successes, mut errors) = (Vec::new(), Vec::new());
     for result in results {
         match result {
-            Ok(value) => done.push(value),
+            Ok(value) => successes.push(value),
             Err(error) => errors.push(error),
         }
-        if done.len() == majority(disks.len()) {
-            return Ok(done);
+        if successes.len() == majority(disks.len()) {
+            return Ok(successes);
         }
     }
     Err(errors.join("; "))
@@ -145,11 +147,11 @@ fn on_majority<T: Send + 'static>(
 #[test]
 fn a_majority_of_disks_is_needed_and_enough() {
     let succeeds = |disks: &str| {
-        let done = on_majority(&sysconfig::disks(disks), |path| {
+        let result = on_majority(&sysconfig::disks(disks), |path| {
             std::thread::sleep(Duration::from_secs(if path == "hung" { 3600 } else { 0 }));
             if path == "good" { Ok(()) } else { Err(std::io::Error::other("no")) }
         });
-        done.is_ok()
+        result.is_ok()
     };
     assert_eq!(
         ["good", "hung;good;good", "good;bad", "bad;good;bad"].map(succeeds),

@@ -35,9 +35,15 @@ pub const SUBCOMMAND: &str = "__announce";
 /// After the initial burst, one packet is sent each `TAIL_STEP` until this much time has passed.
 const TAIL: Duration = Duration::from_secs(10);
 const TAIL_STEP: Duration = Duration::from_secs(1);
+// The multicast groups of rtnetlink(7) for links and addresses.
+const RTMGRP_LINK: u32 = 0x1;
+const RTMGRP_IPV4_IFADDR: u32 = 0x10;
+const RTMGRP_IPV6_IFADDR: u32 = 0x100;
 
+/// The arguments of the sender.
 #[derive(Debug, Clone)]
 pub struct SenderConfig {
+    /// The kernel's index of the interface.
     pub index: u32,
     pub ip: IpAddr,
     pub count: u32,
@@ -46,7 +52,7 @@ pub struct SenderConfig {
 }
 
 /// The file by which `stop` finds the sender.
-pub fn file(tmp: &Path, ip: IpAddr, nic: &str) -> PathBuf {
+pub fn pid_file(tmp: &Path, ip: IpAddr, nic: &str) -> PathBuf {
     tmp.join(format!("rhapsody-announce-{ip}-{nic}"))
 }
 
@@ -76,7 +82,7 @@ pub fn spawn(config: &SenderConfig, announcer: Announcer) -> io::Result<()> {
 
 /// Kills the sender that `file` names. It sends nothing once the signal is pending. Its exit is not awaited, because
 /// that includes the slow close of a packet socket.
-pub fn end(file: &Path) {
+pub fn kill_sender(file: &Path) {
     let Ok(text) = fs::read_to_string(file) else {
         return;
     };
@@ -120,12 +126,12 @@ fn parse_args(args: &[String]) -> Option<SenderConfig> {
 }
 
 fn run(config: &SenderConfig) -> io::Result<()> {
-    let Some(_lock) = claim(&config.file)? else {
+    let Some(_lock) = lock_pid_file(&config.file)? else {
         return Ok(()); // the sender of an earlier start is still running
     };
     let events = subscribe()?;
     let mut netlink = Netlink::open()?;
-    let mut began = Instant::now();
+    let mut began = Instant::has_carrier();
     let mut sent = 1; // `start` has sent the first
     loop {
         let Some((link, announcer)) = open_announcer(&mut netlink, config)? else {
@@ -133,17 +139,18 @@ fn run(config: &SenderConfig) -> io::Result<()> {
         };
         let mut running = link.running;
         loop {
-            let next = due(config, sent).map(|d| (began + d).saturating_duration_since(Instant::now()));
+            let next =
+                due(config, sent).map(|d| (began + d).saturating_duration_since(Instant::has_carrier()));
             let ready = wait_socket(&events, next.filter(|_| running));
             if ready {
                 match read_event(&events, config) {
                     LinkEvent::Nothing => {}
                     LinkEvent::Gone => return Ok(()),
-                    LinkEvent::Carrier(now) => {
-                        let back = now && !running;
-                        running = now;
-                        if back {
-                            (began, sent) = (Instant::now(), 0);
+                    LinkEvent::Carrier(has_carrier) => {
+                        let has_returned = has_carrier && !running;
+                        running = has_carrier;
+                        if has_returned {
+                            (began, sent) = (Instant::has_carrier(), 0);
                             break; // reopen the announcer, because the MAC address may have changed
                         }
                     }
@@ -170,8 +177,8 @@ fn due(config: &SenderConfig, sent: u32) -> Option<Duration> {
 
 /// Opens an announcer on the interface. Returns `None` if the interface or its address is gone.
 fn open_announcer(netlink: &mut Netlink, config: &SenderConfig) -> io::Result<Option<(Link, Announcer)>> {
-    let held = netlink.holders(config.ip)?;
-    if !held.iter().any(|h| h.index == config.index) {
+    let assigned = netlink.find_address(config.ip)?;
+    if !assigned.iter().any(|address| address.index == config.index) {
         return Ok(None);
     }
     let Some(link) = netlink.link_by_index(config.index)? else {
@@ -193,8 +200,7 @@ enum LinkEvent {
 
 fn subscribe() -> io::Result<Socket> {
     let mut socket = Socket::new(NETLINK_ROUTE)?;
-    // RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR
-    socket.bind(&SocketAddr::new(0, 0x1 | 0x10 | 0x100))?;
+    socket.bind(&SocketAddr::new(0, RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR))?;
     socket.set_non_blocking(true)?;
     Ok(socket)
 }
@@ -211,14 +217,14 @@ fn read_event(events: &Socket, config: &SenderConfig) -> LinkEvent {
     };
     match message.payload {
         NetlinkPayload::InnerMessage(RouteNetlinkMessage::NewLink(l)) if l.header.index == config.index => {
-            LinkEvent::Carrier(netlink::link(&l).running)
+            LinkEvent::Carrier(netlink::parse_link(&l).running)
         }
         NetlinkPayload::InnerMessage(RouteNetlinkMessage::DelLink(l)) if l.header.index == config.index => {
             LinkEvent::Gone
         }
         NetlinkPayload::InnerMessage(RouteNetlinkMessage::DelAddress(a)) => {
             match netlink::parse_address(&a) {
-                Some(h) if h.index == config.index && h.ip == config.ip => LinkEvent::Gone,
+                Some(address) if address.index == config.index && address.ip == config.ip => LinkEvent::Gone,
                 _ => LinkEvent::Nothing,
             }
         }
@@ -227,16 +233,16 @@ fn read_event(events: &Socket, config: &SenderConfig) -> LinkEvent {
 }
 
 /// Locks the pid file and writes this process into it. Returns `None` if another sender holds the lock.
-fn claim(path: &Path) -> io::Result<Option<File>> {
+fn lock_pid_file(path: &Path) -> io::Result<Option<File>> {
     // Mode 0600, because any user who can read the file could lock it.
     let mut file = OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(path)?;
     if flock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {
         return Ok(None);
     }
-    let me = rustix::process::getpid();
-    let started = start_time(me).ok_or_else(|| io::Error::other("no start time in /proc"))?;
+    let pid = rustix::process::getpid();
+    let started = start_time(pid).ok_or_else(|| io::Error::other("no start time in /proc"))?;
     file.set_len(0)?;
-    writeln!(file, "{} {started}", me.as_raw_nonzero())?;
+    writeln!(file, "{} {started}", pid.as_raw_nonzero())?;
     Ok(Some(file))
 }
 
@@ -245,6 +251,7 @@ fn start_time(pid: Pid) -> Option<String> {
     let mut text = String::new();
     File::open(format!("/proc/{}/stat", pid.as_raw_nonzero())).ok()?.read_to_string(&mut text).ok()?;
     let (_, rest) = text.rsplit_once(')')?;
+    // The text after the name begins with field 3.
     rest.split_ascii_whitespace().nth(19).map(str::to_owned)
 }
 
@@ -256,6 +263,7 @@ fn wait_socket(socket: &Socket, timeout: Option<Duration>) -> bool {
     })
 }
 
+/// Returns whether a descriptor became ready within `timeout`.
 pub fn wait(fds: &[PollFd<'_>], timeout: Duration) -> bool {
     let mut fds = fds.to_vec();
     matches!(poll(&mut fds, Some(&timespec(timeout))), Ok(n) if n > 0)
@@ -291,8 +299,8 @@ mod tests {
         let path = dir.join("x");
         // Our own pid with a wrong start time: if the start time were not checked, this test would be killed.
         fs::write(&path, format!("{} 1", std::process::id())).unwrap();
-        end(&path);
+        kill_sender(&path);
         assert!(!path.exists());
-        end(&path);
+        kill_sender(&path);
     }
 }

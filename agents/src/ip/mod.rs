@@ -25,7 +25,11 @@ use packet::{Announcer, Prober};
 use params::{AddressLocation, Params};
 
 /// The longest wait for the kernel's duplicate address detection.
-const DAD_WAIT: Duration = Duration::from_secs(10);
+const DAD_TIMEOUT: Duration = Duration::from_secs(10);
+const COLLISION_PROBES: u32 = 3;
+const COLLISION_PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// The limit for `arp_count_refresh`.
+const REFRESH_COUNT_MAX: u32 = 100;
 
 pub fn run(action: &str, env: &Env) -> Outcome {
     match action {
@@ -55,13 +59,13 @@ fn start(env: &Env) -> Outcome {
     let params = Params::read(env)?;
     enter_namespace(env)?;
     let mut netlink = open()?;
-    let (link, prefix) = choose(&mut netlink, &params)?;
-    let held = holders(&mut netlink, params.ip)?;
-    if !held.iter().any(|h| h.index == link.index) {
+    let (link, prefix) = choose_interface(&mut netlink, &params)?;
+    let assigned = find_address(&mut netlink, params.ip)?;
+    if !assigned.iter().any(|address| address.index == link.index) {
         if params.lvs_support {
-            for h in held.iter().filter(|h| h.prefix == 32) {
-                if is_loopback(&mut netlink, h)? {
-                    netlink.remove_address(h).map_err(failed("cannot take the address off lo"))?;
+            for address in assigned.iter().filter(|address| address.prefix == 32) {
+                if is_loopback(&mut netlink, address)? {
+                    netlink.remove_address(address).map_err(io_failure("cannot take the address off lo"))?;
                 }
             }
         }
@@ -69,9 +73,9 @@ fn start(env: &Env) -> Outcome {
             check_collision(&params, &link)?;
         }
         if !link.up {
-            netlink.set_up(link.index).map_err(failed(&format!("cannot bring {} up", link.name)))?;
+            netlink.set_up(link.index).map_err(io_failure(&format!("cannot bring {} up", link.name)))?;
         }
-        add(&mut netlink, &params, &link, prefix)?;
+        add_address(&mut netlink, &params, &link, prefix)?;
     }
     wait_for_dad(&mut netlink, &params, &link)?;
     announce_address(env, &params, &link)?;
@@ -88,21 +92,24 @@ fn stop(env: &Env) -> Outcome {
     }
     let mut netlink = open()?;
     let links = active_on(&mut netlink, &location)?;
-    for (held, link) in &links {
-        announce::end(&announce::file(&env.tmp_dir(), location.ip, &link.name));
+    for (assigned, link) in &links {
+        announce::kill_sender(&announce::pid_file(&env.tmp_dir(), location.ip, &link.name));
         netlink
-            .remove_address(held)
-            .map_err(failed(&format!("cannot remove {} from {}", location.ip, link.name)))?;
+            .remove_address(assigned)
+            .map_err(io_failure(&format!("cannot remove {} from {}", location.ip, link.name)))?;
     }
-    if let Some((held, link)) = active_on(&mut netlink, &location)?.first() {
-        return Err(Failure::generic(format!("{} is still on {} after it was removed", held.ip, link.name)));
+    if let Some((assigned, link)) = active_on(&mut netlink, &location)?.first() {
+        return Err(Failure::generic(format!(
+            "{} is still on {} after it was removed",
+            assigned.ip, link.name
+        )));
     }
     if !links.is_empty() && env.flag("flush_routes", false) {
         let file = match location.ip {
             IpAddr::V4(_) => "/proc/sys/net/ipv4/route/flush",
             IpAddr::V6(_) => "/proc/sys/net/ipv6/route/flush",
         };
-        std::fs::write(file, "1").map_err(failed("cannot flush the routes"))?;
+        std::fs::write(file, "1").map_err(io_failure("cannot flush the routes"))?;
     }
     if !links.is_empty() && env.flag("lvs_support", false) {
         back_to_loopback(&mut netlink, location.ip)?;
@@ -115,7 +122,7 @@ fn monitor(env: &Env) -> Outcome {
     enter_namespace(env)?;
     let mut netlink = open()?;
     let links = active_on(&mut netlink, &location)?;
-    let Some((held, link)) = links.first() else {
+    let Some((assigned, link)) = links.first() else {
         if env.is_probe() {
             return Ok(Exit::NotRunning);
         }
@@ -127,7 +134,7 @@ fn monitor(env: &Env) -> Outcome {
             },
         ));
     };
-    if held.dad_failed {
+    if assigned.dad_failed {
         return Err(Failure::generic(format!(
             "{} is on {}, but another machine has it too (duplicate address detection)",
             location.ip, link.name
@@ -138,8 +145,8 @@ fn monitor(env: &Env) -> Outcome {
         && let Some(mac) = link.mac
     {
         let announcer =
-            Announcer::open(link, location.ip, mac).map_err(failed("cannot open a packet socket"))?;
-        for _ in 0..refresh.min(100) {
+            Announcer::open(link, location.ip, mac).map_err(io_failure("cannot open a packet socket"))?;
+        for _ in 0..refresh.min(REFRESH_COUNT_MAX) {
             let _ = announcer.announce();
         }
     }
@@ -153,25 +160,26 @@ fn active_on(
     location: &AddressLocation,
 ) -> Result<Vec<(AssignedAddress, Link)>, Failure> {
     let mut active = Vec::new();
-    for held in holders(netlink, location.ip)? {
-        let Some(link) = netlink.link_by_index(held.index).map_err(failed("cannot read the interfaces"))?
+    for assigned in find_address(netlink, location.ip)? {
+        let Some(link) =
+            netlink.link_by_index(assigned.index).map_err(io_failure("cannot read the interfaces"))?
         else {
             continue;
         };
-        let wanted = match &location.nic {
+        let counts = match &location.nic {
             Some(nic) => *nic == link.name,
             None => !link.loopback || location.ip.is_loopback(),
         };
-        if wanted {
-            active.push((held, link));
+        if counts {
+            active.push((assigned, link));
         }
     }
     Ok(active)
 }
 
 /// Chooses the interface and prefix length: from the parameters, or else from the best route to the address.
-fn choose(netlink: &mut Netlink, params: &Params) -> Result<(Link, u8), Failure> {
-    let routes = netlink.routes_to(params.ip).map_err(failed("cannot read the routes"))?;
+fn choose_interface(netlink: &mut Netlink, params: &Params) -> Result<(Link, u8), Failure> {
+    let routes = netlink.routes_to(params.ip).map_err(io_failure("cannot read the routes"))?;
     let given = match &params.nic {
         Some(nic) => Some(link_named(netlink, nic)?),
         None => None,
@@ -192,9 +200,11 @@ fn choose(netlink: &mut Netlink, params: &Params) -> Result<(Link, u8), Failure>
         return Ok((link, prefix));
     }
     let link = match best {
-        Some(route) => netlink.link_by_index(route.index).map_err(failed("cannot read the interfaces"))?,
+        Some(route) => {
+            netlink.link_by_index(route.index).map_err(io_failure("cannot read the interfaces"))?
+        }
         None if params.ip.is_loopback() => {
-            netlink.link_by_name("lo").map_err(failed("cannot read the interfaces"))?
+            netlink.link_by_name("lo").map_err(io_failure("cannot read the interfaces"))?
         }
         None => None,
     };
@@ -203,7 +213,7 @@ fn choose(netlink: &mut Netlink, params: &Params) -> Result<(Link, u8), Failure>
     })
 }
 
-fn add(netlink: &mut Netlink, params: &Params, link: &Link, prefix: u8) -> Result<(), Failure> {
+fn add_address(netlink: &mut Netlink, params: &Params, link: &Link, prefix: u8) -> Result<(), Failure> {
     let label = match &params.label {
         Some(label) if params.ip.is_ipv4() => Some(params::full_label(&link.name, label)?),
         _ => None,
@@ -220,8 +230,8 @@ fn add(netlink: &mut Netlink, params: &Params, link: &Link, prefix: u8) -> Resul
     };
     match netlink.add_address(&new) {
         Err(e) if e.raw_os_error() != Some(libc::EEXIST) => {
-            let what = format!("cannot add {}/{prefix} to {}", params.ip, link.name);
-            Err(failed(&what)(e))
+            let context = format!("cannot add {}/{prefix} to {}", params.ip, link.name);
+            Err(io_failure(&context)(e))
         }
         _ => Ok(()),
     }
@@ -232,23 +242,23 @@ fn wait_for_dad(netlink: &mut Netlink, params: &Params, link: &Link) -> Result<(
     if params.ip.is_ipv4() || params.no_dad {
         return Ok(());
     }
-    let end = Instant::now() + DAD_WAIT;
+    let deadline = Instant::now() + DAD_TIMEOUT;
     loop {
-        let held = holders(netlink, params.ip)?;
-        let Some(here) = held.iter().find(|h| h.index == link.index) else {
+        let assigned = find_address(netlink, params.ip)?;
+        let Some(on_link) = assigned.iter().find(|address| address.index == link.index) else {
             return Err(Failure::generic(format!(
                 "{} vanished from {} while it was added",
                 params.ip, link.name
             )));
         };
-        if here.dad_failed {
-            netlink.remove_address(here).map_err(failed("cannot remove the duplicate address"))?;
+        if on_link.dad_failed {
+            netlink.remove_address(on_link).map_err(io_failure("cannot remove the duplicate address"))?;
             return Err(Failure::generic(format!(
                 "another machine on {} has {} already",
                 link.name, params.ip
             )));
         }
-        if !here.tentative || Instant::now() >= end {
+        if !on_link.tentative || Instant::now() >= deadline {
             return Ok(());
         }
         std::thread::sleep(Duration::from_millis(20));
@@ -265,7 +275,8 @@ fn announce_address(env: &Env, params: &Params, link: &Link) -> Result<(), Failu
         }
         return Ok(());
     };
-    let announcer = Announcer::open(link, params.ip, mac).map_err(failed("cannot open a packet socket"))?;
+    let announcer =
+        Announcer::open(link, params.ip, mac).map_err(io_failure("cannot open a packet socket"))?;
     // Sending fails without a carrier. The background sender announces when the carrier returns.
     let _ = announcer.announce();
     let interval = Duration::from_millis(u64::from(params.arp_interval_ms));
@@ -280,7 +291,7 @@ fn announce_address(env: &Env, params: &Params, link: &Link) -> Result<(), Failu
         ip: params.ip,
         count: if params.arp_background { params.arp_count } else { 1 },
         interval,
-        file: announce::file(&env.tmp_dir(), params.ip, &link.name),
+        file: announce::pid_file(&env.tmp_dir(), params.ip, &link.name),
     };
     // The address is up and has been announced once, so failing to start the sender is only a warning.
     if let Err(e) = announce::spawn(&config, announcer) {
@@ -294,26 +305,27 @@ fn check_collision(params: &Params, link: &Link) -> Result<(), Failure> {
     let (IpAddr::V4(ip), Some(mac)) = (params.ip, link.mac) else {
         return Ok(());
     };
-    let prober = Prober::open(link.index, ip, mac).map_err(failed("cannot open a packet socket"))?;
-    let taken = |ip: Ipv4Addr, mac: [u8; 6]| {
+    let prober = Prober::open(link.index, ip, mac).map_err(io_failure("cannot open a packet socket"))?;
+    let collision = |ip: Ipv4Addr, mac: [u8; 6]| {
         let mac = mac.map(|b| format!("{b:02x}")).join(":");
         Failure::generic(format!("{ip} is already used on {} by {mac}", link.name))
     };
-    for wait in [1000, 1000, 1000] {
+    for _ in 0..COLLISION_PROBES {
         let _ = prober.send_probe();
-        let end = Instant::now() + Duration::from_millis(wait);
-        while let left = end.saturating_duration_since(Instant::now())
-            && !left.is_zero()
+        let deadline = Instant::now() + COLLISION_PROBE_INTERVAL;
+        while let remaining = deadline.saturating_duration_since(Instant::now())
+            && !remaining.is_zero()
         {
-            announce::wait(&[PollFd::new(prober.fd(), PollFlags::IN)], left);
+            announce::wait(&[PollFd::new(prober.fd(), PollFlags::IN)], remaining);
             if let Some(mac) = prober.read_owner() {
-                return Err(taken(ip, mac));
+                return Err(collision(ip, mac));
             }
         }
     }
     Ok(())
 }
 
+/// For `lvs_support`: puts a stopped address on the loopback interface, where the node still accepts its traffic.
 fn back_to_loopback(netlink: &mut Netlink, ip: IpAddr) -> Result<(), Failure> {
     let lo = link_named(netlink, "lo")?;
     let new = NewAddress {
@@ -327,31 +339,33 @@ fn back_to_loopback(netlink: &mut Netlink, ip: IpAddr) -> Result<(), Failure> {
         preferred_s: None,
     };
     match netlink.add_address(&new) {
-        Err(e) if e.raw_os_error() != Some(libc::EEXIST) => Err(failed("cannot put the address on lo")(e)),
+        Err(e) if e.raw_os_error() != Some(libc::EEXIST) => {
+            Err(io_failure("cannot put the address on lo")(e))
+        }
         _ => Ok(()),
     }
 }
 
-fn is_loopback(netlink: &mut Netlink, held: &AssignedAddress) -> Result<bool, Failure> {
+fn is_loopback(netlink: &mut Netlink, assigned: &AssignedAddress) -> Result<bool, Failure> {
     Ok(netlink
-        .link_by_index(held.index)
-        .map_err(failed("cannot read the interfaces"))?
+        .link_by_index(assigned.index)
+        .map_err(io_failure("cannot read the interfaces"))?
         .is_some_and(|l| l.loopback))
 }
 
 fn link_named(netlink: &mut Netlink, name: &str) -> Result<Link, Failure> {
     netlink
         .link_by_name(name)
-        .map_err(failed("cannot read the interfaces"))?
+        .map_err(io_failure("cannot read the interfaces"))?
         .ok_or_else(|| Failure::configured(format!("there is no interface {name} on this node")))
 }
 
-fn holders(netlink: &mut Netlink, ip: IpAddr) -> Result<Vec<AssignedAddress>, Failure> {
-    netlink.holders(ip).map_err(failed("cannot read the addresses"))
+fn find_address(netlink: &mut Netlink, ip: IpAddr) -> Result<Vec<AssignedAddress>, Failure> {
+    netlink.find_address(ip).map_err(io_failure("cannot read the addresses"))
 }
 
 fn open() -> Result<Netlink, Failure> {
-    Netlink::open().map_err(failed("cannot open a netlink socket"))
+    Netlink::open().map_err(io_failure("cannot open a netlink socket"))
 }
 
 /// Moves this process into `network_namespace`, which must have been created by `ip netns add`.
@@ -370,16 +384,16 @@ fn enter_namespace(env: &Env) -> Result<(), Failure> {
         std::os::fd::AsFd::as_fd(&file),
         Some(rustix::thread::LinkNameSpaceType::Network),
     )
-    .map_err(|e| failed(&format!("cannot enter network namespace {name}"))(e.into()))
+    .map_err(|e| io_failure(&format!("cannot enter network namespace {name}"))(e.into()))
 }
 
 /// Turns a system error into the exit code that fits it.
-fn failed(what: &str) -> impl Fn(io::Error) -> Failure {
+fn io_failure(context: &str) -> impl Fn(io::Error) -> Failure {
     move |e| {
         let exit = match e.kind() {
             io::ErrorKind::PermissionDenied => Exit::Permission,
             _ => Exit::Generic,
         };
-        Failure::new(exit, format!("{what}: {e}"))
+        Failure::new(exit, format!("{context}: {e}"))
     }
 }

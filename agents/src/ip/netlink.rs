@@ -18,6 +18,9 @@ use netlink_packet_route::route::{RouteAddress, RouteAttribute, RouteHeader, Rou
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
 
+/// The size of `struct nlmsghdr`.
+const HEADER_BYTES: usize = 16;
+
 pub struct Netlink {
     socket: Socket,
     sequence: u32,
@@ -96,7 +99,7 @@ impl Netlink {
     }
 
     /// Finds every interface on which `ip` is configured.
-    pub fn holders(&mut self, ip: IpAddr) -> io::Result<Vec<AssignedAddress>> {
+    pub fn find_address(&mut self, ip: IpAddr) -> io::Result<Vec<AssignedAddress>> {
         let mut query = AddressMessage::default();
         query.header.family = family(ip);
         let responses = self.request(RouteNetlinkMessage::GetAddress(query), NLM_F_DUMP)?;
@@ -106,7 +109,7 @@ impl Netlink {
                 RouteNetlinkMessage::NewAddress(a) => parse_address(&a),
                 _ => None,
             })
-            .filter(|h| h.ip == ip)
+            .filter(|address| address.ip == ip)
             .collect())
     }
 
@@ -125,7 +128,7 @@ impl Netlink {
     fn link(&mut self, query: LinkMessage) -> io::Result<Option<Link>> {
         match self.request(RouteNetlinkMessage::GetLink(query), NLM_F_ACK) {
             Ok(responses) => Ok(responses.into_iter().find_map(|m| match m {
-                RouteNetlinkMessage::NewLink(l) => Some(link(&l)),
+                RouteNetlinkMessage::NewLink(l) => Some(parse_link(&l)),
                 _ => None,
             })),
             Err(e) if e.raw_os_error() == Some(libc::ENODEV) => Ok(None),
@@ -175,12 +178,12 @@ impl Netlink {
     }
 
     /// Removes an address. Succeeds if it is already gone.
-    pub fn remove_address(&mut self, held: &AssignedAddress) -> io::Result<()> {
+    pub fn remove_address(&mut self, assigned: &AssignedAddress) -> io::Result<()> {
         let mut message = AddressMessage::default();
-        message.header.family = family(held.ip);
-        message.header.prefix_len = held.prefix;
-        message.header.index = held.index;
-        message.attributes.push(AddressAttribute::Local(held.ip));
+        message.header.family = family(assigned.ip);
+        message.header.prefix_len = assigned.prefix;
+        message.header.index = assigned.index;
+        message.attributes.push(AddressAttribute::Local(assigned.ip));
         match self.request(RouteNetlinkMessage::DelAddress(message), NLM_F_ACK) {
             Err(e) if !matches!(e.raw_os_error(), Some(libc::EADDRNOTAVAIL) | Some(libc::ENODEV)) => Err(e),
             _ => Ok(()),
@@ -203,7 +206,7 @@ impl Netlink {
         loop {
             let (datagram, _) = self.socket.recv_from_full()?;
             let mut rest = &datagram[..];
-            while rest.len() >= 16 {
+            while rest.len() >= HEADER_BYTES {
                 let Ok(response) = NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest) else {
                     // An attribute that our library cannot read: skip that message only.
                     let length = u32::from_ne_bytes([rest[0], rest[1], rest[2], rest[3]]);
@@ -230,7 +233,7 @@ impl Netlink {
 
 /// Skips to the next message in a datagram. Lengths are padded to a multiple of four.
 fn skip_message(rest: &[u8], length: usize) -> &[u8] {
-    let step = length.max(16).next_multiple_of(4);
+    let step = length.max(HEADER_BYTES).next_multiple_of(4);
     rest.get(step..).unwrap_or_default()
 }
 
@@ -281,8 +284,8 @@ pub fn same_network(a: IpAddr, b: IpAddr, prefix: u8) -> bool {
         IpAddr::V4(a) => (u128::from(u32::from(a)) << 96, 32),
         IpAddr::V6(a) => (u128::from(a), 128),
     };
-    let ((a, wide_a), (b, wide_b)) = (bits(a), bits(b));
-    wide_a == wide_b && (prefix == 0 || (a ^ b) >> (128 - u32::from(prefix.min(wide_a))) == 0)
+    let ((a, width_a), (b, width_b)) = (bits(a), bits(b));
+    width_a == width_b && (prefix == 0 || (a ^ b) >> (128 - u32::from(prefix.min(width_a))) == 0)
 }
 
 pub fn parse_address(message: &AddressMessage) -> Option<AssignedAddress> {
@@ -308,7 +311,7 @@ pub fn parse_address(message: &AddressMessage) -> Option<AssignedAddress> {
     })
 }
 
-pub fn link(message: &LinkMessage) -> Link {
+pub fn parse_link(message: &LinkMessage) -> Link {
     let flags = message.header.flags;
     let mut link = Link {
         index: message.header.index,

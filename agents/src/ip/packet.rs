@@ -8,6 +8,10 @@ use super::raw::PacketSocket;
 
 const ETH_ARP: u16 = 0x0806;
 const ETH_IPV6: u16 = 0x86dd;
+/// The start of an ARP packet: hardware type Ethernet, protocol IPv4, and the lengths of their addresses.
+const ARP_ETHERNET_IPV4: [u8; 6] = [0, 1, 8, 0, 6, 4];
+const NEXT_HEADER_ICMPV6: u8 = 58;
+// Flags of a neighbour advertisement.
 const ROUTER: u8 = 0x80;
 const OVERRIDE: u8 = 0x20;
 const BROADCAST: [u8; 6] = [0xff; 6];
@@ -99,7 +103,7 @@ impl Prober {
 
 fn arp(kind: Arp, mac: [u8; 6], sender: Ipv4Addr, target_mac: [u8; 6], target: Ipv4Addr) -> [u8; 28] {
     let mut frame = [0; 28];
-    frame[..6].copy_from_slice(&[0, 1, 8, 0, 6, 4]);
+    frame[..6].copy_from_slice(&ARP_ETHERNET_IPV4);
     frame[7] = kind as u8;
     frame[8..14].copy_from_slice(&mac);
     frame[14..18].copy_from_slice(&sender.octets());
@@ -110,7 +114,7 @@ fn arp(kind: Arp, mac: [u8; 6], sender: Ipv4Addr, target_mac: [u8; 6], target: I
 
 /// Returns the sender's MAC address if this ARP packet claims `ip`.
 fn owner(frame: &[u8], ip: Ipv4Addr) -> Option<[u8; 6]> {
-    let claims = frame.len() >= 28 && frame[..6] == [0, 1, 8, 0, 6, 4] && frame[14..18] == ip.octets();
+    let claims = frame.len() >= 28 && frame[..6] == ARP_ETHERNET_IPV4 && frame[14..18] == ip.octets();
     claims.then(|| frame[8..14].try_into().ok()).flatten()
 }
 
@@ -119,9 +123,9 @@ fn owner(frame: &[u8], ip: Ipv4Addr) -> Option<[u8; 6]> {
 fn advertisement(mac: [u8; 6], ip: Ipv6Addr, router: bool) -> [u8; 72] {
     let all_nodes = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
     let mut packet = [0; 72];
-    packet[0] = 0x60;
+    packet[0] = 0x60; // IP version 6
     packet[5] = 32; // payload bytes
-    packet[6] = 58; // ICMPv6
+    packet[6] = NEXT_HEADER_ICMPV6;
     packet[7] = 255; // hop limit: proves that it comes from this link
     packet[8..24].copy_from_slice(&ip.octets());
     packet[24..40].copy_from_slice(&all_nodes.octets());
@@ -139,7 +143,7 @@ fn icmp6_checksum(addresses: &[u8], payload: &[u8]) -> u16 {
     let words = |bytes: &[u8]| -> u32 {
         bytes.chunks(2).map(|c| u32::from(u16::from_be_bytes([c[0], *c.get(1).unwrap_or(&0)]))).sum()
     };
-    let mut sum = words(addresses) + payload.len() as u32 + 58 + words(payload);
+    let mut sum = words(addresses) + payload.len() as u32 + u32::from(NEXT_HEADER_ICMPV6) + words(payload);
     while sum > 0xffff {
         sum = (sum & 0xffff) + (sum >> 16);
     }

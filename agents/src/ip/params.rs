@@ -57,9 +57,11 @@ pub struct Params {
     pub arp_count_refresh: u32,
     pub arp_background: bool,
     pub flush_routes: bool,
+    /// `run_arping`.
     pub collision_check: bool,
     pub no_dad: bool,
     pub no_prefix_route: bool,
+    /// `preferred_lft` in seconds; `None` means forever.
     pub preferred_s: Option<u32>,
 }
 
@@ -80,9 +82,10 @@ impl AddressLocation {
                 "ip={text} is not an IPv4 or IPv6 address (without a /prefix: that is cidr_netmask)"
             ))
         })?;
-        let ip = match env.flag("unique_clone_address", false) {
-            true => offset_address(ip, env.number("CRM_meta_clone", 0)?),
-            false => ip,
+        let ip = if env.flag("unique_clone_address", false) {
+            offset_address(ip, env.number("CRM_meta_clone", 0)?)
+        } else {
+            ip
         };
         let nic = env.get("nic").map(|n| match n.split_once(':') {
             Some((base, _)) => base.to_owned(),
@@ -193,27 +196,27 @@ fn refuse_unsupported(env: &Env, ip: IpAddr) -> Result<(), Failure> {
 
 /// Parses a prefix length such as `24`, or the dotted netmask of old configurations.
 fn prefix(text: &str, ip: IpAddr) -> Result<u8, Failure> {
-    let most = if ip.is_ipv4() { 32 } else { 128 };
-    let wrong = || Failure::configured(format!("cidr_netmask={text} is not a number of 0 to {most}"));
+    let max = if ip.is_ipv4() { 32 } else { 128 };
+    let invalid = || Failure::configured(format!("cidr_netmask={text} is not a number of 0 to {max}"));
     if let (IpAddr::V4(_), Ok(mask)) = (ip, text.parse::<Ipv4Addr>()) {
         let mask = u32::from(mask);
         let ones = mask.leading_ones();
         return match mask.checked_shl(ones).unwrap_or(0) {
             0 => Ok(ones as u8),
-            _ => Err(wrong()),
+            _ => Err(invalid()),
         };
     }
     match text.parse::<u8>() {
-        Ok(prefix) if prefix <= most => Ok(prefix),
-        _ => Err(wrong()),
+        Ok(prefix) if prefix <= max => Ok(prefix),
+        _ => Err(invalid()),
     }
 }
 
 /// Returns the label from the legacy form `nic=NAME:LABEL`, or else from `iflabel`. Its length is checked here if the
 /// interface is already known.
 fn label(env: &Env, nic: Option<&str>) -> Result<Option<String>, Failure> {
-    let old = env.get("nic").and_then(|n| n.split_once(':')).map(|x| x.1);
-    let Some(label) = old.or_else(|| env.get("iflabel")) else {
+    let legacy = env.get("nic").and_then(|n| n.split_once(':')).map(|(_, label)| label);
+    let Some(label) = legacy.or_else(|| env.get("iflabel")) else {
         return Ok(None);
     };
     if let Some(nic) = nic {
