@@ -10,8 +10,8 @@ use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-const KINDS: &[&str] = &["deny", "read", "write"];
-const SCOPES: &[&str] = &["id", "xpath"];
+const PERMISSION_KINDS: &[&str] = &["deny", "read", "write"];
+const SCOPE_TYPES: &[&str] = &["id", "xpath"];
 
 /// Kind, scope type and scope: `read xpath //resources`.
 pub type PermissionInfo = (String, String, String);
@@ -34,6 +34,7 @@ pub struct Role {
     pub permissions: Vec<Permission>,
 }
 
+/// An ACL user or group, with the ids of its roles.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Member {
@@ -44,12 +45,14 @@ pub struct Member {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Acls {
+    /// The value of the cluster property `enable-acl`.
     pub enabled: bool,
     pub users: Vec<Member>,
     pub groups: Vec<Member>,
     pub roles: Vec<Role>,
 }
 
+/// `acl config`: reads all roles, users and groups.
 pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Acls, Stop> {
     let doc = &work.cib;
     let properties = sections::get(doc, "crm_config");
@@ -71,7 +74,7 @@ pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Acls, Stop> {
                 description: doc.attr(element, "description").map(str::to_owned),
                 permissions: doc
                     .children_named(element, "acl_permission")
-                    .map(|found| permission(doc, found))
+                    .map(|found| read_permission(doc, found))
                     .collect(),
             }),
             _ => {}
@@ -80,7 +83,7 @@ pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Acls, Stop> {
     Ok(acls)
 }
 
-fn permission(doc: &rhapsody_xml::Document, element: Element) -> Permission {
+fn read_permission(doc: &rhapsody_xml::Document, element: Element) -> Permission {
     let scope = [("xpath", "xpath"), ("reference", "id"), ("object-type", "object-type")]
         .iter()
         .find_map(|(name, word)| Some(((*word).to_owned(), doc.attr(element, name)?.to_owned())));
@@ -115,18 +118,18 @@ fn new_role(work: &mut Work<'_>, id: &str, description: Option<&str>) -> Element
     role
 }
 
-fn check_permissions(work: &mut Work<'_>, list: &[PermissionInfo]) {
-    for (kind, scope, value) in list {
-        Kind::OneOf(KINDS).check("permission", kind, &mut work.reports);
-        Kind::OneOf(SCOPES).check("scope type", scope, &mut work.reports);
+fn check_permissions(work: &mut Work<'_>, permissions: &[PermissionInfo]) {
+    for (kind, scope, value) in permissions {
+        Kind::OneOf(PERMISSION_KINDS).check("permission", kind, &mut work.reports);
+        Kind::OneOf(SCOPE_TYPES).check("scope type", scope, &mut work.reports);
         if scope == "id" && ids::find(&work.cib, value).is_none() {
             work.error(messages::id_not_found(value, &["id"]));
         }
     }
 }
 
-fn append_permissions(work: &mut Work<'_>, role: Element, list: &[PermissionInfo]) {
-    for (kind, scope, value) in list {
+fn append_permissions(work: &mut Work<'_>, role: Element, permissions: &[PermissionInfo]) {
+    for (kind, scope, value) in permissions {
         let doc = &mut work.cib;
         let id = ids::free(doc, &format!("{}-{kind}", tree::id(doc, role)));
         let permission = doc.append(role, "acl_permission");
@@ -172,21 +175,21 @@ pub struct RemovePermissionRequest {
 }
 
 pub fn remove_permission(work: &mut Work<'_>, request: RemovePermissionRequest) -> Result<(), Stop> {
-    let found = named(work, &request.permission_id, &["acl_permission"])?;
-    work.cib.remove(found);
+    let permission = find_or_report(work, &request.permission_id, &["acl_permission"])?;
+    work.cib.remove(permission);
     Ok(())
 }
 
 /// Finds an ACL user. User names are not CIB ids, so another element may have the same id.
-fn user(work: &Work<'_>, id: &str) -> Option<Element> {
+fn find_user(work: &Work<'_>, id: &str) -> Option<Element> {
     let doc = &work.cib;
     let section = sections::get(doc, "acls")?;
     doc.children_named(section, "acl_target").find(|found| doc.attr(*found, "id") == Some(id))
 }
 
 /// The element with this id, which must be of one of these types.
-fn named(work: &mut Work<'_>, id: &str, types: &[&str]) -> Result<Element, Stop> {
-    let user = user(work, id).filter(|_| types.contains(&"acl_target"));
+fn find_or_report(work: &mut Work<'_>, id: &str, types: &[&str]) -> Result<Element, Stop> {
+    let user = find_user(work, id).filter(|_| types.contains(&"acl_target"));
     user.or_else(|| work.named(id, types)).ok_or(Stop)
 }
 
@@ -194,12 +197,13 @@ fn named(work: &mut Work<'_>, id: &str, types: &[&str]) -> Result<Element, Stop>
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRoleRequest {
     pub role_id: String,
+    /// Also removes the users and groups that are left without a role.
     pub autodelete_users_groups: bool,
 }
 
 pub fn remove_role(work: &mut Work<'_>, request: RemoveRoleRequest) -> Result<(), Stop> {
-    let role = named(work, &request.role_id, &["acl_role"])?;
-    let uses: Vec<Element> = {
+    let role = find_or_report(work, &request.role_id, &["acl_role"])?;
+    let assignments: Vec<Element> = {
         let doc = &work.cib;
         let Some(section) = sections::get(doc, "acls") else { return Ok(()) };
         doc.descendants(section)
@@ -210,16 +214,17 @@ pub fn remove_role(work: &mut Work<'_>, request: RemoveRoleRequest) -> Result<()
             })
             .collect()
     };
-    for used in uses {
-        unassign(work, used, request.autodelete_users_groups);
+    for assignment in assignments {
+        unassign(work, assignment, request.autodelete_users_groups);
     }
     crate::resource::references::remove(&mut work.cib, role);
     Ok(())
 }
 
-fn unassign(work: &mut Work<'_>, used: Element, autodelete: bool) {
-    let owner = work.cib.parent(used);
-    work.cib.remove(used);
+/// Removes a `role` reference. With `autodelete`, also removes its user or group if that has no other role.
+fn unassign(work: &mut Work<'_>, assignment: Element, autodelete: bool) {
+    let owner = work.cib.parent(assignment);
+    work.cib.remove(assignment);
     if let Some(owner) = owner.filter(|_| autodelete)
         && work.cib.child(owner, "role").is_none()
     {
@@ -249,14 +254,16 @@ pub fn create_group(work: &mut Work<'_>, request: GroupRequest) -> Result<(), St
     create_member(work, &request.group_id, &request.role_list, "acl_group")
 }
 
+/// Creates a user or group with its roles. `kind` is the element's name: `acl_target` or `acl_group`.
 fn create_member(work: &mut Work<'_>, id: &str, roles: &[String], kind: &str) -> Result<(), Stop> {
-    if let Some(message) = ids::problem(id, if kind == "acl_group" { "ACL group" } else { "ACL user" })
-        && kind == "acl_group"
+    // A user's name is that of an account, and need not be a valid id.
+    if kind == "acl_group"
+        && let Some(message) = ids::problem(id, "ACL group")
     {
         return work.stop(message);
     }
     let taken = match kind {
-        "acl_target" => user(work, id).is_some(),
+        "acl_target" => find_user(work, id).is_some(),
         _ => ids::find(&work.cib, id).is_some(),
     };
     if taken {
@@ -267,7 +274,7 @@ fn create_member(work: &mut Work<'_>, id: &str, roles: &[String], kind: &str) ->
     work.cib.set_attr(member, "id", id);
     for role in roles {
         // Do not stop at the first missing role, so that all of them are reported.
-        let _ = named(work, role, &["acl_role"]);
+        let _ = find_or_report(work, role, &["acl_role"]);
     }
     work.check()?;
     for role in roles {
@@ -277,7 +284,7 @@ fn create_member(work: &mut Work<'_>, id: &str, roles: &[String], kind: &str) ->
 }
 
 fn assign(work: &mut Work<'_>, role: &str, member: Element) -> Result<(), Stop> {
-    named(work, role, &["acl_role"])?;
+    find_or_report(work, role, &["acl_role"])?;
     let doc = &mut work.cib;
     if doc.children_named(member, "role").any(|found| doc.attr(found, "id") == Some(role)) {
         let id = tree::id(doc, member);
@@ -313,45 +320,49 @@ pub struct AssignAny {
 }
 
 pub fn assign_target(work: &mut Work<'_>, request: AssignTarget) -> Result<(), Stop> {
-    let member = named(work, &request.target_id, &["acl_target"])?;
+    let member = find_or_report(work, &request.target_id, &["acl_target"])?;
     assign(work, &request.role_id, member)
 }
 
 pub fn assign_group(work: &mut Work<'_>, request: AssignGroup) -> Result<(), Stop> {
-    let member = named(work, &request.group_id, &["acl_group"])?;
+    let member = find_or_report(work, &request.group_id, &["acl_group"])?;
     assign(work, &request.role_id, member)
 }
 
+/// Assigns a role to the user or group with this id. If both exist, the user is chosen.
 pub fn assign_any(work: &mut Work<'_>, request: AssignAny) -> Result<(), Stop> {
-    let member = named(work, &request.id, &["acl_target", "acl_group"])?;
+    let member = find_or_report(work, &request.id, &["acl_target", "acl_group"])?;
     assign(work, &request.role_id, member)
 }
 
+/// The reverse of [`assign_any`].
 pub fn unassign_any(work: &mut Work<'_>, request: AssignAny) -> Result<(), Stop> {
-    let member = named(work, &request.id, &["acl_target", "acl_group"])?;
+    let member = find_or_report(work, &request.id, &["acl_target", "acl_group"])?;
     unassign_role(work, member, &request.role_id, request.autodelete)
 }
 
 pub fn unassign_target(work: &mut Work<'_>, request: AssignTarget) -> Result<(), Stop> {
-    let member = named(work, &request.target_id, &["acl_target"])?;
+    let member = find_or_report(work, &request.target_id, &["acl_target"])?;
     unassign_role(work, member, &request.role_id, request.autodelete_target)
 }
 
 pub fn unassign_group(work: &mut Work<'_>, request: AssignGroup) -> Result<(), Stop> {
-    let member = named(work, &request.group_id, &["acl_group"])?;
+    let member = find_or_report(work, &request.group_id, &["acl_group"])?;
     unassign_role(work, member, &request.role_id, request.autodelete_group)
 }
 
 fn unassign_role(work: &mut Work<'_>, member: Element, role: &str, autodelete: bool) -> Result<(), Stop> {
     let doc = &work.cib;
-    let found: Vec<Element> =
-        doc.children_named(member, "role").filter(|found| doc.attr(*found, "id") == Some(role)).collect();
-    if found.is_empty() {
+    let assignments: Vec<Element> = doc
+        .children_named(member, "role")
+        .filter(|assignments| doc.attr(*assignments, "id") == Some(role))
+        .collect();
+    if assignments.is_empty() {
         let id = tree::id(doc, member);
         return work.stop(messages::cib_acl_role_is_not_assigned_to_target(role, &id));
     }
-    for used in found {
-        unassign(work, used, autodelete);
+    for assignment in assignments {
+        unassign(work, assignment, autodelete);
     }
     Ok(())
 }
@@ -369,13 +380,13 @@ pub struct RemoveGroup {
 }
 
 pub fn remove_target(work: &mut Work<'_>, request: RemoveTarget) -> Result<(), Stop> {
-    let found = named(work, &request.target_id, &["acl_target"])?;
-    work.cib.remove(found);
+    let user = find_or_report(work, &request.target_id, &["acl_target"])?;
+    work.cib.remove(user);
     Ok(())
 }
 
 pub fn remove_group(work: &mut Work<'_>, request: RemoveGroup) -> Result<(), Stop> {
-    let found = named(work, &request.group_id, &["acl_group"])?;
-    work.cib.remove(found);
+    let group = find_or_report(work, &request.group_id, &["acl_group"])?;
+    work.cib.remove(group);
     Ok(())
 }

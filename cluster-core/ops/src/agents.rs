@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 pub struct ListRequest {
     /// Read the agents' descriptions.
     pub describe: bool,
+    /// Lists only the agents whose name contains this text, ignoring case.
     pub search: Option<String>,
 }
 
@@ -24,23 +25,29 @@ pub struct Listed {
     pub shortdesc: Option<String>,
 }
 
+/// Lists the installed agents, without the fence agents.
 pub fn list(work: &mut Work<'_>, request: ListRequest) -> Result<Vec<Listed>, Stop> {
-    Ok(listed(work, &request, |name| !name.is_stonith()))
+    Ok(list_matching(work, &request, |name| !name.is_stonith()))
 }
 
 pub fn stonith_list(work: &mut Work<'_>, request: ListRequest) -> Result<Vec<Listed>, Stop> {
-    Ok(listed(work, &request, AgentName::is_stonith))
+    Ok(list_matching(work, &request, AgentName::is_stonith))
 }
 
-fn listed(work: &Work<'_>, request: &ListRequest, wanted: impl Fn(&AgentName) -> bool) -> Vec<Listed> {
+fn list_matching(
+    work: &Work<'_>,
+    request: &ListRequest,
+    include: impl Fn(&AgentName) -> bool,
+) -> Vec<Listed> {
     let agents = work.env.agents;
     let search = request.search.as_deref().unwrap_or("").to_lowercase();
-    let found = agents.installed().into_iter().filter(wanted);
+    let found = agents.installed().into_iter().filter(include);
     found
         .filter(|name| name.to_string().to_lowercase().contains(&search))
         .map(|name| {
-            let slow = matches!(name.standard.as_str(), "systemd" | "service" | "lsb");
-            let metadata = (request.describe && !slow).then(|| agents.metadata(&name).ok()).flatten();
+            let is_slow_to_describe = matches!(name.standard.as_str(), "systemd" | "service" | "lsb");
+            let metadata =
+                (request.describe && !is_slow_to_describe).then(|| agents.metadata(&name).ok()).flatten();
             let shortdesc = metadata.and_then(|metadata| metadata.shortdesc.clone());
             Listed { standard: name.standard.clone(), name: name.to_string(), shortdesc }
         })
@@ -75,6 +82,7 @@ pub fn complete_metadata(agents: &dyn Agents, name: &AgentName) -> Result<Metada
     Ok(metadata)
 }
 
+/// The standard, provider and type of each installed agent.
 pub fn names(work: &mut Work<'_>, _request: Nothing) -> Result<AgentList, Stop> {
     let id = |AgentName { standard, provider, kind }| AgentId { standard, provider, kind };
     Ok(AgentList { names: work.env.agents.installed().into_iter().map(id).collect() })
@@ -106,11 +114,11 @@ pub fn standards(work: &mut Work<'_>, _request: Nothing) -> Result<Vec<String>, 
 }
 
 pub fn providers(work: &mut Work<'_>, _request: Nothing) -> Result<Vec<String>, Stop> {
-    let mut all: Vec<String> =
+    let mut names: Vec<String> =
         work.env.agents.installed().into_iter().filter_map(|name| name.provider).collect();
-    all.sort();
-    all.dedup();
-    Ok(all)
+    names.sort();
+    names.dedup();
+    Ok(names)
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -120,19 +128,20 @@ pub struct AgentsRequest {
     pub standard_provider: Option<String>,
 }
 
+/// The types of the installed agents, optionally only those of one standard or provider.
 pub fn agents(work: &mut Work<'_>, request: AgentsRequest) -> Result<Vec<String>, Stop> {
     let filter = request.standard_provider.unwrap_or_default();
     let (standard, provider) = match filter.split_once(':') {
         Some((standard, provider)) => (standard.to_owned(), Some(provider.to_owned())),
         None => (filter, None),
     };
-    let fits = |name: &AgentName| {
+    let matches_filter = |name: &AgentName| {
         (standard.is_empty() || name.standard == standard)
             && provider.as_ref().is_none_or(|provider| name.provider.as_ref() == Some(provider))
     };
-    let mut all: Vec<String> =
-        work.env.agents.installed().into_iter().filter(fits).map(|name| name.kind).collect();
-    all.sort_by_key(|name| name.to_lowercase());
-    all.dedup();
-    Ok(all)
+    let mut types: Vec<String> =
+        work.env.agents.installed().into_iter().filter(matches_filter).map(|name| name.kind).collect();
+    types.sort_by_key(|name| name.to_lowercase());
+    types.dedup();
+    Ok(types)
 }

@@ -29,6 +29,7 @@ pub struct Alert {
     pub path: String,
     pub description: Option<String>,
     pub recipients: Vec<Recipient>,
+    /// The filter of events. Without one, the alert receives all kinds of event except attribute changes.
     pub select: Option<Value>,
     pub meta_attributes: Vec<Nvset>,
     pub instance_attributes: Vec<Nvset>,
@@ -98,7 +99,7 @@ fn pairs(attributes: &Attributes) -> Vec<(String, String)> {
 
 /// Updates the owner's attribute sets. A new set goes where the schema requires it, and new pairs are added in order
 /// of their names.
-fn set_blocks(work: &mut Work<'_>, owner: Element, meta: &Attributes, instance: &Attributes) {
+fn update_attribute_sets(work: &mut Work<'_>, owner: Element, meta: &Attributes, instance: &Attributes) {
     for (kind, attributes) in [("meta_attributes", meta), ("instance_attributes", instance)] {
         if attributes.is_empty() {
             continue;
@@ -126,6 +127,7 @@ fn set_blocks(work: &mut Work<'_>, owner: Element, meta: &Attributes, instance: 
     }
 }
 
+/// Creates or updates an alert. In an update, an empty value removes the attribute or the description.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
@@ -150,12 +152,13 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let alert = doc.append(section, "alert");
     doc.set_attr(alert, "id", &id);
     doc.set_attr(alert, "path", path);
-    describe(work, alert, request.description.as_deref());
-    set_blocks(work, alert, &request.meta_attribute_dict, &request.instance_attribute_dict);
+    set_description(work, alert, request.description.as_deref());
+    update_attribute_sets(work, alert, &request.meta_attribute_dict, &request.instance_attribute_dict);
     Ok(())
 }
 
-fn describe(work: &mut Work<'_>, element: Element, text: Option<&str>) {
+/// Sets the description. An empty text removes it, and `None` leaves it unchanged.
+fn set_description(work: &mut Work<'_>, element: Element, text: Option<&str>) {
     match text {
         Some("") => {
             work.cib.remove_attr(element, "description");
@@ -171,8 +174,8 @@ pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if let Some(path) = request.path.as_ref().filter(|path| !path.is_empty()) {
         work.cib.set_attr(alert, "path", path);
     }
-    describe(work, alert, request.description.as_deref());
-    set_blocks(work, alert, &request.meta_attribute_dict, &request.instance_attribute_dict);
+    set_description(work, alert, request.description.as_deref());
+    update_attribute_sets(work, alert, &request.meta_attribute_dict, &request.instance_attribute_dict);
     Ok(())
 }
 
@@ -197,14 +200,14 @@ pub fn remove_recipient(work: &mut Work<'_>, request: RemoveRecipientRequest) ->
 }
 
 fn remove_all(work: &mut Work<'_>, ids: &[String], element: &str) -> Result<(), Stop> {
-    let mut found: Vec<Element> = Vec::new();
+    let mut elements: Vec<Element> = Vec::new();
     for id in ids {
-        found.extend(work.named(id, &[element]));
+        elements.extend(work.named(id, &[element]));
     }
     work.check()?;
-    found.sort_by_key(|element| tree::id(&work.cib, *element));
-    found.dedup();
-    for element in found {
+    elements.sort_by_key(|element| tree::id(&work.cib, *element));
+    elements.dedup();
+    for element in elements {
         work.cib.remove(element);
     }
     Ok(())
@@ -219,6 +222,7 @@ pub struct RecipientRequest {
     pub instance_attribute_dict: Attributes,
     pub meta_attribute_dict: Attributes,
     pub description: Option<String>,
+    /// Allows a value that another recipient of the alert already has.
     pub allow_same_value: bool,
 }
 
@@ -230,7 +234,7 @@ pub fn add_recipient(work: &mut Work<'_>, request: RecipientRequest) -> Result<(
     if let Some(id) = &request.recipient_id {
         work.check_new_id(id, "recipient-id");
     }
-    check_value(work, alert, None, &value, request.allow_same_value);
+    check_duplicate_value(work, alert, None, &value, request.allow_same_value);
     work.check()?;
     let id = match &request.recipient_id {
         Some(id) => id.clone(),
@@ -239,17 +243,24 @@ pub fn add_recipient(work: &mut Work<'_>, request: RecipientRequest) -> Result<(
     let recipient = work.cib.append(alert, "recipient");
     work.cib.set_attr(recipient, "id", &id);
     work.cib.set_attr(recipient, "value", &value);
-    describe(work, recipient, request.description.as_deref());
-    set_blocks(work, recipient, &request.meta_attribute_dict, &request.instance_attribute_dict);
+    set_description(work, recipient, request.description.as_deref());
+    update_attribute_sets(work, recipient, &request.meta_attribute_dict, &request.instance_attribute_dict);
     Ok(())
 }
 
-fn check_value(work: &mut Work<'_>, alert: Element, own: Option<Element>, value: &str, force: bool) {
+/// Reports if a recipient of the alert, other than the `updated` one, already has this value.
+fn check_duplicate_value(
+    work: &mut Work<'_>,
+    alert: Element,
+    updated: Option<Element>,
+    value: &str,
+    force: bool,
+) {
     let doc = &work.cib;
-    let same = doc
+    let is_duplicate = doc
         .children_named(alert, "recipient")
-        .any(|found| Some(found) != own && doc.attr(found, "value") == Some(value));
-    if same {
+        .any(|recipient| Some(recipient) != updated && doc.attr(recipient, "value") == Some(value));
+    if is_duplicate {
         let id = tree::id(doc, alert);
         work.forceable(force, messages::cib_alert_recipient_already_exists(&id, value));
     }
@@ -262,11 +273,11 @@ pub fn update_recipient(work: &mut Work<'_>, request: RecipientRequest) -> Resul
     let id = request.recipient_id.clone().unwrap_or_default();
     let recipient = work.named(&id, &["recipient"]).ok_or(Stop)?;
     if let (Some(value), Some(alert)) = (&request.recipient_value, work.cib.parent(recipient)) {
-        check_value(work, alert, Some(recipient), value, request.allow_same_value);
+        check_duplicate_value(work, alert, Some(recipient), value, request.allow_same_value);
         work.check()?;
         work.cib.set_attr(recipient, "value", value);
     }
-    describe(work, recipient, request.description.as_deref());
-    set_blocks(work, recipient, &request.meta_attribute_dict, &request.instance_attribute_dict);
+    set_description(work, recipient, request.description.as_deref());
+    update_attribute_sets(work, recipient, &request.meta_attribute_dict, &request.instance_attribute_dict);
     Ok(())
 }

@@ -24,32 +24,36 @@ pub enum Wish {
     },
 }
 
+/// A resource, and the state that it must have when the wait ends.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Awaited {
     pub resource: String,
+    /// The expected state.
     pub wish: Wish,
 }
 
-fn one(resource: &str, wish: Wish) -> Vec<Awaited> {
+fn expect_one(resource: &str, wish: Wish) -> Vec<Awaited> {
     vec![Awaited { resource: resource.to_owned(), wish }]
 }
 
+/// For changes after which no resource is checked.
 pub fn nothing<R>(_: &R, _: &Cib) -> Vec<Awaited> {
     Vec::new()
 }
 
+/// Accepts any state of the resource, except a stop that a failure has caused.
 pub fn any(resource: &str) -> Vec<Awaited> {
-    one(resource, Wish::Any)
+    expect_one(resource, Wish::Any)
 }
 
 /// The expected state of a resource that was created or replaced. It may be disabled, or have disabled members.
 pub fn started(resource: &str, cib: &Cib) -> Vec<Awaited> {
     if is_disabled(cib, resource) {
-        return one(resource, Wish::Stopped);
+        return expect_one(resource, Wish::Stopped);
     }
     let members = tree::find(cib, resource).map(|found| tree::primitives_in(cib, found)).unwrap_or_default();
     let is_enabled = members.into_iter().all(|member| !is_disabled(cib, &tree::id(cib, member)));
-    one(resource, if is_enabled { Wish::Running } else { Wish::Any })
+    expect_one(resource, if is_enabled { Wish::Running } else { Wish::Any })
 }
 
 /// Expects the same state of each named resource. A tag stands for its members.
@@ -64,14 +68,17 @@ pub fn each(resources_or_tags: &[String], wish: Wish, cib: &Cib) -> Vec<Awaited>
     resources.map(|resource| Awaited { resource, wish: wish.clone() }).collect()
 }
 
+/// The expected state after `resource move`.
 pub fn moved(request: &moving::Request) -> Vec<Awaited> {
-    one(&request.resource_id, Wish::Moved { to: request.node.clone(), promoted: request.master })
+    expect_one(&request.resource_id, Wish::Moved { to: request.node.clone(), promoted: request.master })
 }
 
+/// The expected state after `resource ban`.
 pub fn banned(request: &moving::Request) -> Vec<Awaited> {
-    one(&request.resource_id, Wish::Banned { from: request.node.clone(), promoted: request.master })
+    expect_one(&request.resource_id, Wish::Banned { from: request.node.clone(), promoted: request.master })
 }
 
+/// As [`any`], for the clone that contains the resource.
 pub fn clone_of(resource: &str, cib: &Cib) -> Vec<Awaited> {
     let clone = tree::find(cib, resource).and_then(|inner| tree::parent(cib, inner));
     clone.map(|clone| any(&tree::id(cib, clone))).unwrap_or_default()

@@ -10,6 +10,7 @@ use rhapsody_api::Report;
 use rhapsody_cib::{Cib, secrets};
 use serde_json::Value;
 
+/// A sequence of operations on one CIB, which is validated once at the end.
 pub struct Batch {
     base: Cib,
     /// The name and the parameters of each operation that changed the CIB. As JSON text they take a tenth of
@@ -59,6 +60,7 @@ impl Batch {
         if cib.errors_since(&self.base).is_empty() {
             return Ok(());
         }
+        // Bisect for the first change after which the CIB is invalid.
         let counts: Vec<usize> = (1..self.changes.len()).collect();
         let change =
             counts.partition_point(|count| self.replay(*count, env).errors_since(&self.base).is_empty());
@@ -67,6 +69,7 @@ impl Batch {
         Err(Invalid { change, reports: work.into_reports() })
     }
 
+    /// Rebuilds the CIB from the base and the first `count` changes.
     fn replay(&self, count: usize, env: &Env<'_>) -> Cib {
         let (mut cib, mut validations) = (self.base.clone(), 0);
         for (name, recorded) in self.changes.iter().take(count) {
@@ -83,7 +86,8 @@ impl Batch {
     }
 }
 
-/// Leaves `cib` half edited if the operation fails.
+/// Runs one operation in place, and leaves `cib` half edited if it fails. `recorded` is `params` as JSON text, and
+/// `validations` counts the batch's automatic validations by agents.
 fn edit(
     name: &str,
     params: Value,

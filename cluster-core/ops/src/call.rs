@@ -49,12 +49,12 @@ impl<R: Serialize, T> Call<R, T> {
 
 impl<R, T: DeserializeOwned> Call<R, T> {
     /// Parses the result of a successful command.
-    pub fn answer(self, result: Value) -> Result<T, String> {
-        serde_json::from_value(result).map_err(|error| not_understood(self.name, &error))
+    pub fn answer(self, response: Value) -> Result<T, String> {
+        serde_json::from_value(response).map_err(|error| parse_error_text(self.name, &error))
     }
 }
 
-fn not_understood(name: &str, error: &serde_json::Error) -> String {
+fn parse_error_text(name: &str, error: &serde_json::Error) -> String {
     format!("the answer to '{name}' is not understood: {error}")
 }
 

@@ -20,16 +20,16 @@ pub fn lines(before: &Document, after: &Document) -> Vec<String> {
     let mut lines = Vec::new();
     let (old, new) = (before.root(), after.root());
     for name in ["validate-with", "crm_feature_set"] {
-        let (was, is) = (before.attr(old, name), after.attr(new, name));
-        if was != is {
-            lines.extend(was.map(|was| format!("- {name}={was}")));
-            lines.extend(is.map(|is| format!("+ {name}={is}")));
+        let (old_value, new_value) = (before.attr(old, name), after.attr(new, name));
+        if old_value != new_value {
+            lines.extend(old_value.map(|old_value| format!("- {name}={old_value}")));
+            lines.extend(new_value.map(|new_value| format!("+ {name}={new_value}")));
         }
     }
     match (before.child(old, "configuration"), after.child(new, "configuration")) {
         (Some(old), Some(new)) => diff.children(old, new, 0, &mut lines),
-        (Some(old), None) => subtree(before, old, '-', 0, &mut lines),
-        (None, Some(new)) => subtree(after, new, '+', 0, &mut lines),
+        (Some(old), None) => push_subtree(before, old, '-', 0, &mut lines),
+        (None, Some(new)) => push_subtree(after, new, '+', 0, &mut lines),
         (None, None) => {}
     }
     lines
@@ -48,32 +48,34 @@ fn key(doc: &Document, element: Element) -> (String, String) {
 
 impl Diff<'_> {
     fn children(&self, old: Element, new: Element, depth: usize, lines: &mut Vec<String>) {
-        let mut left: Vec<Element> = self.before.children(old).collect();
+        // Pair each new child with the first unmatched old child that has the same key.
+        let mut unmatched_old: Vec<Element> = self.before.children(old).collect();
         let new_children: Vec<Element> = self.after.children(new).collect();
-        let old_children = left.clone();
+        let old_children = unmatched_old.clone();
         let mut pairs: Vec<(Element, Element)> = Vec::new();
-        let mut found = Vec::new();
+        let mut matches = Vec::new();
         for child in &new_children {
-            let wanted = key(self.after, *child);
-            let at = left.iter().position(|old| key(self.before, *old) == wanted);
-            let partner = at.map(|at| left.remove(at));
+            let child_key = key(self.after, *child);
+            let at = unmatched_old.iter().position(|old| key(self.before, *old) == child_key);
+            let partner = at.map(|at| unmatched_old.remove(at));
             pairs.extend(partner.map(|old| (old, *child)));
-            found.push((partner, *child));
+            matches.push((partner, *child));
         }
-        for old in left {
-            subtree(self.before, old, '-', depth, lines);
+        for old in unmatched_old {
+            push_subtree(self.before, old, '-', depth, lines);
         }
-        for (partner, child) in found {
+        for (partner, child) in matches {
             match partner {
                 Some(old) => self.element(old, child, depth, lines),
-                None => subtree(self.after, child, '+', depth, lines),
+                None => push_subtree(self.after, child, '+', depth, lines),
             }
         }
-        let kept: Vec<Element> =
+        // Report a reordering of the children that both documents have.
+        let old_order: Vec<Element> =
             old_children.into_iter().filter(|old| pairs.iter().any(|(other, _)| other == old)).collect();
-        if kept.iter().ne(pairs.iter().map(|(old, _)| old)) {
+        if old_order.iter().ne(pairs.iter().map(|(old, _)| old)) {
             let order: Vec<String> = pairs.iter().map(|(_, new)| name(self.after, *new)).collect();
-            lines.push(line('+', depth, &format!("in this order: {}", order.join(", "))));
+            lines.push(diff_line('+', depth, &format!("in this order: {}", order.join(", "))));
         }
     }
 
@@ -84,24 +86,24 @@ impl Diff<'_> {
         self.children(old, new, depth + 1, &mut inner);
         let content = |doc: &Document, element| doc.text(element).trim().to_owned();
         if differs || content(self.before, old) != content(self.after, new) {
-            lines.push(line('-', depth, &text(self.before, old)));
-            lines.push(line('+', depth, &text(self.after, new)));
+            lines.push(diff_line('-', depth, &label_with_attributes(self.before, old)));
+            lines.push(diff_line('+', depth, &label_with_attributes(self.after, new)));
         } else if !inner.is_empty() {
-            lines.push(line(' ', depth, &name(self.after, new)));
+            lines.push(diff_line(' ', depth, &name(self.after, new)));
         }
         lines.extend(inner);
     }
 }
 
 /// Appends the lines of an element and of all its descendants.
-fn subtree(doc: &Document, element: Element, sign: char, depth: usize, lines: &mut Vec<String>) {
-    lines.push(line(sign, depth, &text(doc, element)));
+fn push_subtree(doc: &Document, element: Element, sign: char, depth: usize, lines: &mut Vec<String>) {
+    lines.push(diff_line(sign, depth, &label_with_attributes(doc, element)));
     for child in doc.children(element) {
-        subtree(doc, child, sign, depth + 1, lines);
+        push_subtree(doc, child, sign, depth + 1, lines);
     }
 }
 
-fn line(sign: char, depth: usize, text: &str) -> String {
+fn diff_line(sign: char, depth: usize, text: &str) -> String {
     format!("{sign} {}{text}", "  ".repeat(depth)).trim_end().to_owned()
 }
 
@@ -115,7 +117,7 @@ fn name(doc: &Document, element: Element) -> String {
 }
 
 /// A label with attributes, such as `primitive vip class=ocf type=IPaddr2`. An nvpair is shown as `name=value`.
-fn text(doc: &Document, element: Element) -> String {
+fn label_with_attributes(doc: &Document, element: Element) -> String {
     text_with(doc, element, masked)
 }
 

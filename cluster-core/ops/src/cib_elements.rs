@@ -17,6 +17,7 @@ pub struct Request {
     pub force_flags: ForceFlags,
 }
 
+/// Removes the elements, the elements that depend on them, and all references to them.
 pub fn remove(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let mut wanted: Vec<Element> = Vec::new();
     for id in &request.ids {
@@ -27,15 +28,17 @@ pub fn remove(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         }
     }
     work.check()?;
-    let all = closure(&work.cib, &wanted);
-    warn_not_stopped(work, &all);
-    report_dependants(work, &all, &request.ids);
-    warn_no_fencing_left(work, &all, request.force_flags.force());
+    let removed = with_dependents(&work.cib, &wanted);
+    warn_not_stopped(work, &removed);
+    report_dependants(work, &removed, &request.ids);
+    check_fencing_remains(work, &removed, request.force_flags.force());
     work.check()?;
     // Removing an element removes its descendants, so only the outermost ones are needed.
-    let outer: Vec<(Element, String)> = all
+    let outer: Vec<(Element, String)> = removed
         .iter()
-        .filter(|element| !all.iter().any(|other| other != *element && work.cib.is_within(**element, *other)))
+        .filter(|element| {
+            !removed.iter().any(|other| other != *element && work.cib.is_within(**element, *other))
+        })
         .map(|element| (*element, tree::id(&work.cib, *element)))
         .collect();
     for (element, id) in outer {
@@ -67,37 +70,38 @@ fn remove_if_empty(doc: &mut Document, parent: Option<Element>) {
 }
 
 /// The `wanted` elements, plus their members and health checks, and the groups and clones that would be left empty.
-fn closure(doc: &Document, wanted: &[Element]) -> Vec<Element> {
-    let mut all: Vec<Element> = wanted.to_vec();
-    let mut at = 0;
-    while at < all.len() {
-        let element = all[at];
-        at += 1;
-        let mut more: Vec<Element> = Vec::new();
+fn with_dependents(doc: &Document, wanted: &[Element]) -> Vec<Element> {
+    let mut removed: Vec<Element> = wanted.to_vec();
+    let mut next = 0;
+    while next < removed.len() {
+        let element = removed[next];
+        next += 1;
+        let mut dependents: Vec<Element> = Vec::new();
         if matches!(doc.name(element), "group" | "clone" | "master" | "bundle") {
-            more.extend(tree::members(doc, element));
+            dependents.extend(tree::members(doc, element));
         }
         if doc.name(element) == "primitive" {
-            more.extend(crate::resource::check::owned_elements(doc, element));
+            dependents.extend(crate::resource::check::owned_elements(doc, element));
         }
         if tree::is_resource(doc, element)
             && let Some(parent) = tree::parent(doc, element)
             && doc.name(parent) != "bundle"
-            && tree::members(doc, parent).iter().all(|member| all.contains(member))
+            && tree::members(doc, parent).iter().all(|member| removed.contains(member))
         {
-            more.push(parent);
+            dependents.push(parent);
         }
-        for element in more {
-            if !all.contains(&element) {
-                all.push(element);
+        for element in dependents {
+            if !removed.contains(&element) {
+                removed.push(element);
             }
         }
     }
-    all
+    removed
 }
 
-fn warn_not_stopped(work: &mut Work<'_>, all: &[Element]) {
-    let mut resources: Vec<String> = all
+/// Warns that resources cannot be stopped first, if the CIB is a file.
+fn warn_not_stopped(work: &mut Work<'_>, removed: &[Element]) {
+    let mut resources: Vec<String> = removed
         .iter()
         .filter(|element| tree::is_resource(&work.cib, **element) && !tree::is_stonith(&work.cib, **element))
         .map(|element| tree::id(&work.cib, *element))
@@ -110,13 +114,14 @@ fn warn_not_stopped(work: &mut Work<'_>, all: &[Element]) {
     work.warning(messages::cannot_check_resources_stopped_before_deletion(&resources));
 }
 
-fn report_dependants(work: &mut Work<'_>, all: &[Element], asked: &[String]) {
-    let mut dependants: BTreeMap<String, String> = all
+/// Lists the elements and constraints that are removed although the request does not name them.
+fn report_dependants(work: &mut Work<'_>, removed: &[Element], requested_ids: &[String]) {
+    let mut dependants: BTreeMap<String, String> = removed
         .iter()
         .map(|element| (tree::id(&work.cib, *element), tree::kind_of(&work.cib, *element)))
-        .filter(|(id, _)| !asked.contains(id))
+        .filter(|(id, _)| !requested_ids.contains(id))
         .collect();
-    for element in all {
+    for element in removed {
         let id = tree::id(&work.cib, *element);
         for constraint in references::constraints_naming(&work.cib, &id) {
             dependants.insert(tree::id(&work.cib, constraint), "constraint".to_owned());
@@ -128,19 +133,23 @@ fn report_dependants(work: &mut Work<'_>, all: &[Element], asked: &[String]) {
 }
 
 /// Refuses, unless forced, to remove the last means of fencing while fencing is enabled.
-fn warn_no_fencing_left(work: &mut Work<'_>, all: &[Element], force: bool) {
+fn check_fencing_remains(work: &mut Work<'_>, removed: &[Element], force: bool) {
     let doc = &work.cib;
-    let removed = all.iter().any(|element| tree::is_stonith(doc, *element));
-    let left = tree::primitives(doc)
+    let removes_device = removed.iter().any(|element| tree::is_stonith(doc, *element));
+    let device_remains = tree::primitives(doc)
         .into_iter()
-        .any(|primitive| tree::is_stonith(doc, primitive) && !all.contains(&primitive));
-    if !removed || left || fencing_off(doc) || !rhapsody_cib::sbd::watchdog_waits(doc).is_empty() {
+        .any(|primitive| tree::is_stonith(doc, primitive) && !removed.contains(&primitive));
+    if !removes_device
+        || device_remains
+        || is_fencing_disabled(doc)
+        || !rhapsody_cib::sbd::watchdog_waits(doc).is_empty()
+    {
         return;
     }
     work.forceable(force, messages::no_stonith_means_would_be_left());
 }
 
-fn fencing_off(doc: &Document) -> bool {
+fn is_fencing_disabled(doc: &Document) -> bool {
     let Some(section) = sections::get(doc, "crm_config") else { return false };
     ["stonith-enabled", "fencing-enabled"].iter().any(|name| {
         crate::nvset::value(doc, section, "cluster_property_set", name).and_then(rhapsody_cib::boolean::parse)
@@ -156,7 +165,7 @@ pub struct DescriptionRequest {
 }
 
 /// Elements that the schema lets carry a description.
-const DESCRIBED: &[&str] = &[
+const DESCRIBABLE: &[&str] = &[
     "acl_permission",
     "acl_role",
     "alert",
@@ -170,9 +179,9 @@ const DESCRIBED: &[&str] = &[
     "recipient",
 ];
 
-fn described(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
+fn find_describable(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     match ids::find(&work.cib, id) {
-        Some(found) if DESCRIBED.contains(&work.cib.name(found)) => Ok(found),
+        Some(found) if DESCRIBABLE.contains(&work.cib.name(found)) => Ok(found),
         Some(found) => {
             let message = messages::cib_element_description_not_supported(id, work.cib.name(found));
             work.stop(message)
@@ -183,7 +192,7 @@ fn described(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
 
 /// `cib.element_description_set`; an empty text removes it.
 pub fn describe(work: &mut Work<'_>, request: DescriptionRequest) -> Result<(), Stop> {
-    let element = described(work, &request.element_id)?;
+    let element = find_describable(work, &request.element_id)?;
     if request.description.is_empty() {
         work.cib.remove_attr(element, "description");
     } else {
@@ -200,7 +209,7 @@ pub struct GetDescriptionRequest {
 
 /// `cib.element_description_get`.
 pub fn description(work: &mut Work<'_>, request: GetDescriptionRequest) -> Result<String, Stop> {
-    let element = described(work, &request.element_id)?;
+    let element = find_describable(work, &request.element_id)?;
     Ok(work.cib.attr(element, "description").unwrap_or_default().to_owned())
 }
 
@@ -236,7 +245,7 @@ mod tests {
         let doc = Document::parse(&text).unwrap();
         let removed = |wanted: &[&str]| {
             let wanted: Vec<Element> = wanted.iter().filter_map(|id| ids::find(&doc, id)).collect();
-            let all = closure(&doc, &wanted);
+            let all = with_dependents(&doc, &wanted);
             all.iter().filter_map(|e| doc.attr(*e, "id")).collect::<Vec<_>>().join(" ")
         };
         assert_eq!(removed(&["a-m"]), "a-m");

@@ -28,10 +28,13 @@ pub enum Waits {
     OnRequest,
     /// An idle cluster, or the end of an action of the cluster.
     Idle,
+    /// The start of the cluster.
     Start,
     /// The start of the cluster, if the request has `wait`.
     StartOnRequest,
+    /// The stop of the cluster.
     Stop,
+    /// The end of a fencing test.
     FencingTest,
 }
 
@@ -112,16 +115,16 @@ impl Declaration {
 /// each, with the list `ALL`. A row is
 ///
 /// ```text
-/// CONSTANT "name in the API" Permission: Request => Answer { effect: Action, waits: Idle, preview };
+/// CONSTANT "name in the API" Permission: Request => Response { effect: Action, waits: Idle, preview };
 /// ```
 ///
 /// `effect` comes first and has no default. The rest are methods of [`Declaration`].
 #[macro_export]
 macro_rules! commands {
     ($schemas:ident, $visibility:vis mod $module:ident;
-     $($id:ident $name:literal $permission:ident: $request:ty => $answer:ty
+     $($id:ident $name:literal $permission:ident: $request:ty => $response:ty
         { effect: $effect:ident $(, $key:ident $(: $value:expr)?)* };)*) => {
-        $(pub const $id: $crate::Call<$request, $answer> = $crate::Call::new($name);)*
+        $(pub const $id: $crate::Call<$request, $response> = $crate::Call::new($name);)*
         pub static $schemas: &[$crate::Schemas] = &[$($crate::Schemas::of($id)),*];
         $visibility mod $module {
             #[allow(unused_imports)]

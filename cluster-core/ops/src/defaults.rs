@@ -23,6 +23,7 @@ pub struct Defaults {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConfigRequest {
+    /// Evaluate whether each set's rule is currently in effect.
     pub evaluate_expired: bool,
 }
 
@@ -39,10 +40,13 @@ fn read(work: &Work<'_>, section: &str, evaluate: bool) -> Defaults {
     let now = work.env.now;
     let Some(section) = sections::get(doc, section) else { return Defaults::default() };
     let in_effect = |rule: Element| evaluate.then(|| rules::in_effect(doc, rule, now));
-    let all = |kind: &str| {
+    let read_sets = |kind: &str| {
         doc.children_named(section, kind).map(|block| dto::read(doc, block, &in_effect)).collect()
     };
-    Defaults { instance_attributes: all("instance_attributes"), meta_attributes: all("meta_attributes") }
+    Defaults {
+        instance_attributes: read_sets("instance_attributes"),
+        meta_attributes: read_sets("meta_attributes"),
+    }
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -78,9 +82,10 @@ fn create(work: &mut Work<'_>, request: CreateRequest, section: &str) -> Result<
     if let Some(id) = request.nvset_options.get("id") {
         work.check_new_id(id, "id");
     }
+    // `Some(None)` is a rule that could not be parsed, so the set's scope is unknown.
     if rule != Some(None) {
-        let about_resource = rule.iter().flatten().any(Rule::asks_for_resource);
-        check_names(work, section, about_resource, &request.nvpairs);
+        let has_resource_rule = rule.iter().flatten().any(Rule::asks_for_resource);
+        check_names(work, section, has_resource_rule, &request.nvpairs);
     }
     work.check()?;
     warn_overridable(work);
@@ -108,17 +113,17 @@ fn warn_overridable(work: &mut Work<'_>) {
     work.warning(messages::defaults_can_be_overridden());
 }
 
-/// Warns of unknown names. A rule on the agent (`about_resource`) limits the set to the names of primitives.
-fn check_names(work: &mut Work<'_>, section: &str, about_resource: bool, pairs: &Attributes) {
+/// Warns of unknown names. A rule on the agent (`has_resource_rule`) limits the set to the names of primitives.
+fn check_names(work: &mut Work<'_>, section: &str, has_resource_rule: bool, pairs: &Attributes) {
     let (types, tables): (&[&str], &[&[Setting]]) = match section {
-        "rsc_defaults" if about_resource => (&["primitive", "stonith"], &[PRIMITIVE_META, OTHER_META]),
+        "rsc_defaults" if has_resource_rule => (&["primitive", "stonith"], &[PRIMITIVE_META, OTHER_META]),
         "rsc_defaults" => (&["resource"], &[PRIMITIVE_META, CLONE_META, OTHER_META]),
         _ => (&["operation"], &[OPERATION]),
     };
     let known: Vec<&str> = tables.iter().copied().flatten().flat_map(Setting::names).collect();
     let given = pairs.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
     let unknown: Vec<&String> = given.filter(|name| !known.contains(&name.as_str())).collect();
-    if section == "rsc_defaults" && !about_resource {
+    if section == "rsc_defaults" && !has_resource_rule {
         work.warning(messages::meta_attrs_not_validated_unsupported_type(tree::KINDS));
     }
     if !unknown.is_empty() {
@@ -142,7 +147,7 @@ pub fn operation_update(work: &mut Work<'_>, request: UpdateRequest) -> Result<(
     update(work, request, "op_defaults")
 }
 
-fn blocks(work: &Work<'_>, section: &str) -> Vec<Element> {
+fn attribute_sets(work: &Work<'_>, section: &str) -> Vec<Element> {
     let doc = &work.cib;
     sections::get(doc, section)
         .map(|section| doc.children_named(section, "meta_attributes").collect())
@@ -159,27 +164,27 @@ fn report_missing_set(work: &mut Work<'_>, id: &str, section: &str) {
 }
 
 fn update(work: &mut Work<'_>, request: UpdateRequest, section: &str) -> Result<(), Stop> {
-    let all = blocks(work, section);
+    let sets = attribute_sets(work, section);
     let block = match &request.nvset_id {
-        Some(id) => match all.iter().find(|block| work.cib.attr(**block, "id") == Some(id)) {
+        Some(id) => match sets.iter().find(|block| work.cib.attr(**block, "id") == Some(id)) {
             Some(block) => Some(*block),
             None => {
                 report_missing_set(work, id, section);
                 return Err(Stop);
             }
         },
-        None if all.len() > 1 => {
-            let ids: Vec<String> = all.iter().map(|block| tree::id(&work.cib, *block)).collect();
+        None if sets.len() > 1 => {
+            let ids: Vec<String> = sets.iter().map(|block| tree::id(&work.cib, *block)).collect();
             return work.stop(messages::cib_nvset_ambiguous_provide_nvset_id(&ids));
         }
-        None => all.first().copied(),
+        None => sets.first().copied(),
     };
     warn_overridable(work);
-    let about_resource = block.is_some_and(|block| {
+    let has_resource_rule = block.is_some_and(|block| {
         let doc = &work.cib;
         doc.descendants(block).any(|inner| doc.name(inner) == "rsc_expression")
     });
-    check_names(work, section, about_resource, &request.nvpairs);
+    check_names(work, section, has_resource_rule, &request.nvpairs);
     let block = match block {
         Some(block) => block,
         None if request.nvpairs.values().all(String::is_empty) => return Ok(()),
@@ -213,17 +218,17 @@ pub fn operation_remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(
 }
 
 fn remove(work: &mut Work<'_>, request: RemoveRequest, section: &str) -> Result<(), Stop> {
-    let all = blocks(work, section);
-    let mut found = Vec::new();
+    let sets = attribute_sets(work, section);
+    let mut to_remove = Vec::new();
     for id in &request.nvset_id_list {
-        match all.iter().find(|block| work.cib.attr(**block, "id") == Some(id)) {
-            Some(block) if found.contains(block) => {}
-            Some(block) => found.push(*block),
+        match sets.iter().find(|block| work.cib.attr(**block, "id") == Some(id)) {
+            Some(block) if to_remove.contains(block) => {}
+            Some(block) => to_remove.push(*block),
             None => report_missing_set(work, id, section),
         }
     }
     work.check()?;
-    for block in found {
+    for block in to_remove {
         work.cib.remove(block);
     }
     Ok(())

@@ -27,11 +27,11 @@ impl Work<'_> {
     /// The element with this id, which must be of one of these types; anything else is reported.
     pub fn named(&mut self, id: &str, types: &[&str]) -> Option<Element> {
         let found = find(&self.cib, id);
-        let what = found.map(|found| self.cib.name(found));
-        if what.is_some_and(|what| types.contains(&what)) {
+        let actual_type = found.map(|found| self.cib.name(found));
+        if actual_type.is_some_and(|actual_type| types.contains(&actual_type)) {
             return found;
         }
-        let message = messages::id_is_not_of(id, types, what);
+        let message = messages::id_is_not_of(id, types, actual_type);
         self.error(message);
         None
     }

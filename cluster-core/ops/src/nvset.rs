@@ -5,6 +5,7 @@ pub use rhapsody_cib::nvpair::value;
 use rhapsody_cib::nvpair::{self, get, set_or_remove};
 use rhapsody_xml::{Document, Element};
 
+/// The names and values of a block, in document order.
 pub fn pairs(doc: &Document, block: Element) -> Vec<(String, String)> {
     doc.children_named(block, "nvpair")
         .filter_map(|pair| {

@@ -19,6 +19,7 @@ pub enum Kind {
     Fits(fn(&str) -> bool, &'static str),
     NonNegative,
     Positive,
+    /// An integer within these inclusive bounds.
     Range(u64, u64),
     /// A number (`5`) or a span (`1-3`) within these bounds.
     Span(u32, u32),
@@ -44,6 +45,7 @@ impl Kind {
     }
 }
 
+/// The known options, each with the values that it accepts.
 pub type Table = [(&'static str, Kind)];
 
 /// A table of options, with the strictness of the check.
@@ -80,11 +82,11 @@ impl<'a> Check<'a> {
     /// As [`Check::run`], and lists the pattern beside the allowed names.
     pub fn run_with_pattern(&self, options: &Options, pattern: Option<&str>, reports: &mut Reports) {
         let (writable, malformed): (Vec<&String>, Vec<&String>) =
-            self.unknown(options.keys()).partition(|name| is_name(name));
+            self.unknown(options.keys()).partition(|name| is_valid_name(name));
         self.report_malformed_names(&malformed, reports);
-        self.unknown_names(&writable, pattern, reports);
+        self.report_unknown_names(&writable, pattern, reports);
         self.values(options, reports);
-        one_line_values(options, reports);
+        check_single_line_values(options, reports);
     }
 
     /// As [`Check::run`], for the attributes of a CIB element, which may contain any character.
@@ -95,24 +97,24 @@ impl<'a> Check<'a> {
 
     /// Checks options whose names the user chooses. All values must be of one kind.
     pub fn user_defined(&self, options: &Options, kind: Kind, reports: &mut Reports) {
-        let malformed: Vec<&String> = options.keys().filter(|name| !is_name(name)).collect();
+        let malformed: Vec<&String> = options.keys().filter(|name| !is_valid_name(name)).collect();
         self.report_malformed_names(&malformed, reports);
         for (name, value) in options {
             self.value(name, kind, value, reports);
         }
-        one_line_values(options, reports);
+        check_single_line_values(options, reports);
     }
 
     /// Reports the names that are not in the table.
     pub fn names<'n>(&self, given: impl Iterator<Item = &'n String>, reports: &mut Reports) {
-        self.unknown_names(&self.unknown(given).collect::<Vec<_>>(), None, reports);
+        self.report_unknown_names(&self.unknown(given).collect::<Vec<_>>(), None, reports);
     }
 
     fn unknown<'n>(&self, given: impl Iterator<Item = &'n String>) -> impl Iterator<Item = &'n String> {
         given.filter(|name| self.kind_of(name).is_none())
     }
 
-    fn unknown_names(&self, unknown: &[&String], pattern: Option<&str>, reports: &mut Reports) {
+    fn report_unknown_names(&self, unknown: &[&String], pattern: Option<&str>, reports: &mut Reports) {
         if unknown.is_empty() {
             return;
         }
@@ -165,6 +167,7 @@ impl<'a> Check<'a> {
         }
     }
 
+    /// Reports the message as an error, or as a warning if the check is forced.
     pub fn tell(&self, message: Message, reports: &mut Reports) {
         match self.force {
             None => reports.error(message),
@@ -173,7 +176,7 @@ impl<'a> Check<'a> {
     }
 }
 
-fn is_name(name: &str) -> bool {
+fn is_valid_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"/_-".contains(&b))
 }
 
@@ -181,7 +184,7 @@ fn is_name(name: &str) -> bool {
 pub const FORBIDDEN: &str = r"{}\n\r";
 
 /// Reports values that would end their line or their section of corosync.conf.
-fn one_line_values(options: &Options, reports: &mut Reports) {
+fn check_single_line_values(options: &Options, reports: &mut Reports) {
     for (name, value) in options.iter().filter(|(_, value)| !Section::can_hold(value)) {
         reports.error(messages::option_cannot_contain(name, value, FORBIDDEN));
     }
@@ -193,7 +196,7 @@ fn allowed_if_invalid(kind: Kind, value: &str) -> Option<Allowed<'static>> {
         value.bytes().all(|b| b.is_ascii_digit())
             && value.parse().is_ok_and(|number| (from..=to).contains(&number))
     };
-    let (good, wanted) = match kind {
+    let (is_valid, description) = match kind {
         Kind::Any | Kind::Score => return None,
         Kind::OneOf(values) => (values.contains(&value), values.into()),
         Kind::Fits(fits, hint) => (fits(value), hint.into()),
@@ -209,7 +212,7 @@ fn allowed_if_invalid(kind: Kind, value: &str) -> Option<Allowed<'static>> {
         Kind::IpAddress => (value.parse::<std::net::IpAddr>().is_ok(), "an IP address".into()),
         Kind::Text(hint) | Kind::Required(hint) => (!value.is_empty(), hint.into()),
     };
-    (!good).then_some(wanted)
+    (!is_valid).then_some(description)
 }
 
 fn is_span(text: &str, low: u32, high: u32) -> bool {

@@ -3,6 +3,7 @@
 use crate::work::Stop;
 use rhapsody_api::{Message, Report};
 
+/// The reports of one operation, in the order in which they were added.
 #[derive(Debug, Default)]
 pub struct Reports(Vec<Report>);
 
@@ -38,6 +39,7 @@ impl Reports {
         Err(Stop)
     }
 
+    /// Whether an error has been reported.
     pub fn failed(&self) -> bool {
         self.0.iter().any(Report::is_error)
     }

@@ -8,7 +8,8 @@ use rhapsody_cib::Cib;
 const LATEST_FILE: &str = "pacemaker-4.0";
 const LATEST_LIVE: &str = "pacemaker-3.9";
 
-fn number(schema: Option<&str>) -> Option<(u32, u32)> {
+/// The major and minor version in a schema name such as `pacemaker-3.9`.
+fn schema_version(schema: Option<&str>) -> Option<(u32, u32)> {
     let (major, minor) = schema?.strip_prefix("pacemaker-")?.split_once('.')?;
     Some((major.parse().ok()?, minor.parse().ok()?))
 }
@@ -16,7 +17,7 @@ fn number(schema: Option<&str>) -> Option<(u32, u32)> {
 impl Work<'_> {
     /// Upgrades the CIB to the latest schema, and reports that, if its schema is older than `needed`.
     pub fn require_schema(&mut self, needed: (u32, u32)) {
-        if number(self.cib.schema()).is_none_or(|have| have >= needed) {
+        if schema_version(self.cib.schema()).is_none_or(|current| current >= needed) {
             return;
         }
         self.upgrade();
@@ -37,7 +38,7 @@ impl Work<'_> {
     /// Upgrades the CIB to the latest schema. Returns false if it already has that.
     pub fn upgrade(&mut self) -> bool {
         let latest = if self.env.live { LATEST_LIVE } else { LATEST_FILE };
-        if number(self.cib.schema()) >= number(Some(latest)) {
+        if schema_version(self.cib.schema()) >= schema_version(Some(latest)) {
             return false;
         }
         self.cib.upgrade();

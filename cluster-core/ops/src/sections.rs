@@ -16,7 +16,7 @@ const ORDER: &[&str] = &[
     "alerts",
 ];
 /// The mandatory sections. Other tools always write them in this order.
-const ALWAYS: &[&str] = &["crm_config", "nodes", "resources", "constraints"];
+const MANDATORY: &[&str] = &["crm_config", "nodes", "resources", "constraints"];
 
 /// Returns a section if it exists.
 pub fn get(doc: &Document, name: &str) -> Option<Element> {
@@ -33,7 +33,7 @@ pub fn make(doc: &mut Document, name: &str) -> Element {
     if let Some(section) = doc.child(configuration, name) {
         return section;
     }
-    if !ALWAYS.contains(&name) {
+    if !MANDATORY.contains(&name) {
         return doc.append(configuration, name);
     }
     let rank = |name: &str| ORDER.iter().position(|known| *known == name).unwrap_or(ORDER.len());

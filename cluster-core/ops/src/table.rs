@@ -14,9 +14,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+/// One operation, with its request and response as JSON.
 pub(crate) struct Row {
     pub declaration: Declaration,
     pub run: fn(&mut Work<'_>, Value) -> Result<Value, Stop>,
+    /// Returns the resources that a wait checks, from the request and the resulting CIB.
     pub awaits: fn(Value, &Cib) -> Vec<Awaited>,
 }
 
@@ -27,7 +29,7 @@ impl Row {
 }
 
 /// Deserializes the request, runs the operation, and serializes its result.
-fn typed<R, T, F>(work: &mut Work<'_>, params: Value, run: F) -> Result<Value, Stop>
+fn run_with_json<R, T, F>(work: &mut Work<'_>, params: Value, run: F) -> Result<Value, Stop>
 where
     R: DeserializeOwned,
     T: Serialize,
@@ -44,11 +46,11 @@ where
 
 /// The rows of [`crate::commands!`], with the operation's function before the colon.
 macro_rules! reads {
-    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $answer:ty { $($declared:tt)* };)*) => {
-        crate::commands!(READ_SCHEMAS, mod declared_reads; $($id $name $permission: $request => $answer { $($declared)* };)*);
+    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $response:ty { $($declared:tt)* };)*) => {
+        crate::commands!(READ_SCHEMAS, mod declared_reads; $($id $name $permission: $request => $response { $($declared)* };)*);
         static READS: &[Row] = &[$(Row {
             declaration: declared_reads::$id,
-            run: |work, params| typed::<$request, $answer, _>(work, params, $run),
+            run: |work, params| typed::<$request, $response, _>(work, params, $run),
             awaits: |_, _| Vec::new(),
         }),*];
     };
@@ -56,11 +58,11 @@ macro_rules! reads {
 
 /// As `reads!`, and each row ends with a function that returns the resources that a wait checks.
 macro_rules! changes {
-    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $answer:ty { $($declared:tt)* }, $awaits:expr;)*) => {
-        crate::commands!(CHANGE_SCHEMAS, mod declared_changes; $($id $name $permission: $request => $answer { $($declared)* };)*);
+    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $response:ty { $($declared:tt)* }, $awaits:expr;)*) => {
+        crate::commands!(CHANGE_SCHEMAS, mod declared_changes; $($id $name $permission: $request => $response { $($declared)* };)*);
         static CHANGES: &[Row] = &[$(Row {
             declaration: declared_changes::$id,
-            run: |work, params| typed::<$request, $answer, _>(work, params, $run),
+            run: |work, params| typed::<$request, $response, _>(work, params, $run),
             awaits: |params, cib| {
                 let awaits: fn(&$request, &Cib) -> Vec<Awaited> = $awaits;
                 serde_json::from_value(params).map_or_else(|_| Vec::new(), |request| awaits(&request, cib))
@@ -198,12 +200,12 @@ changes! {
     TAG_UPDATE "rhapsody.tag.update" Write tag::update: tag::UpdateRequest => () { effect: Cib }, nothing;
 }
 
-fn all() -> impl Iterator<Item = &'static Row> {
+fn all_rows() -> impl Iterator<Item = &'static Row> {
     READS.iter().chain(CHANGES)
 }
 
 pub(crate) fn find(name: &str) -> Option<&'static Row> {
-    all().find(|operation| operation.declaration.signature.name == name)
+    all_rows().find(|operation| operation.declaration.signature.name == name)
 }
 
 /// The resources that a wait checks after an operation. `cib` is the operation's result.
@@ -229,7 +231,7 @@ pub fn runs_programs(name: &str) -> bool {
 
 /// The signatures of all operations, for the documentation and for tests of completeness.
 pub fn signatures() -> impl Iterator<Item = Signature> {
-    all().map(|operation| operation.declaration.signature)
+    all_rows().map(|operation| operation.declaration.signature)
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 pub struct Tag {
     pub id: String,
+    /// The ids of the tagged resources.
     pub idref_list: Vec<String>,
 }
 
@@ -28,7 +29,7 @@ pub struct ConfigRequest {
     pub tag_filter: Vec<String>,
 }
 
-fn all(work: &Work<'_>) -> Vec<Element> {
+fn tag_elements(work: &Work<'_>) -> Vec<Element> {
     let doc = &work.cib;
     sections::get(doc, "tags").map(|section| doc.children_named(section, "tag").collect()).unwrap_or_default()
 }
@@ -45,7 +46,7 @@ pub fn config(work: &mut Work<'_>, request: ConfigRequest) -> Result<Tags, Stop>
     let read =
         |work: &Work<'_>, tag: Element| Tag { id: tree::id(&work.cib, tag), idref_list: members(work, tag) };
     if request.tag_filter.is_empty() {
-        return Ok(Tags { tags: all(work).into_iter().map(|tag| read(work, tag)).collect() });
+        return Ok(Tags { tags: tag_elements(work).into_iter().map(|tag| read(work, tag)).collect() });
     }
     let mut tags = Vec::new();
     for id in &request.tag_filter {
@@ -84,15 +85,16 @@ pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
     Ok(())
 }
 
-fn check_unique(work: &mut Work<'_>, list: &[String], add: bool) {
-    let mut twice: Vec<&String> = Vec::new();
-    for (n, id) in list.iter().enumerate() {
-        if list[..n].contains(id) && !twice.contains(&id) {
-            twice.push(id);
+/// Reports repeated ids. `is_addition` says whether they are to be added or removed, for the message.
+fn check_unique(work: &mut Work<'_>, ids: &[String], is_addition: bool) {
+    let mut duplicates: Vec<&String> = Vec::new();
+    for (index, id) in ids.iter().enumerate() {
+        if ids[..index].contains(id) && !duplicates.contains(&id) {
+            duplicates.push(id);
         }
     }
-    if !twice.is_empty() {
-        work.error(messages::tag_add_remove_ids_duplication(&twice, add));
+    if !duplicates.is_empty() {
+        work.error(messages::tag_add_remove_ids_duplication(&duplicates, is_addition));
     }
 }
 
@@ -109,12 +111,12 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     }
     for tag in &found {
         let id = tree::id(&work.cib, *tag);
-        let named: Vec<String> = references::constraints_naming(&work.cib, &id)
+        let constraint_ids: Vec<String> = references::constraints_naming(&work.cib, &id)
             .into_iter()
             .map(|constraint| tree::id(&work.cib, constraint))
             .collect();
-        if !named.is_empty() {
-            work.error(messages::tag_cannot_remove_tag_referenced_in_constraints(&id, &named));
+        if !constraint_ids.is_empty() {
+            work.error(messages::tag_cannot_remove_tag_referenced_in_constraints(&id, &constraint_ids));
         }
     }
     work.check()?;
@@ -130,16 +132,17 @@ pub struct UpdateRequest {
     pub tag_id: String,
     pub idref_add: Vec<String>,
     pub idref_remove: Vec<String>,
+    /// The member next to which `idref_add` is inserted. Without it, they are appended.
     pub adjacent_idref: Option<String>,
     pub put_after_adjacent: bool,
 }
 
 pub fn update(work: &mut Work<'_>, request: UpdateRequest) -> Result<(), Stop> {
     let tag = work.named(&request.tag_id, &["tag"]);
-    let both: Vec<&String> =
+    let added_and_removed: Vec<&String> =
         request.idref_add.iter().filter(|id| request.idref_remove.contains(id)).collect();
-    if !both.is_empty() {
-        work.error(messages::tag_cannot_add_and_remove_ids_at_the_same_time(&both));
+    if !added_and_removed.is_empty() {
+        work.error(messages::tag_cannot_add_and_remove_ids_at_the_same_time(&added_and_removed));
     }
     check_unique(work, &request.idref_add, true);
     check_unique(work, &request.idref_remove, false);
@@ -157,10 +160,11 @@ pub fn update(work: &mut Work<'_>, request: UpdateRequest) -> Result<(), Stop> {
     let Some(tag) = tag else { return Err(Stop) };
     check_against_tag(work, &request, tag);
     work.check()?;
-    apply(work, &request, tag);
+    apply_update(work, &request, tag);
     Ok(())
 }
 
+/// Checks the request against the tag's current members.
 fn check_against_tag(work: &mut Work<'_>, request: &UpdateRequest, tag: Element) {
     let current = members(work, tag);
     let id = &request.tag_id;
@@ -184,7 +188,7 @@ fn check_against_tag(work: &mut Work<'_>, request: &UpdateRequest, tag: Element)
     }
 }
 
-fn apply(work: &mut Work<'_>, request: &UpdateRequest, tag: Element) {
+fn apply_update(work: &mut Work<'_>, request: &UpdateRequest, tag: Element) {
     let find = |work: &Work<'_>, id: &String| {
         let doc = &work.cib;
         doc.children_named(tag, "obj_ref").find(|member| doc.attr(*member, "id") == Some(id))
@@ -199,8 +203,8 @@ fn apply(work: &mut Work<'_>, request: &UpdateRequest, tag: Element) {
         Some(adjacent) => work.cib.position(adjacent) + usize::from(request.put_after_adjacent),
         None => work.cib.children(tag).count(),
     };
-    for (n, id) in request.idref_add.iter().enumerate() {
-        let member = work.cib.insert(tag, position + n, "obj_ref");
+    for (index, id) in request.idref_add.iter().enumerate() {
+        let member = work.cib.insert(tag, position + index, "obj_ref");
         work.cib.set_attr(member, "id", id);
     }
 }

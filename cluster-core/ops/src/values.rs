@@ -2,6 +2,9 @@
 
 use rhapsody_cib::{Role, Score, duration};
 
+/// The number of digits of the largest `i64`.
+const SCORE_CHARS_MAX: usize = 19;
+
 /// Parses a time such as `10`, `10s` or `3min` to milliseconds.
 pub fn interval_ms(text: &str) -> Option<u64> {
     let is_plain = text.starts_with(|c: char| c.is_ascii_digit()) && !text.contains(char::is_whitespace);
@@ -16,7 +19,7 @@ pub fn is_duration(text: &str) -> bool {
 
 /// Whether the text is a score, such as `1`, `-5`, `INFINITY` or `+INFINITY`.
 pub fn is_score(text: &str) -> bool {
-    text.len() < 20
+    text.len() <= SCORE_CHARS_MAX
         && Score::parse(text).is_some()
         && !text.contains(|c: char| c.is_ascii_lowercase() || c.is_whitespace())
 }
@@ -42,8 +45,8 @@ pub fn role_for_schema(role: &str, schema: Option<&str>) -> String {
         .and_then(|version| version.split_once('.'));
     let version =
         version.and_then(|(major, minor)| Some((major.parse::<u32>().ok()?, minor.parse::<u32>().ok()?)));
-    let old = version.is_some_and(|version| version < (3, 7));
-    match (role, old) {
+    let uses_legacy_names = version.is_some_and(|version| version < (3, 7));
+    match (role, uses_legacy_names) {
         ("Promoted", true) => "Master",
         ("Unpromoted", true) => "Slave",
         _ => role,
@@ -58,6 +61,7 @@ pub fn is_old_role(text: &str) -> bool {
 
 /// The role names of the current schema.
 pub const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
+/// The spellings of an XML Schema boolean.
 pub const TRUTHS: &[&str] = &["0", "1", "false", "true"];
 
 pub const INTERVAL_HINT: &str = "time interval (e.g. 1, 2s, 3m, 4h, ...)";
@@ -70,11 +74,13 @@ pub fn invalid_value(value: &str, name: &str, hint: &str) -> String {
 
 /// Quotes a word for display if it contains white space or an equals sign.
 pub fn quoted_word(text: &str) -> String {
-    let needs = text.contains(|c: char| c.is_whitespace() || c == '=');
-    match needs {
-        false => text.to_owned(),
-        true if text.contains('"') && !text.contains('\'') => format!("'{text}'"),
-        true => format!("\"{}\"", text.replace('"', "\\\"")),
+    let needs_quotes = text.contains(|c: char| c.is_whitespace() || c == '=');
+    if !needs_quotes {
+        text.to_owned()
+    } else if text.contains('"') && !text.contains('\'') {
+        format!("'{text}'")
+    } else {
+        format!("\"{}\"", text.replace('"', "\\\""))
     }
 }
 

@@ -5,8 +5,8 @@ use rhapsody_agents_catalog::Agents;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Version};
 
-/// Validations by agents that one batch runs without being asked to. Each starts a program and can only warn,
-/// so thousands of them would cost minutes for little.
+/// The most `validate-all` runs that a batch makes without `--agent-validation`. Each starts a program and can only
+/// warn, so thousands of them would cost minutes for little.
 const UNREQUESTED_VALIDATIONS_MAX: usize = 100;
 
 /// The external input of an operation.
@@ -31,6 +31,7 @@ pub struct NodeNames {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stop;
 
+/// The working copy of the CIB, with an operation's environment and reports.
 pub struct Work<'a> {
     pub cib: Cib,
     pub env: &'a Env<'a>,

@@ -10,8 +10,8 @@ use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-const SERVICE: &str = "ocf:pacemaker:booth-site";
-const ADDRESS: &str = "ocf:heartbeat:IPaddr2";
+const BOOTH_AGENT: &str = "ocf:pacemaker:booth-site";
+const ADDRESS_AGENT: &str = "ocf:heartbeat:IPaddr2";
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -28,10 +28,11 @@ pub struct Remove {
     pub force_flags: ForceFlags,
 }
 
+/// Creates a group of the site's IP address and its booth daemon.
 pub fn create(work: &mut Work<'_>, request: Create) -> Result<(), Stop> {
     let name = &request.instance_name;
     let config = config_path(name);
-    if !services(work, &config).is_empty() {
+    if !find_booth_resources(work, &config).is_empty() {
         return work.stop(messages::booth_already_in_cib(name));
     }
     let primitive = |kind: &str, agent: &str, option: &str, value: &str| create::Request {
@@ -41,8 +42,8 @@ pub fn create(work: &mut Work<'_>, request: Create) -> Result<(), Stop> {
         allow_absent_agent: request.allow_absent_resource_agent,
         ..create::Request::default()
     };
-    let address = primitive("ip", ADDRESS, "ip", &request.ip);
-    let service = primitive("service", SERVICE, "config", &config);
+    let address = primitive("ip", ADDRESS_AGENT, "ip", &request.ip);
+    let service = primitive("service", BOOTH_AGENT, "config", &config);
     let group_id = ids::free(&work.cib, &format!("booth-{name}-group"));
     let prepared_address = create::prepare(work, &address, Kind::Resource)?;
     let prepared_service = create::prepare(work, &service, Kind::Resource)?;
@@ -54,41 +55,42 @@ pub fn create(work: &mut Work<'_>, request: Create) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Removes the instance's booth resource, and its IP address if the group has no other member.
 pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     let name = &request.instance_name;
-    let found = services(work, &config_path(name));
-    if found.is_empty() {
+    let booth_resources = find_booth_resources(work, &config_path(name));
+    if booth_resources.is_empty() {
         if !work.env.live {
             work.warning(messages::stopping_resources_before_deleting_skipped());
         }
         return work.stop(messages::booth_not_exists_in_cib(name));
     }
-    if found.len() > 1 {
+    if booth_resources.len() > 1 {
         work.forceable(request.force_flags.force(), messages::booth_multiple_times_in_cib(name));
         work.check()?;
     }
-    let ids = found.into_iter().flat_map(|service| with_address(work, service)).collect();
+    let ids = booth_resources.into_iter().flat_map(|service| ids_to_remove(work, service)).collect();
     cib_elements::remove(work, cib_elements::Request { ids, force_flags: request.force_flags })
 }
 
 /// The booth resources that use this configuration file.
-fn services(work: &Work<'_>, config: &str) -> Vec<Element> {
+fn find_booth_resources(work: &Work<'_>, config: &str) -> Vec<Element> {
     let doc = &work.cib;
-    let runs_it = |primitive: &Element| {
-        tree::agent_of(doc, *primitive) == SERVICE
+    let uses_config = |primitive: &Element| {
+        tree::agent_of(doc, *primitive) == BOOTH_AGENT
             && nvset::value(doc, *primitive, "instance_attributes", "config") == Some(config)
     };
-    tree::primitives(doc).into_iter().filter(runs_it).collect()
+    tree::primitives(doc).into_iter().filter(uses_config).collect()
 }
 
 /// The id of the booth resource, and that of its IP address if their group has no other member.
-fn with_address(work: &Work<'_>, service: Element) -> Vec<String> {
+fn ids_to_remove(work: &Work<'_>, service: Element) -> Vec<String> {
     let doc = &work.cib;
     let mut ids = vec![tree::id(doc, service)];
     if let Some(group) = tree::parent(doc, service).filter(|parent| doc.name(*parent) == "group") {
         let others: Vec<Element> = tree::members(doc, group).into_iter().filter(|m| *m != service).collect();
         if let [address] = others.as_slice()
-            && tree::agent_of(doc, *address) == ADDRESS
+            && tree::agent_of(doc, *address) == ADDRESS_AGENT
         {
             ids.push(tree::id(doc, *address));
         }

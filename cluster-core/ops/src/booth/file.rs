@@ -7,6 +7,7 @@ pub struct BoothConf {
     tickets: Vec<Ticket>,
 }
 
+/// A `ticket` line, with the options and comments that follow it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ticket {
     pub name: String,
@@ -16,8 +17,7 @@ pub struct Ticket {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Line {
     Option(String, String),
-    /// A comment.
-    Other(String),
+    Comment(String),
 }
 
 /// A parse error, with the line that is neither an option nor a comment.
@@ -36,7 +36,7 @@ impl BoothConf {
                 continue;
             }
             let parsed = match line.split_once('=') {
-                _ if line.starts_with('#') => Line::Other(line.to_owned()),
+                _ if line.starts_with('#') => Line::Comment(line.to_owned()),
                 Some((name, value)) if !name.trim().is_empty() => {
                     Line::Option(name.trim().to_owned(), value.trim().to_owned())
                 }
@@ -57,7 +57,7 @@ impl BoothConf {
         let mut out = String::new();
         let mut write = |indent: &str, line: &Line| match line {
             Line::Option(name, value) => out.push_str(&format!("{indent}{name} = {value}\n")),
-            Line::Other(text) => out.push_str(&format!("{indent}{text}\n")),
+            Line::Comment(text) => out.push_str(&format!("{indent}{text}\n")),
         };
         self.global.iter().for_each(|line| write("", line));
         for ticket in &self.tickets {
@@ -97,6 +97,7 @@ impl BoothConf {
         })
     }
 
+    /// Appends a global option. Existing options of that name stay.
     pub fn push(&mut self, name: &str, value: &str) {
         self.global.push(Line::Option(name.to_owned(), value.to_owned()));
     }
@@ -107,6 +108,7 @@ impl BoothConf {
         self.global.insert(0, Line::Option(name.to_owned(), value.to_owned()));
     }
 
+    /// Removes every global option of this name.
     pub fn remove(&mut self, name: &str) {
         self.global.retain(|line| !matches!(line, Line::Option(key, _) if key == name));
     }

@@ -16,6 +16,7 @@ pub struct Request {
     pub authfile: String,
 }
 
+/// Validates the addresses, and returns the new configuration.
 pub fn run(request: &Request, reports: &mut Reports) -> Result<BoothConf, Stop> {
     let Request { sites, arbitrators, authfile } = request;
     if sites.len() < SITES_MIN {
@@ -26,9 +27,10 @@ pub fn run(request: &Request, reports: &mut Reports) -> Result<BoothConf, Stop> 
         reports.error(messages::booth_even_peers_num(peers));
     }
     let mut seen = BTreeSet::new();
-    let twice: Vec<&String> = sites.iter().chain(arbitrators).filter(|peer| !seen.insert(*peer)).collect();
-    if !twice.is_empty() {
-        reports.error(messages::booth_address_duplication(&twice));
+    let duplicates: Vec<&String> =
+        sites.iter().chain(arbitrators).filter(|peer| !seen.insert(*peer)).collect();
+    if !duplicates.is_empty() {
+        reports.error(messages::booth_address_duplication(&duplicates));
     }
     for peer in seen {
         if peer.is_empty() || peer.contains(|c: char| c.is_whitespace() || c.is_control() || c == '"') {

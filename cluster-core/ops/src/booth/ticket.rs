@@ -6,7 +6,7 @@ use crate::reports::Reports;
 use crate::work::Stop;
 use rhapsody_api::{Message, messages};
 
-const OPTIONS: &[&str] = &[
+const TICKET_OPTIONS: &[&str] = &[
     "acquire-after",
     "attr-prereq",
     "before-acquire-handler",
@@ -19,7 +19,7 @@ const OPTIONS: &[&str] = &[
 ];
 
 /// Global options. booth refuses to start if a ticket has one of them.
-const GLOBAL: &[&str] = &[
+const GLOBAL_OPTIONS: &[&str] = &[
     "arbitrator",
     "authfile",
     "debug",
@@ -36,6 +36,7 @@ const GLOBAL: &[&str] = &[
     "transport",
 ];
 
+/// Validates and adds a ticket. `force` allows unknown options and modes.
 pub fn add(
     conf: &mut BoothConf,
     name: &str,
@@ -65,20 +66,21 @@ pub(crate) fn check_name(name: &str, reports: &mut Reports) {
 
 /// The error for a ticket name that booth would reject.
 fn name_problem(name: &str) -> Option<Message> {
-    let letters = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-    let fits = (1..=TICKET_NAME_MAX).contains(&name.len());
-    (!fits || !letters).then(|| messages::booth_ticket_name_invalid(name, TICKET_NAME_MAX))
+    let has_valid_characters = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+    let has_valid_length = (1..=TICKET_NAME_MAX).contains(&name.len());
+    (!has_valid_length || !has_valid_characters)
+        .then(|| messages::booth_ticket_name_invalid(name, TICKET_NAME_MAX))
 }
 
 fn check_options(options: &Options, force: bool, reports: &mut Reports) {
-    let unknown = options.keys().filter(|name| !OPTIONS.contains(&name.as_str()));
+    let unknown = options.keys().filter(|name| !TICKET_OPTIONS.contains(&name.as_str()));
     let (global, unknown): (Vec<&String>, Vec<&String>) =
-        unknown.partition(|name| GLOBAL.contains(&name.as_str()));
+        unknown.partition(|name| GLOBAL_OPTIONS.contains(&name.as_str()));
     if !global.is_empty() {
-        reports.error(messages::invalid_options("booth ticket", &global, OPTIONS));
+        reports.error(messages::invalid_options("booth ticket", &global, TICKET_OPTIONS));
     }
     if !unknown.is_empty() {
-        reports.forceable(force, messages::invalid_options("booth ticket", &unknown, OPTIONS));
+        reports.forceable(force, messages::invalid_options("booth ticket", &unknown, TICKET_OPTIONS));
     }
     for (name, value) in options {
         if value.is_empty() {

@@ -28,7 +28,9 @@ pub const SCOPES: &[&str] = &[
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
+    /// The XML to push.
     pub cib: String,
+    /// The only section to replace.
     pub scope: Option<String>,
     /// The text that `cib` was made from: only the difference is pushed.
     pub diff_against: Option<String>,
@@ -42,13 +44,13 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
         (Some(_), Some(_)) => {
             return work.stop(messages::cib_push_error_scope_and_diff());
         }
-        (Some(base), None) => difference(work, base, &request.cib)?,
+        (Some(base), None) => push_difference(work, base, &request.cib)?,
         (None, Some(scope)) => {
-            section(work, scope, &request.cib)?;
+            push_section(work, scope, &request.cib)?;
             true
         }
         (None, None) => {
-            whole(work, &request)?;
+            push_whole(work, &request)?;
             true
         }
     };
@@ -63,13 +65,14 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
     Ok(pushed)
 }
 
-fn readable<T, E: Display>(work: &mut Work<'_>, parsed: Result<T, E>, what: &str) -> Result<T, Stop> {
+fn parsed_or_stop<T, E: Display>(work: &mut Work<'_>, parsed: Result<T, E>, what: &str) -> Result<T, Stop> {
     parsed.or_else(|error| work.stop(messages::cib_push_error_unreadable(what, &error.to_string())))
 }
 
-fn difference(work: &mut Work<'_>, base: &str, target: &str) -> Result<bool, Stop> {
-    let base = readable(work, Cib::parse(base), "original cib")?;
-    let target = readable(work, Cib::parse(target), "new cib")?;
+/// Applies the changes from `base` to `target`. Returns false if there are none.
+fn push_difference(work: &mut Work<'_>, base: &str, target: &str) -> Result<bool, Stop> {
+    let base = parsed_or_stop(work, Cib::parse(base), "original cib")?;
+    let target = parsed_or_stop(work, Cib::parse(target), "new cib")?;
     let version = work.cib.version();
     let Some(difference) = patch::diff(&base, &target) else {
         work.report(Report::info(messages::cib_push_nothing()));
@@ -84,11 +87,11 @@ fn difference(work: &mut Work<'_>, base: &str, target: &str) -> Result<bool, Sto
     Ok(true)
 }
 
-fn section(work: &mut Work<'_>, scope: &str, text: &str) -> Result<(), Stop> {
+fn push_section(work: &mut Work<'_>, scope: &str, text: &str) -> Result<(), Stop> {
     if !SCOPES.contains(&scope) {
         return work.stop(messages::cib_load_error_scope_missing(scope, SCOPES));
     }
-    let document = readable(work, Document::parse(text), "new cib")?;
+    let document = parsed_or_stop(work, Document::parse(text), "new cib")?;
     let source = match document.name(document.root()) {
         name if name == scope => Some(document.root()),
         "cib" => section_of(&document, scope),
@@ -97,26 +100,30 @@ fn section(work: &mut Work<'_>, scope: &str, text: &str) -> Result<(), Stop> {
     let Some(source) = source else {
         return work.stop(messages::cib_push_error_scope_missing(scope));
     };
-    replace(&mut work.cib, scope, &document, source);
+    replace_section(&mut work.cib, scope, &document, source);
     Ok(())
 }
 
-fn whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
-    let document = readable(work, Document::parse(&request.cib), "new cib")?;
+/// Replaces a file's whole CIB, or a live cluster's configuration and schema.
+fn push_whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
+    let document = parsed_or_stop(work, Document::parse(&request.cib), "new cib")?;
     if document.name(document.root()) == "configuration" {
-        return section(work, "configuration", &request.cib);
+        return push_section(work, "configuration", &request.cib);
     }
-    let new = readable(work, Cib::parse(&request.cib), "new cib")?;
-    let (theirs, ours) = (new.version(), work.cib.version());
-    if (theirs.admin_epoch, theirs.epoch) < (ours.admin_epoch, ours.epoch) && !request.force_flags.force() {
+    let new = parsed_or_stop(work, Cib::parse(&request.cib), "new cib")?;
+    let (pushed_version, current_version) = (new.version(), work.cib.version());
+    if (pushed_version.admin_epoch, pushed_version.epoch)
+        < (current_version.admin_epoch, current_version.epoch)
+        && !request.force_flags.force()
+    {
         let text = |version: Version| format!("{}.{}", version.admin_epoch, version.epoch);
-        work.forceable(false, messages::cib_push_error_older(&text(theirs), &text(ours)));
+        work.forceable(false, messages::cib_push_error_older(&text(pushed_version), &text(current_version)));
         return Err(Stop);
     }
     refuse_to_undo(work, &new, request.force_flags.force())?;
     if !work.env.live {
         // A file is replaced completely, including its status. As in cibadmin, the write increments `num_updates`.
-        work.set_exact_version(Version { num_updates: theirs.num_updates + 1, ..theirs });
+        work.set_exact_version(Version { num_updates: pushed_version.num_updates + 1, ..pushed_version });
         work.cib = new;
         return Ok(());
     }
@@ -130,25 +137,27 @@ fn whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
             work.cib.set_attr(root, name, &value);
         }
     }
-    let mut version = ours;
-    version.admin_epoch = version.admin_epoch.max(theirs.admin_epoch);
-    version.epoch = version.epoch.max(theirs.epoch);
+    let mut version = current_version;
+    version.admin_epoch = version.admin_epoch.max(pushed_version.admin_epoch);
+    version.epoch = version.epoch.max(pushed_version.epoch);
     work.cib.set_version(version);
-    replace(&mut work.cib, "configuration", &document, source);
+    replace_section(&mut work.cib, "configuration", &document, source);
     Ok(())
 }
 
 /// Refuses a copy that was taken before the cluster's last change. Epochs cannot show that, because edits of the copy
 /// raise its epoch too, so the record of the last write is compared.
 fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Stop> {
-    let write = |cib: &Cib| Cib::LAST_WRITE.map(|name| cib.attr(cib.root(), name).map(str::to_owned));
-    let ([Some(copied), copied_by], [Some(now), now_by]) = (write(new), write(&work.cib)) else {
+    let last_write = |cib: &Cib| Cib::LAST_WRITE.map(|name| cib.attr(cib.root(), name).map(str::to_owned));
+    let ([Some(copy_written), copy_client], [Some(live_written), live_client]) =
+        (last_write(new), last_write(&work.cib))
+    else {
         return Ok(());
     };
-    if !work.env.live || (copied == now && copied_by == now_by) || force {
+    if !work.env.live || (copy_written == live_written && copy_client == live_client) || force {
         return Ok(());
     }
-    work.forceable(false, messages::cib_push_error_changed_meanwhile(&now, &copied));
+    work.forceable(false, messages::cib_push_error_changed_meanwhile(&live_written, &copy_written));
     Err(Stop)
 }
 
@@ -156,16 +165,16 @@ fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Sto
 /// move's constraint, and no command would remove it again.
 fn drop_stale_temporary_constraints(new: &mut Cib, old: &Cib) {
     let is_stale = |id: &str| ids::for_now_by(id).is_some() && ids::find(old, id).is_none();
-    let all = new.constraints().into_iter().flat_map(|section| new.children(section));
-    for constraint in all.filter(|e| new.attr(*e, "id").is_some_and(is_stale)).collect::<Vec<_>>() {
+    let constraints = new.constraints().into_iter().flat_map(|section| new.children(section));
+    for constraint in constraints.filter(|e| new.attr(*e, "id").is_some_and(is_stale)).collect::<Vec<_>>() {
         new.remove(constraint);
     }
 }
 
 /// Refuses a CIB that violates Pacemaker's schemas, except for errors that the old CIB already has.
 fn check_structure(work: &mut Work<'_>, old: &Cib) -> Result<(), Stop> {
-    let found: Vec<String> = work.cib.errors_since(old).iter().map(ToString::to_string).collect();
-    if found.is_empty() { Ok(()) } else { work.stop(messages::cib_push_error_invalid(&found)) }
+    let errors: Vec<String> = work.cib.errors_since(old).iter().map(ToString::to_string).collect();
+    if errors.is_empty() { Ok(()) } else { work.stop(messages::cib_push_error_invalid(&errors)) }
 }
 
 /// Finds `configuration`, or one of its sections.
@@ -177,21 +186,21 @@ fn section_of(document: &Document, scope: &str) -> Option<Element> {
     }
 }
 
-fn replace(cib: &mut Cib, scope: &str, from: &Document, source: Element) {
+fn replace_section(cib: &mut Cib, scope: &str, from: &Document, source: Element) {
     let root = cib.root();
     let (parent, position) = match section_of(cib, scope) {
         Some(old) => {
-            let place = (cib.parent(old).unwrap_or(root), cib.position(old));
+            let parent_and_position = (cib.parent(old).unwrap_or(root), cib.position(old));
             cib.remove(old);
-            place
+            parent_and_position
         }
         None if scope == "configuration" => (root, 0),
         None => {
             // Create an empty section only to learn its correct position.
             let empty = sections::make(cib, scope);
-            let place = (cib.parent(empty).unwrap_or(root), cib.position(empty));
+            let parent_and_position = (cib.parent(empty).unwrap_or(root), cib.position(empty));
             cib.remove(empty);
-            place
+            parent_and_position
         }
     };
     cib.copy_from(parent, position, from, source);

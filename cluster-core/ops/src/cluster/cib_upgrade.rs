@@ -11,18 +11,18 @@ use serde::{Deserialize, Serialize};
 pub struct Request {}
 
 pub fn run(work: &mut Work<'_>, _: Request) -> Result<(), Stop> {
-    let before = configuration(&work.cib);
+    let before = configuration_xml(&work.cib);
     if work.upgrade() {
         // Set the version as cibadmin does, for which a new schema name alone is not a configuration change.
         let mut version = work.cib.version();
-        let same = before == configuration(&work.cib);
-        (version.epoch, version.num_updates) = if same { (1, 2) } else { (2, 0) };
+        let is_unchanged = before == configuration_xml(&work.cib);
+        (version.epoch, version.num_updates) = if is_unchanged { (1, 2) } else { (2, 0) };
         work.set_exact_version(version);
     }
     work.report(Report::info(messages::cluster_cib_upgrade_successful()));
     Ok(())
 }
 
-fn configuration(cib: &Cib) -> Option<String> {
+fn configuration_xml(cib: &Cib) -> Option<String> {
     Some(cib.write(cib.child(cib.root(), "configuration")?))
 }

@@ -54,7 +54,7 @@ pub fn run(work: &mut ConfWork<'_>, _: Request) -> Result<CorosyncConf, Stop> {
     let transport = transport(work)?;
     let nodes = named_nodes(work)?;
     let conf = &work.conf;
-    let totem = |table: &Table, prefix: &str| known(conf.root().sections("totem"), table, prefix);
+    let totem = |table: &Table, prefix: &str| known_options(conf.root().sections("totem"), table, prefix);
     if nodes.iter().any(|node| node.nodeid.is_empty()) {
         return work.reports.stop(messages::corosync_config_missing_ids_of_nodes());
     }
@@ -86,7 +86,7 @@ pub(super) fn transport(work: &mut ConfWork<'_>) -> Result<Transport, Stop> {
 }
 
 /// Collects the options of `table` from the sections, without the prefix that they have in the file.
-fn known<'a>(sections: impl Iterator<Item = &'a Section>, table: &Table, prefix: &str) -> Options {
+fn known_options<'a>(sections: impl Iterator<Item = &'a Section>, table: &Table, prefix: &str) -> Options {
     let mut options = Options::new();
     for (key, value) in sections.flat_map(Section::pairs) {
         if let Some(name) = key.strip_prefix(prefix)
@@ -125,6 +125,7 @@ fn nodes(conf: &Conf) -> Vec<Node> {
     sections.map(node).collect()
 }
 
+/// The options of each link that has any, by link number and under the names that commands use.
 pub(super) fn links(conf: &Conf, transport: Transport) -> IndexMap<String, Options> {
     let mut links: IndexMap<String, Options> = IndexMap::new();
     let interfaces = conf.root().sections("totem").flat_map(|totem| totem.sections("interface"));

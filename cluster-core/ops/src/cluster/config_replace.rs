@@ -16,20 +16,21 @@ pub struct Request {
 }
 
 pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
-    let was = parse(work, &request.was)?;
-    if was.canonical() != work.conf.canonical() {
+    let original = parse(work, &request.was)?;
+    if original.canonical() != work.conf.canonical() {
         return work.reports.stop(messages::corosync_config_changed_meanwhile());
     }
     let conf = parse(work, &request.text)?;
-    let known = was.check();
+    // Warnings that the original already had are not repeated.
+    let old_problems = original.check();
     for Problem { severity, line, message } in conf.check() {
         match severity {
             Severity::Error => work.reports.error(messages::corosync_config_invalid(line, &message)),
-            Severity::Warning if known.iter().any(|known| known.message == message) => {}
+            Severity::Warning if old_problems.iter().any(|old| old.message == message) => {}
             Severity::Warning => work.reports.warning(messages::corosync_config_doubtful(line, &message)),
         }
     }
-    if names(&was) != names(&conf) {
+    if sorted_node_names(&original) != sorted_node_names(&conf) {
         work.reports.error(messages::corosync_config_other_nodes());
     }
     work.reports.check()?;
@@ -42,7 +43,7 @@ fn parse(work: &mut ConfWork<'_>, text: &str) -> Result<Conf, Stop> {
         .or_else(|error| work.reports.stop(messages::parse_error_corosync_conf(&error.to_string())))
 }
 
-fn names(conf: &Conf) -> Vec<String> {
+fn sorted_node_names(conf: &Conf) -> Vec<String> {
     let mut names: Vec<String> = conf.settings().nodes.into_iter().map(|node| node.name).collect();
     names.sort();
     names

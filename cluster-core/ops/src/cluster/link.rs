@@ -42,20 +42,21 @@ pub struct Update {
 
 pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     let Add { node_addr_map, mut link_options, force_flags } = request;
-    let transport = transport_with_links(work, true)?;
+    let transport = require_knet(work, true)?;
     let nodes = named_nodes(work)?;
-    let present = numbers(&nodes);
-    let most = usize::from(defaults::LINKS);
-    if present.len() >= most {
-        let after = present.len() + 1;
-        let message = messages::corosync_cannot_add_remove_links_too_many_few_links(1, after, most, true);
+    let present = link_numbers(&nodes);
+    let max_links = usize::from(defaults::LINKS);
+    if present.len() >= max_links {
+        let new_count = present.len() + 1;
+        let message =
+            messages::corosync_cannot_add_remove_links_too_many_few_links(1, new_count, max_links, true);
         return work.reports.stop(message);
     }
     setup_links::check_one(&link_options, transport, &mut work.reports);
-    let free = (0..defaults::LINKS).map(|number| number.to_string()).find(|n| !present.contains(n));
+    let first_free = (0..defaults::LINKS).map(|number| number.to_string()).find(|n| !present.contains(n));
     // An invalid number has already been reported. Parsing normalizes `01` to link 1.
-    let wanted = link_options.shift_remove("linknumber").and_then(|number| number.parse::<u8>().ok());
-    let number = wanted.map(|number| number.to_string()).or(free).unwrap_or_default();
+    let requested = link_options.shift_remove("linknumber").and_then(|number| number.parse::<u8>().ok());
+    let number = requested.map(|number| number.to_string()).or(first_free).unwrap_or_default();
     if present.contains(&number) {
         work.reports.error(messages::corosync_link_already_exists_cannot_add(&number));
     }
@@ -71,11 +72,11 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
 
 pub fn remove(work: &mut ConfWork<'_>, request: Remove) -> Result<(), Stop> {
     let removed = request.linknumber_list;
-    transport_with_links(work, false)?;
-    let present = numbers(&named_nodes(work)?);
-    let twice = repeated(removed.iter().map(String::as_str));
-    if !twice.is_empty() {
-        work.reports.error(messages::corosync_link_number_duplication(&twice));
+    require_knet(work, false)?;
+    let present = link_numbers(&named_nodes(work)?);
+    let duplicates = repeated(removed.iter().map(String::as_str));
+    if !duplicates.is_empty() {
+        work.reports.error(messages::corosync_link_number_duplication(&duplicates));
     }
     let mut unknown: Vec<&String> = removed.iter().filter(|number| !present.contains(*number)).collect();
     unknown.sort();
@@ -83,8 +84,8 @@ pub fn remove(work: &mut ConfWork<'_>, request: Remove) -> Result<(), Stop> {
     if !unknown.is_empty() {
         work.reports.error(messages::corosync_link_does_not_exist_cannot_remove(&unknown, &present));
     } else if present.iter().all(|number| removed.contains(number)) {
-        let all = present.len();
-        let message = messages::corosync_cannot_add_remove_links_too_many_few_links(all, 0, 1, false);
+        let count = present.len();
+        let message = messages::corosync_cannot_add_remove_links_too_many_few_links(count, 0, 1, false);
         work.reports.error(message);
     }
     work.reports.check()?;
@@ -101,7 +102,7 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
     let Update { linknumber: number, node_addr_map, link_options, force_flags } = request;
     let transport = transport(work)?;
     let nodes = named_nodes(work)?;
-    let present = numbers(&nodes);
+    let present = link_numbers(&nodes);
     if !present.contains(&number) {
         return work.reports.stop(messages::corosync_link_does_not_exist_cannot_update(&number, &present));
     }
@@ -109,10 +110,10 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
     Check { kind: "link", table, update: true, force: None }.run(&link_options, &mut work.reports);
     setup_links::deprecated(&link_options, transport, &mut work.reports);
     if !link_options.is_empty() {
-        let mut after = links(&work.conf, transport).shift_remove(&number).unwrap_or_default();
-        after.extend(link_options.clone());
-        after.retain(|_, value| !value.is_empty());
-        setup_links::check_combination(&after, transport, &mut work.reports);
+        let mut merged_options = links(&work.conf, transport).shift_remove(&number).unwrap_or_default();
+        merged_options.extend(link_options.clone());
+        merged_options.retain(|_, value| !value.is_empty());
+        setup_links::check_combination(&merged_options, transport, &mut work.reports);
     }
     link_check::addresses(work, &nodes, &number, &node_addr_map, transport, force_flags.force());
     work.reports.check()?;
@@ -121,8 +122,9 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Fails unless the transport is knet, the only one that supports several links.
-fn transport_with_links(work: &mut ConfWork<'_>, add: bool) -> Result<Transport, Stop> {
+/// Fails unless the transport is knet, the only one that supports several links. `add` selects the wording of the
+/// error: adding or removing links.
+fn require_knet(work: &mut ConfWork<'_>, add: bool) -> Result<Transport, Stop> {
     match transport(work)? {
         Transport::Knet => Ok(Transport::Knet),
         other => {
@@ -132,7 +134,7 @@ fn transport_with_links(work: &mut ConfWork<'_>, add: bool) -> Result<Transport,
 }
 
 /// The numbers of the existing links. A link exists if any node has an address on it.
-fn numbers(nodes: &[Node]) -> Vec<String> {
+fn link_numbers(nodes: &[Node]) -> Vec<String> {
     let mut numbers: Vec<String> =
         nodes.iter().flat_map(|node| node.addrs.iter().map(|address| address.link.clone())).collect();
     numbers.sort();
@@ -168,7 +170,7 @@ fn set_options(conf: &mut Conf, number: &str, transport: Transport, options: &Op
     for (name, value) in options {
         let key = link_key(transport, name);
         for totem in conf.root_mut().sections_mut("totem") {
-            for interface in totem.sections_mut("interface").filter(|one| is_for_link(one, number)) {
+            for interface in totem.sections_mut("interface").filter(|section| is_for_link(section, number)) {
                 interface.remove(&key);
             }
         }
@@ -180,30 +182,33 @@ fn set_options(conf: &mut Conf, number: &str, transport: Transport, options: &Op
     }
     to_set.sort();
     if !to_set.is_empty() {
-        let interface = interface(conf, number);
+        let interface = effective_interface(conf, number);
         for (key, value) in to_set {
             interface.set(&key, value);
         }
     }
-    let bare = |one: &Section| is_for_link(one, number) && one.pairs().all(|(key, _)| key == "linknumber");
+    let has_no_options = |section: &Section| {
+        is_for_link(section, number) && section.pairs().all(|(key, _)| key == "linknumber")
+    };
     for totem in conf.root_mut().sections_mut("totem") {
-        totem.remove_sections("interface", bare);
+        totem.remove_sections("interface", has_no_options);
     }
 }
 
 /// The last `interface` section of a link, whose options take effect. It is created if there is none.
-fn interface<'a>(conf: &'a mut Conf, number: &str) -> &'a mut Section {
-    let with = |totem: &Section| totem.sections("interface").any(|one| is_for_link(one, number));
-    let holder = conf.root().sections("totem").collect::<Vec<_>>().iter().rposition(|totem| with(totem));
-    let index = holder.unwrap_or(0);
+fn effective_interface<'a>(conf: &'a mut Conf, number: &str) -> &'a mut Section {
+    let has_link = |totem: &Section| totem.sections("interface").any(|section| is_for_link(section, number));
+    let totem_with_link =
+        conf.root().sections("totem").collect::<Vec<_>>().iter().rposition(|totem| has_link(totem));
+    let index = totem_with_link.unwrap_or(0);
     if conf.root().sections("totem").next().is_none() {
         conf.root_mut().add_section("totem");
     }
     // The section exists: it was either found above, or it is the first one.
     let totem = conf.root_mut().sections_mut("totem").nth(index).expect("a totem section");
-    if holder.is_none() {
+    if totem_with_link.is_none() {
         totem.add_section("interface").set("linknumber", number);
     }
-    let last = totem.sections_mut("interface").filter(|one| is_for_link(one, number)).last();
+    let last = totem.sections_mut("interface").filter(|section| is_for_link(section, number)).last();
     last.expect("the section was found or made above")
 }

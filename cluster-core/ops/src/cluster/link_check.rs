@@ -26,10 +26,10 @@ pub(super) fn addresses(
             work.reports.error(messages::option_cannot_contain("node address", address, FORBIDDEN));
         }
     }
-    unique(work, nodes, number, given);
+    check_unique(work, nodes, number, given);
     unresolvable(given.values(), force, work.env, &mut work.reports);
-    let after = nodes.iter().filter_map(|node| given.get(&node.name).or_else(|| address(node, number)));
-    let link = (number.to_owned(), after.map(String::as_str).collect());
+    let resulting = nodes.iter().filter_map(|node| given.get(&node.name).or_else(|| address(node, number)));
+    let link = (number.to_owned(), resulting.map(String::as_str).collect());
     let ip_version = work.conf.get("totem", "ip_version");
     ip_versions(std::iter::once(link), Some(transport), ip_version, &mut work.reports);
 }
@@ -46,15 +46,15 @@ fn address<'a>(node: &'a Node, number: &str) -> Option<&'a String> {
 }
 
 /// Reports given addresses that would occur twice. Duplicates among the other addresses are ignored.
-fn unique(work: &mut ConfWork<'_>, nodes: &[Node], number: &str, given: &Options) {
-    let kept = nodes.iter().flat_map(|node| {
+fn check_unique(work: &mut ConfWork<'_>, nodes: &[Node], number: &str, given: &Options) {
+    let unchanged = nodes.iter().flat_map(|node| {
         let replaced = given.contains_key(&node.name);
         node.addrs.iter().filter(move |address| !(replaced && address.link == number))
     });
-    let all = kept.map(|address| address.addr.as_str()).chain(given.values().map(String::as_str));
-    let mut twice = repeated(all.filter(|address| !address.is_empty()));
-    twice.retain(|address| given.values().any(|new| new == address));
-    if !twice.is_empty() {
-        work.reports.error(messages::node_addresses_duplication(&twice));
+    let all = unchanged.map(|address| address.addr.as_str()).chain(given.values().map(String::as_str));
+    let mut duplicates = repeated(all.filter(|address| !address.is_empty()));
+    duplicates.retain(|address| given.values().any(|new| new == address));
+    if !duplicates.is_empty() {
+        work.reports.error(messages::node_addresses_duplication(&duplicates));
     }
 }

@@ -58,7 +58,8 @@ fn node_addresses(work: &Work<'_>) -> Vec<String> {
     remotes.chain(guests).chain(members.iter().flat_map(|node| node.addresses.clone())).collect()
 }
 
-/// Returns a report unless `identifier` matched exactly one remote or guest node.
+/// Returns a report unless `identifier` matched exactly one remote or guest node. `found` has the ids of the matching
+/// resources. With `force`, several matches are only a warning.
 fn none_or_many(identifier: &str, kind: &str, found: &[String], force: bool) -> Option<Report> {
     match found {
         [] => Some(Report::error(messages::node_not_found_of_kind(identifier, kind))),

@@ -12,6 +12,7 @@ pub(super) fn report_conflicts_unchecked(work: &mut Work<'_>) {
     }
 }
 
+/// Tells the user to copy the key to the node, and to enable and start `pacemaker_remote` there.
 pub(super) fn report_setup_steps(work: &mut Work<'_>, node: &str) {
     const ACTIONS: &[&str] = &["pacemaker_remote enable", "pacemaker_remote start"];
     let live = work.env.live;
@@ -19,6 +20,7 @@ pub(super) fn report_setup_steps(work: &mut Work<'_>, node: &str) {
     work.report(Report::info(messages::service_commands_on_nodes_skipped(ACTIONS, &[node], live)));
 }
 
+/// Tells the user to stop and disable `pacemaker_remote` on the nodes, and to delete the key there.
 pub(super) fn report_removal_steps(work: &mut Work<'_>, nodes: &[String]) {
     const ACTIONS: &[&str] = &["pacemaker_remote disable", "pacemaker_remote stop"];
     let live = work.env.live;

@@ -19,11 +19,13 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     ];
     for (section, kind) in sections.into_iter().zip(["node", "node_state"]) {
         let Some(section) = section else { continue };
-        let is_removed = |doc: &rhapsody_cib::Cib, e: &Element| {
-            doc.attr(*e, "uname").is_some_and(|name| request.node_list.iter().any(|node| node == name))
+        let is_removed = |doc: &rhapsody_cib::Cib, node: &Element| {
+            doc.attr(*node, "uname")
+                .is_some_and(|name| request.node_list.iter().any(|removed| removed == name))
         };
-        let all: Vec<Element> = doc.children_named(section, kind).filter(|e| is_removed(doc, e)).collect();
-        for element in all {
+        let removed: Vec<Element> =
+            doc.children_named(section, kind).filter(|e| is_removed(doc, e)).collect();
+        for element in removed {
             doc.remove(element);
         }
     }

@@ -45,8 +45,8 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
     if !options.contains_key("remote-addr") {
         options.insert("remote-addr".to_owned(), address.clone());
     }
-    check_names(work, &name, &address);
-    let resource = find(work, &request.resource_id);
+    check_name_and_address(work, &name, &address);
+    let resource = find_primitive(work, &request.resource_id);
     work.check()?;
     let Some(resource) = resource else { return Err(Stop) };
     options.insert("remote-node".to_owned(), name.clone());
@@ -62,7 +62,7 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
     Ok(())
 }
 
-fn check_names(work: &mut Work<'_>, name: &str, address: &str) {
+fn check_name_and_address(work: &mut Work<'_>, name: &str, address: &str) {
     if name.is_empty() {
         work.error(messages::option_cannot_be_empty("node name"));
     } else if ids::find(&work.cib, name).is_some() || super::node_names(work).iter().any(|n| n == name) {
@@ -74,15 +74,15 @@ fn check_names(work: &mut Work<'_>, name: &str, address: &str) {
 }
 
 /// Finds the primitive that is to become a guest node, and reports if it cannot be one.
-fn find(work: &mut Work<'_>, id: &str) -> Option<Element> {
+fn find_primitive(work: &mut Work<'_>, id: &str) -> Option<Element> {
     match ids::find(&work.cib, id) {
         None => {
             work.error(messages::id_not_found(id, &["primitive"]));
             None
         }
         Some(element) if work.cib.name(element) != "primitive" => {
-            let what = work.cib.name(element).to_owned();
-            work.error(messages::id_belongs_to_unexpected_type(id, &["primitive"], &what));
+            let actual_type = work.cib.name(element).to_owned();
+            work.error(messages::id_belongs_to_unexpected_type(id, &["primitive"], &actual_type));
             None
         }
         Some(element) => {
@@ -99,7 +99,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     let meta = |work: &Work<'_>, guest, name| {
         nvset::value(&work.cib, guest, "meta_attributes", name).map(str::to_owned)
     };
-    let found: Vec<Element> = guests(work)
+    let matching_guests: Vec<Element> = guests(work)
         .into_iter()
         .filter(|guest| {
             tree::id(&work.cib, *guest) == identifier
@@ -107,14 +107,15 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
                 || meta(work, *guest, "remote-addr").as_deref() == Some(identifier.as_str())
         })
         .collect();
-    let resources: Vec<String> = found.iter().map(|guest| tree::id(&work.cib, *guest)).collect();
+    let resources: Vec<String> = matching_guests.iter().map(|guest| tree::id(&work.cib, *guest)).collect();
     if let Some(problem) = super::none_or_many(&identifier, "guest", &resources, request.force_flags.force())
     {
         work.report(problem);
         work.check()?;
     }
-    let names: Vec<String> = found.iter().filter_map(|guest| meta(work, *guest, "remote-node")).collect();
-    for guest in found {
+    let names: Vec<String> =
+        matching_guests.iter().filter_map(|guest| meta(work, *guest, "remote-node")).collect();
+    for guest in matching_guests {
         for name in ["remote-node", "remote-addr", "remote-port", "remote-connect-timeout"] {
             nvset::unset(&mut work.cib, guest, "meta_attributes", name);
         }
@@ -123,6 +124,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     Ok(())
 }
 
+/// The primitives that define a guest node, by their `remote-node` meta attribute.
 pub(super) fn guests(work: &Work<'_>) -> Vec<Element> {
     let doc = &work.cib;
     let is_guest =

@@ -86,7 +86,7 @@ pub(crate) fn without_server(
 
 pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     let identifier = request.node_identifier;
-    let found: Vec<String> = remotes(work)
+    let resource_ids: Vec<String> = remotes(work)
         .into_iter()
         .filter(|remote| {
             let id = tree::id(&work.cib, *remote);
@@ -96,7 +96,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
         .map(|remote| tree::id(&work.cib, remote))
         .collect();
     let force = request.force_flags.force();
-    if let Some(problem) = super::none_or_many(&identifier, "remote", &found, force) {
+    if let Some(problem) = super::none_or_many(&identifier, "remote", &resource_ids, force) {
         if !work.env.live {
             work.warning(messages::stopping_resources_before_deleting_skipped());
         }
@@ -105,13 +105,17 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     }
     cib_elements::remove(
         work,
-        cib_elements::Request { ids: found.clone(), force_flags: ForceFlags(vec!["FORCE".to_owned()]) },
+        cib_elements::Request {
+            ids: resource_ids.clone(),
+            force_flags: ForceFlags(vec!["FORCE".to_owned()]),
+        },
     )?;
-    work.report(Report::info(messages::cib_remove_resources(&found)));
-    node_files::report_removal_steps(work, &found);
+    work.report(Report::info(messages::cib_remove_resources(&resource_ids)));
+    node_files::report_removal_steps(work, &resource_ids);
     Ok(())
 }
 
+/// The primitives that define a remote node.
 pub(super) fn remotes(work: &Work<'_>) -> Vec<Element> {
     let doc = &work.cib;
     let all = tree::primitives(doc).into_iter();

@@ -1,6 +1,6 @@
 //! `cluster node add` and `cluster node remove`: edit the node list of corosync.conf.
 
-use super::config::{Node as Known, named_nodes, transport};
+use super::config::{Node as ExistingNode, named_nodes, transport};
 use super::setup::{Node, with_addresses};
 use super::setup_nodes::{self, ip_versions, name_problem, repeated, unresolvable};
 use crate::conf::ConfWork;
@@ -32,17 +32,17 @@ pub struct Remove {
 
 pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
     let transport = transport(work)?;
-    let known = named_nodes(work)?;
+    let existing_nodes = named_nodes(work)?;
     let new = with_addresses(&request.nodes, work.env, &mut work.reports);
-    names(work, &known, &new);
-    let links: Vec<&str> = known
+    check_names(work, &existing_nodes, &new);
+    let links: Vec<&str> = existing_nodes
         .first()
         .map(|node| node.addrs.iter().map(|address| address.link.as_str()).collect())
         .unwrap_or_default();
-    addresses(work, &known, &new, links.len());
+    check_addresses(work, &existing_nodes, &new, links.len());
     let force = request.force_flags.force();
     unresolvable(new.iter().flat_map(|node| &node.addresses), force, work.env, &mut work.reports);
-    check_address_families(work, transport, &known, &new, &links);
+    check_address_families(work, transport, &existing_nodes, &new, &links);
     work.reports.check()?;
     let links: Vec<String> = links.into_iter().map(str::to_owned).collect();
     let mut used: BTreeSet<u32> = work.conf.settings().nodes.iter().map(|node| node.id).collect();
@@ -72,7 +72,8 @@ fn add_node(work: &mut ConfWork<'_>, node: &SetupNode, links: &[String], id: u32
     section.set("nodeid", &id.to_string());
 }
 
-fn names(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode]) {
+/// Checks that the new names are valid, distinct, and not in use.
+fn check_names(work: &mut ConfWork<'_>, existing_nodes: &[ExistingNode], new: &[SetupNode]) {
     let reports = &mut work.reports;
     if new.is_empty() {
         reports.error(messages::corosync_nodes_missing());
@@ -84,11 +85,11 @@ fn names(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode]) {
             None => names.push(node.name.as_str()),
         }
     }
-    let twice = repeated(names.iter().copied());
-    if !twice.is_empty() {
-        reports.error(messages::node_names_duplication(&twice));
+    let duplicates = repeated(names.iter().copied());
+    if !duplicates.is_empty() {
+        reports.error(messages::node_names_duplication(&duplicates));
     }
-    names.retain(|name| known.iter().any(|node| node.name == *name));
+    names.retain(|name| existing_nodes.iter().any(|node| node.name == *name));
     names.sort_unstable();
     names.dedup();
     if !names.is_empty() {
@@ -97,7 +98,12 @@ fn names(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode]) {
 }
 
 /// Checks that each new node has one address for each link, and that no address is already in use.
-fn addresses(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode], links: usize) {
+fn check_addresses(
+    work: &mut ConfWork<'_>,
+    existing_nodes: &[ExistingNode],
+    new: &[SetupNode],
+    links: usize,
+) {
     let reports = &mut work.reports;
     for node in new {
         setup_nodes::addresses_of(node, links..=links, reports);
@@ -106,16 +112,17 @@ fn addresses(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode], links:
         }
     }
     let given = new.iter().flat_map(|node| &node.addresses).map(String::as_str);
-    let is_taken =
-        |address: &&str| known.iter().flat_map(|node| &node.addrs).any(|known| known.addr == **address);
+    let is_taken = |address: &&str| {
+        existing_nodes.iter().flat_map(|node| &node.addrs).any(|used| used.addr == **address)
+    };
     let (taken, free): (Vec<&str>, Vec<&str>) =
         given.filter(|address| !address.is_empty()).partition(is_taken);
     if !taken.is_empty() {
         reports.error(messages::node_addresses_already_exist(&taken));
     }
-    let twice = repeated(free.into_iter());
-    if !twice.is_empty() {
-        reports.error(messages::node_addresses_duplication(&twice));
+    let duplicates = repeated(free.into_iter());
+    if !duplicates.is_empty() {
+        reports.error(messages::node_addresses_duplication(&duplicates));
     }
 }
 
@@ -123,29 +130,30 @@ fn addresses(work: &mut ConfWork<'_>, known: &[Known], new: &[SetupNode], links:
 fn check_address_families(
     work: &mut ConfWork<'_>,
     transport: Transport,
-    known: &[Known],
+    existing_nodes: &[ExistingNode],
     new: &[SetupNode],
     links: &[&str],
 ) {
-    let of_link = links.iter().enumerate().map(|(index, link)| {
-        let existing = known.iter().flat_map(|node| &node.addrs).filter(|address| address.link == *link);
+    let addresses_by_link = links.iter().enumerate().map(|(index, link)| {
+        let existing =
+            existing_nodes.iter().flat_map(|node| &node.addrs).filter(|address| address.link == *link);
         let existing = existing.map(|address| address.addr.as_str());
         let added = new.iter().filter_map(|node| node.addresses.get(index)).map(String::as_str);
         ((*link).to_owned(), existing.chain(added).collect())
     });
     let ip_version = work.conf.get("totem", "ip_version");
-    ip_versions(of_link, Some(transport), ip_version, &mut work.reports);
+    ip_versions(addresses_by_link, Some(transport), ip_version, &mut work.reports);
 }
 
 pub fn remove(work: &mut ConfWork<'_>, request: Remove) -> Result<(), Stop> {
     let removed: BTreeSet<&String> = request.node_list.iter().collect();
-    let known = named_nodes(work)?;
+    let existing_nodes = named_nodes(work)?;
     let unknown: Vec<&&String> =
-        removed.iter().filter(|name| !known.iter().any(|node| node.name == ***name)).collect();
+        removed.iter().filter(|name| !existing_nodes.iter().any(|node| node.name == ***name)).collect();
     for name in &unknown {
         work.reports.error(messages::node_not_found(name));
     }
-    if unknown.is_empty() && known.iter().all(|node| removed.contains(&node.name)) {
+    if unknown.is_empty() && existing_nodes.iter().all(|node| removed.contains(&node.name)) {
         work.reports.error(messages::cannot_remove_all_cluster_nodes());
     }
     work.reports.check()?;
@@ -170,7 +178,7 @@ mod tests {
         quorum {\n    provider: corosync_votequorum\n    two_node: 1\n}\n";
 
     /// Runs an operation, and returns the resulting nodes with their ids, or the error codes.
-    fn after(name: &str, params: Value) -> String {
+    fn run_and_summarize(name: &str, params: Value) -> String {
         let mut conf = Conf::parse(CONF).unwrap();
         let env = Env { known_hosts: Default::default(), resolves: &|_| true, uuid: String::new() };
         let outcome = run(name, params, &mut conf, &env);
@@ -186,7 +194,7 @@ mod tests {
 
     #[test]
     fn nodes_are_added_and_removed() {
-        let add = |nodes: Value| after("rhapsody.cluster.node_add", json!({ "nodes": nodes }));
+        let add = |nodes: Value| run_and_summarize("rhapsody.cluster.node_add", json!({ "nodes": nodes }));
         let one = |name: &str, address: &str| json!([{"name": name, "addrs": [address]}]);
         assert_eq!(add(one("n4", "192.0.2.4")), "n1=1 n3=3 n4=4 two_node=false");
         assert_eq!(add(one("n3", "192.0.2.4")), "NODE_NAMES_ALREADY_EXIST");
@@ -195,7 +203,8 @@ mod tests {
         assert_eq!(add(json!([])), "COROSYNC_NODES_MISSING");
         let two = json!([{"name": "n4", "addrs": ["192.0.2.4", "192.0.2.5"]}]);
         assert_eq!(add(two), "COROSYNC_BAD_NODE_ADDRESSES_COUNT");
-        let remove = |names: Value| after("rhapsody.cluster.node_remove", json!({ "node_list": names }));
+        let remove =
+            |names: Value| run_and_summarize("rhapsody.cluster.node_remove", json!({ "node_list": names }));
         assert_eq!(remove(json!(["n1"])), "n3=3 two_node=false");
         assert_eq!(remove(json!(["n1", "n3"])), "CANNOT_REMOVE_ALL_CLUSTER_NODES");
         assert_eq!(remove(json!(["n9"])), "NODE_NOT_FOUND");
@@ -204,15 +213,15 @@ mod tests {
     #[test]
     fn nodes_and_the_cluster_are_renamed() {
         let rename = |old: &str, new: &str| {
-            after("cluster.rename_node_corosync", json!({"old_name": old, "new_name": new}))
+            run_and_summarize("cluster.rename_node_corosync", json!({"old_name": old, "new_name": new}))
         };
         assert_eq!(rename("n3", "n2"), "n1=1 n2=3 two_node=true");
         assert_eq!(rename("n3", "n1"), "NODE_NAMES_ALREADY_EXIST");
         assert_eq!(rename("n9", "n2"), "NODE_NOT_FOUND");
         assert_eq!(rename("n3", ""), "INVALID_OPTION_VALUE");
-        assert_eq!(after("cluster.rename", json!({"new_name": "d"})), "n1=1 n3=3 two_node=true");
+        assert_eq!(run_and_summarize("cluster.rename", json!({"new_name": "d"})), "n1=1 n3=3 two_node=true");
         assert_eq!(
-            after("cluster.rename", json!({"new_name": "d e"})),
+            run_and_summarize("cluster.rename", json!({"new_name": "d e"})),
             "COROSYNC_CLUSTER_NAME_INVALID_FOR_GFS2"
         );
     }

@@ -27,6 +27,7 @@ pub struct Node {
     pub force_flags: ForceFlags,
 }
 
+/// Sets `totem.cluster_name`.
 pub fn cluster(work: &mut ConfWork<'_>, request: Cluster) -> Result<(), Stop> {
     check_name(&request.new_name, request.force_flags.force(), &mut work.reports);
     work.reports.check()?;
@@ -34,6 +35,7 @@ pub fn cluster(work: &mut ConfWork<'_>, request: Cluster) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Changes the `name` of a node in the node list. Its id and addresses stay.
 pub fn node(work: &mut ConfWork<'_>, request: Node) -> Result<(), Stop> {
     let Node { old_name, new_name, .. } = request;
     let nodes = named_nodes(work)?;

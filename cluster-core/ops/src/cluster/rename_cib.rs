@@ -21,17 +21,19 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         return work.stop(messages::option_cannot_be_empty("node name"));
     }
     let mut notices = Vec::new();
-    for (section, what, attribute) in
+    for (section, element_name, attribute) in
         [("constraints", "rsc_location", "node"), ("fencing-topology", "fencing-level", "target")]
     {
         let Some(section) = sections::get(&work.cib, section) else { continue };
         let doc = &mut work.cib;
-        let named: Vec<Element> =
-            doc.children_named(section, what).filter(|e| doc.attr(*e, attribute) == Some(old)).collect();
-        for element in named {
+        let referring: Vec<Element> = doc
+            .children_named(section, element_name)
+            .filter(|e| doc.attr(*e, attribute) == Some(old))
+            .collect();
+        for element in referring {
             doc.set_attr(element, attribute, new);
             let id = doc.attr(element, "id").unwrap_or_default();
-            notices.push(messages::cib_node_rename_element_updated(what, id, old, new));
+            notices.push(messages::cib_node_rename_element_updated(element_name, id, old, new));
         }
     }
     let Some(configuration) = work.cib.child(work.cib.root(), "configuration") else { return Err(Stop) };

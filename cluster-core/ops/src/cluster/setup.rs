@@ -14,10 +14,11 @@ use rhapsody_conf::{Conf, Section, SetupNode, Transport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The most nodes that a setup accepts without `--force`.
 pub const NODES_MAX: usize = 64;
-const NAME_LETTERS_MAX: usize = 256;
+const NAME_CHARS_MAX: usize = 256;
 /// GFS2 rejects longer cluster names.
-const GFS2_NAME_LETTERS_MAX: usize = 32;
+const GFS2_NAME_CHARS_MAX: usize = 32;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -49,6 +50,7 @@ pub struct Request {
 #[schemars(rename = "NewNode")]
 pub struct Node {
     pub name: String,
+    /// One address for each link. The default is the address of the known host, or else the name.
     #[serde(default)]
     pub addrs: Option<Vec<String>>,
 }
@@ -69,20 +71,20 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
 pub fn plan(request: Request, env: &Env<'_>, reports: &mut Reports) -> Result<rhapsody_conf::Setup, Stop> {
     let force = request.force_flags.force();
     check_name(&request.cluster_name, force, reports);
-    let type_ = request.transport_type.as_deref().unwrap_or("knet");
-    let transport = Transport::parse(type_);
+    let transport_name = request.transport_type.as_deref().unwrap_or("knet");
+    let transport = Transport::parse(transport_name);
     if transport.is_none() {
-        reports.error(messages::invalid_option_value("transport", type_, tables::TRANSPORTS));
+        reports.error(messages::invalid_option_value("transport", transport_name, tables::TRANSPORTS));
     }
     let nodes = with_addresses(&request.nodes, env, reports);
     setup_nodes::check(&nodes, transport, request.transport_options.get("ip_version"), force, env, reports);
     if let Some(transport) = transport {
-        options(&request, transport, reports);
+        check_transport_options(&request, transport, reports);
         let links = nodes.iter().map(|node| node.addresses.len()).max().unwrap_or(0);
         setup_links::check(&request.link_list, transport, links, reports);
     }
-    check("totem", tables::TOTEM, &request.totem_options, reports);
-    check("quorum", tables::QUORUM, &request.quorum_options, reports);
+    check_options("totem", tables::TOTEM, &request.totem_options, reports);
+    check_options("quorum", tables::QUORUM, &request.quorum_options, reports);
     if request.quorum_options.contains_key("last_man_standing_window") {
         let last_man = request.quorum_options.get("last_man_standing");
         window_needs_last_man(last_man.map(String::as_str), reports);
@@ -108,13 +110,13 @@ pub(super) fn check_name(name: &str, force: bool, reports: &mut Reports) {
     if name.is_empty() {
         return reports.error(messages::option_cannot_be_empty("cluster name"));
     }
-    let gfs2 = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
-    if name.len() > GFS2_NAME_LETTERS_MAX || !name.chars().all(gfs2) {
-        let message = messages::corosync_cluster_name_invalid_for_gfs2(name, GFS2_NAME_LETTERS_MAX);
+    let is_valid_for_gfs2 = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
+    if name.len() > GFS2_NAME_CHARS_MAX || !name.chars().all(is_valid_for_gfs2) {
+        let message = messages::corosync_cluster_name_invalid_for_gfs2(name, GFS2_NAME_CHARS_MAX);
         reports.forceable(force, message);
     }
-    if name.chars().count() > NAME_LETTERS_MAX {
-        let allowed = format!("a string (min length: 1) (max length: {NAME_LETTERS_MAX})");
+    if name.chars().count() > NAME_CHARS_MAX {
+        let allowed = format!("a string (min length: 1) (max length: {NAME_CHARS_MAX})");
         reports.error(messages::invalid_option_value("cluster name", name, allowed));
     }
     if !Section::can_hold(name) {
@@ -124,32 +126,32 @@ pub(super) fn check_name(name: &str, force: bool, reports: &mut Reports) {
 
 /// Nodes without an address get the one they were authenticated with, or their name.
 pub(super) fn with_addresses(nodes: &[Node], env: &Env<'_>, reports: &mut Reports) -> Vec<SetupNode> {
-    let mut all = Vec::new();
+    let mut resolved = Vec::new();
     for node in nodes {
         let addresses = node.addrs.clone().filter(|addresses| !addresses.is_empty()).unwrap_or_else(|| {
             let address = env.known_hosts.get(&node.name).unwrap_or(&node.name).clone();
             reports.info(messages::using_default_address_for_host(&node.name, &address));
             vec![address]
         });
-        all.push(SetupNode { name: node.name.clone(), addresses });
+        resolved.push(SetupNode { name: node.name.clone(), addresses });
     }
-    all
+    resolved
 }
 
-fn options(request: &Request, transport: Transport, reports: &mut Reports) {
+fn check_transport_options(request: &Request, transport: Transport, reports: &mut Reports) {
     let kind = format!("{} transport", tables::family(transport));
-    check(&kind, tables::transport(transport), &request.transport_options, reports);
+    check_options(&kind, tables::transport(transport), &request.transport_options, reports);
     if transport != Transport::Knet {
         only_with_knet("compression", &request.compression_options, reports);
         only_with_knet("crypto", &request.crypto_options, reports);
         return;
     }
-    check("compression", tables::COMPRESSION, &request.compression_options, reports);
-    check("crypto", tables::CRYPTO, &request.crypto_options, reports);
+    check_options("compression", tables::COMPRESSION, &request.compression_options, reports);
+    check_options("crypto", tables::CRYPTO, &request.crypto_options, reports);
     let crypto = |name: &str| request.crypto_options.get(name).map(String::as_str);
     cipher_needs_hash(crypto("cipher"), crypto("hash"), reports);
 }
 
-fn check(kind: &str, table: &Table, options: &Options, reports: &mut Reports) {
+fn check_options(kind: &str, table: &Table, options: &Options, reports: &mut Reports) {
     Check { kind, table, update: false, force: None }.run(options, reports);
 }

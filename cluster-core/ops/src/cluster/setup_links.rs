@@ -5,7 +5,7 @@ use crate::conf::tables;
 use crate::options::{Check, Options};
 use crate::reports::Reports;
 use rhapsody_api::messages;
-use rhapsody_conf::Transport;
+use rhapsody_conf::{Transport, defaults};
 use std::collections::BTreeSet;
 
 /// Checks the link options of a new cluster. `addresses` is the number of addresses of each node.
@@ -14,7 +14,7 @@ pub(super) fn check(links: &[Options], transport: Transport, addresses: usize, r
         check_one(link, transport, reports);
     }
     if transport == Transport::Knet {
-        numbers(links, addresses, reports);
+        check_numbers(links, addresses, reports);
     }
     if links.len() > addresses {
         reports.error(messages::corosync_too_many_links_options(links.len(), addresses));
@@ -28,6 +28,7 @@ pub(super) fn check_one(link: &Options, transport: Transport, reports: &mut Repo
     check_combination(link, transport, reports);
 }
 
+/// Warns of the deprecated knet link transport `sctp`.
 pub(super) fn deprecated(link: &Options, transport: Transport, reports: &mut Reports) {
     if transport == Transport::Knet && link.get("transport").is_some_and(|transport| transport == "sctp") {
         reports.deprecation(messages::deprecated_option_value_to_be_removed("transport", "sctp"));
@@ -37,9 +38,9 @@ pub(super) fn deprecated(link: &Options, transport: Transport, reports: &mut Rep
 /// Checks the options that require or exclude each other. `link` must have all options that the link will have.
 pub(super) fn check_combination(link: &Options, transport: Transport, reports: &mut Reports) {
     if transport == Transport::Knet {
-        for (one, other) in [("ping_interval", "ping_timeout"), ("ping_timeout", "ping_interval")] {
-            if link.contains_key(one) && !link.contains_key(other) {
-                reports.error(messages::prerequisite_option_is_missing("link", one, other));
+        for (option, prerequisite) in [("ping_interval", "ping_timeout"), ("ping_timeout", "ping_interval")] {
+            if link.contains_key(option) && !link.contains_key(prerequisite) {
+                reports.error(messages::prerequisite_option_is_missing("link", option, prerequisite));
             }
         }
     } else if link.contains_key("mcastaddr") && link.get("broadcast").is_some_and(|on| on == "1") {
@@ -47,15 +48,16 @@ pub(super) fn check_combination(link: &Options, transport: Transport, reports: &
     }
 }
 
-fn numbers(links: &[Options], addresses: usize, reports: &mut Reports) {
+/// Reports duplicate link numbers, and numbers of links for which the nodes have no address.
+fn check_numbers(links: &[Options], addresses: usize, reports: &mut Reports) {
     let given = links.iter().filter_map(|link| link.get("linknumber"));
-    let twice = repeated(given.clone().map(String::as_str));
-    if !twice.is_empty() {
-        reports.error(messages::corosync_link_number_duplication(&twice));
+    let duplicates = repeated(given.clone().map(String::as_str));
+    if !duplicates.is_empty() {
+        reports.error(messages::corosync_link_number_duplication(&duplicates));
     }
     for number in given {
         // An invalid link number has already been reported.
-        if number.parse::<usize>().is_ok_and(|n| n < 8 && n >= addresses) {
+        if number.parse::<usize>().is_ok_and(|n| n < usize::from(defaults::LINKS) && n >= addresses) {
             let existing: Vec<String> = (0..addresses).map(|n| n.to_string()).collect();
             reports.error(messages::corosync_link_does_not_exist_cannot_update(number, &existing));
         }
@@ -65,6 +67,7 @@ fn numbers(links: &[Options], addresses: usize, reports: &mut Reports) {
 /// Gives each link without a number the lowest free one.
 pub(super) fn numbered(links: Vec<Options>) -> Vec<Options> {
     let taken: BTreeSet<String> = links.iter().filter_map(|link| link.get("linknumber").cloned()).collect();
+    // At most `links.len()` numbers are taken, so twice as many always leave enough free ones.
     let mut free = (0..links.len() * 2).map(|number| number.to_string()).filter(|n| !taken.contains(n));
     let number = |mut link: Options| {
         if !link.contains_key("linknumber")

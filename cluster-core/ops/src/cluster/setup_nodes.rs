@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
+/// Runs all checks of the nodes. `transport` is `None` if the requested one is invalid, and `force` allows addresses
+/// that do not resolve.
 pub(super) fn check(
     nodes: &[SetupNode],
     transport: Option<Transport>,
@@ -17,21 +19,21 @@ pub(super) fn check(
     env: &Env<'_>,
     reports: &mut Reports,
 ) {
-    names(nodes, reports);
-    let most = match transport {
+    check_names(nodes, reports);
+    let max_addresses = match transport {
         Some(Transport::Knet) => usize::from(defaults::LINKS),
         Some(_) => 1,
         None => usize::MAX,
     };
     for node in nodes {
-        addresses_of(node, 1..=most, reports);
+        addresses_of(node, 1..=max_addresses, reports);
         for address in node.addresses.iter().filter(|address| !Section::can_hold(address)) {
             reports.error(messages::option_cannot_contain("node address", address, FORBIDDEN));
         }
     }
-    duplicates(nodes, reports);
+    check_duplicate_addresses(nodes, reports);
     unresolvable(nodes.iter().flat_map(|node| &node.addresses), force, env, reports);
-    counts(nodes, reports);
+    check_address_counts(nodes, reports);
     let links = (0..nodes.iter().map(|node| node.addresses.len()).max().unwrap_or(0)).map(|link| {
         let addresses = nodes.iter().filter_map(|node| node.addresses.get(link));
         (link.to_string(), addresses.map(String::as_str).collect())
@@ -39,7 +41,7 @@ pub(super) fn check(
     ip_versions(links, transport, ip_version.map(String::as_str), reports);
 }
 
-fn names(nodes: &[SetupNode], reports: &mut Reports) {
+fn check_names(nodes: &[SetupNode], reports: &mut Reports) {
     if nodes.is_empty() {
         reports.error(messages::corosync_nodes_missing());
     }
@@ -48,9 +50,9 @@ fn names(nodes: &[SetupNode], reports: &mut Reports) {
             reports.error(message);
         }
     }
-    let twice = repeated(nodes.iter().map(|node| node.name.as_str()));
-    if !twice.is_empty() {
-        reports.error(messages::node_names_duplication(&twice));
+    let duplicates = repeated(nodes.iter().map(|node| node.name.as_str()));
+    if !duplicates.is_empty() {
+        reports.error(messages::node_names_duplication(&duplicates));
     }
 }
 
@@ -75,29 +77,30 @@ pub(super) fn addresses_of(node: &SetupNode, allowed: RangeInclusive<usize>, rep
     }
 }
 
-fn duplicates(nodes: &[SetupNode], reports: &mut Reports) {
-    let all = nodes.iter().flat_map(|node| node.addresses.iter().map(String::as_str));
-    let twice = repeated(all.filter(|address| !address.is_empty()));
-    if !twice.is_empty() {
-        reports.error(messages::node_addresses_duplication(&twice));
+fn check_duplicate_addresses(nodes: &[SetupNode], reports: &mut Reports) {
+    let addresses = nodes.iter().flat_map(|node| node.addresses.iter().map(String::as_str));
+    let duplicates = repeated(addresses.filter(|address| !address.is_empty()));
+    if !duplicates.is_empty() {
+        reports.error(messages::node_addresses_duplication(&duplicates));
     }
 }
 
 /// The values that occur more than once, sorted and without duplicates.
-pub(super) fn repeated<'a>(all: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
+pub(super) fn repeated<'a>(values: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     let mut seen = BTreeSet::new();
-    let twice: BTreeSet<&str> = all.filter(|one| !seen.insert(*one)).collect();
-    twice.into_iter().collect()
+    let duplicates: BTreeSet<&str> = values.filter(|value| !seen.insert(*value)).collect();
+    duplicates.into_iter().collect()
 }
 
+/// Reports the addresses that are neither IP addresses nor host names that resolve.
 pub(super) fn unresolvable<'a>(
     addresses: impl Iterator<Item = &'a String>,
     force: bool,
     env: &Env<'_>,
     reports: &mut Reports,
 ) {
-    let all: BTreeSet<&String> = addresses.collect();
-    let unknown = all.into_iter().filter(|address| {
+    let distinct: BTreeSet<&String> = addresses.collect();
+    let unknown = distinct.into_iter().filter(|address| {
         !address.is_empty() && address.parse::<IpAddr>().is_err() && !(env.resolves)(address)
     });
     let unknown: Vec<&String> = unknown.collect();
@@ -107,7 +110,7 @@ pub(super) fn unresolvable<'a>(
 }
 
 /// Checks that all nodes have the same number of addresses.
-fn counts(nodes: &[SetupNode], reports: &mut Reports) {
+fn check_address_counts(nodes: &[SetupNode], reports: &mut Reports) {
     let counts: Vec<(&str, usize)> =
         nodes.iter().map(|node| (node.name.as_str(), node.addresses.len())).collect();
     if counts.iter().any(|(_, count)| *count != counts[0].1) {
@@ -131,12 +134,16 @@ pub(super) fn ip_versions<'a>(
         let parsed = addresses.into_iter().filter_map(|a| a.parse::<IpAddr>().ok().map(|ip| (a, ip)));
         for (address, parsed) in parsed {
             families.insert(parsed.is_ipv4());
-            let wanted = match ip_version {
+            let required_family = match ip_version {
                 Some("ipv4") if !parsed.is_ipv4() => "IPv4",
                 Some("ipv6") if parsed.is_ipv4() => "IPv6",
                 _ => continue,
             };
-            reports.error(messages::corosync_address_ip_version_wrong_for_link(address, wanted, &link));
+            reports.error(messages::corosync_address_ip_version_wrong_for_link(
+                address,
+                required_family,
+                &link,
+            ));
         }
         if families.len() > 1 {
             mixed.push(link);

@@ -43,11 +43,11 @@ struct Row {
 
 /// The rows of [`crate::commands!`], with the operation's function before the colon.
 macro_rules! operations {
-    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $answer:ty { $($declared:tt)* };)*) => {
-        crate::commands!(SCHEMAS, mod declared; $($id $name $permission: $request => $answer { $($declared)* };)*);
+    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $response:ty { $($declared:tt)* };)*) => {
+        crate::commands!(SCHEMAS, mod declared; $($id $name $permission: $request => $response { $($declared)* };)*);
         static OPERATIONS: &[Row] = &[$(Row {
             declaration: declared::$id,
-            run: |work, params| typed::<$request, $answer, _>(work, params, $run),
+            run: |work, params| typed::<$request, $response, _>(work, params, $run),
         }),*];
     };
 }
@@ -73,7 +73,8 @@ operations! {
     QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Write quorum::device::heuristics_remove: quorum::device::Remove => () { effect: Conf };
 }
 
-fn typed<R, T, F>(work: &mut ConfWork<'_>, params: Value, run: F) -> Result<Value, Stop>
+/// Deserializes the request, runs the operation, and serializes its result.
+fn run_with_json<R, T, F>(work: &mut ConfWork<'_>, params: Value, run: F) -> Result<Value, Stop>
 where
     R: DeserializeOwned,
     T: Serialize,

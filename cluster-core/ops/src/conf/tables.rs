@@ -94,10 +94,12 @@ pub const HEURISTICS: &Table = &[
     ("timeout", Kind::Positive),
 ];
 
+/// The options of the transport itself, in the `totem` section.
 pub fn transport(transport: Transport) -> &'static Table {
     if transport == Transport::Knet { KNET } else { UDP }
 }
 
+/// The options of a new link, in an `interface` section.
 pub fn link(transport: Transport) -> &'static Table {
     if transport == Transport::Knet { KNET_LINK } else { UDP_LINK }
 }

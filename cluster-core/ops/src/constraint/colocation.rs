@@ -17,6 +17,7 @@ const OPTIONS: &[&str] = &["id", "influence", "node-attribute", "score"];
 pub struct Request {
     pub resource: String,
     pub role: Option<String>,
+    /// The resource that `resource` follows.
     pub with: String,
     pub with_role: Option<String>,
     /// `score`, `id`, `influence`, `node-attribute`.
@@ -25,8 +26,8 @@ pub struct Request {
 }
 
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let mut role = role(work, request.role.as_deref())?;
-    let mut with_role = self::role(work, request.with_role.as_deref())?;
+    let mut role = parse_role(work, request.role.as_deref())?;
+    let mut with_role = parse_role(work, request.with_role.as_deref())?;
     let score = request.options.get("score").map_or("INFINITY", String::as_str).to_owned();
     for (name, value) in &request.options {
         if value.is_empty() {
@@ -89,7 +90,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 }
 
 /// Normalizes a role. A legacy name is accepted with a deprecation warning.
-fn role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>, Stop> {
+fn parse_role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>, Stop> {
     let Some(given) = given else { return Ok(None) };
     let Some(role) = values::role(given) else {
         return work.stop(messages::invalid_option_value_allowed("role", given, values::ROLES));
@@ -100,6 +101,7 @@ fn role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>, Stop
     Ok(Some(role.to_owned()))
 }
 
+/// Refuses a colocation if one with the same resources and roles exists. Scores are ignored.
 fn check_duplicates(
     work: &mut Work<'_>,
     request: &Request,
@@ -108,15 +110,15 @@ fn check_duplicates(
 ) -> Result<(), Stop> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
-    let started = |role: Option<&str>| role.and_then(values::role).unwrap_or("Started");
+    let role_or_default = |role: Option<&str>| role.and_then(values::role).unwrap_or("Started");
     let is_same = |other| {
         doc.name(other) == "rsc_colocation"
             && doc.attr(other, "with-rsc") == Some(request.with.as_str())
-            && started(doc.attr(other, "rsc-role")) == started(role)
-            && started(doc.attr(other, "with-rsc-role")) == started(with_role)
+            && role_or_default(doc.attr(other, "rsc-role")) == role_or_default(role)
+            && role_or_default(doc.attr(other, "with-rsc-role")) == role_or_default(with_role)
     };
-    let same: Vec<Element> = doc.with_attr(section, "rsc", &request.resource, is_same).collect();
-    refuse_duplicates(work, &same, crate::dto::constraints::short_colocation)
+    let duplicates: Vec<Element> = doc.with_attr(section, "rsc", &request.resource, is_same).collect();
+    refuse_duplicates(work, &duplicates, crate::dto::constraints::short_colocation)
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -130,7 +132,7 @@ pub struct RemoveRequest {
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     let doc = &work.cib;
     let section = sections::get(doc, "constraints");
-    let found: Vec<Element> = section
+    let colocations: Vec<Element> = section
         .map(|section| doc.children_named(section, "rsc_colocation").collect::<Vec<_>>())
         .unwrap_or_default()
         .into_iter()
@@ -141,11 +143,11 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
                 || pair == (request.with.as_str(), request.resource.as_str())
         })
         .collect();
-    if found.is_empty() {
+    if colocations.is_empty() {
         let resources = [request.resource, request.with];
         return work.stop(messages::constraint_not_found_of_resources("colocation", &resources));
     }
-    for constraint in found {
+    for constraint in colocations {
         work.cib.remove(constraint);
     }
     Ok(())

@@ -22,6 +22,7 @@ pub struct Request {
     /// A resource id, or a pattern.
     pub resource: String,
     pub is_pattern: bool,
+    /// Each becomes one constraint.
     pub preferences: Vec<Preference>,
     /// The id of the constraint; generated if absent.
     pub id: Option<String>,
@@ -34,7 +35,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         check_discovery(work, discovery, false);
         work.check()?;
     }
-    warn_unchecked(work);
+    warn_if_nodes_unchecked(work);
     for preference in &request.preferences {
         check_score(work, &preference.score);
         work.check()?;
@@ -61,13 +62,13 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     }
     work.count_changes(request.preferences.len());
     for preference in &request.preferences {
-        add(work, &request, preference);
+        add_preference(work, &request, preference);
     }
     work.touch();
     Ok(())
 }
 
-fn warn_unchecked(work: &mut Work<'_>) {
+fn warn_if_nodes_unchecked(work: &mut Work<'_>) {
     if !work.env.live {
         work.warning(messages::location_node_existence_not_checked());
     }
@@ -85,7 +86,7 @@ fn check_nodes(work: &mut Work<'_>, request: &Request) {
     }
 }
 
-fn add(work: &mut Work<'_>, request: &Request, preference: &Preference) {
+fn add_preference(work: &mut Work<'_>, request: &Request, preference: &Preference) {
     let attribute = if request.is_pattern { "rsc-pattern" } else { "rsc" };
     if request.id.is_none() {
         // A new preference replaces earlier ones for the same resource and node.

@@ -17,8 +17,11 @@ use crate::{ids, sections};
 use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
 
+/// The actions that an order can sequence.
 const ACTIONS: &[&str] = &["demote", "promote", "start", "stop"];
+/// The values of an order's `kind`.
 const KINDS: &[&str] = &["Mandatory", "Optional", "Serialize"];
+/// The values of a ticket constraint's `loss-policy`.
 const LOSS: &[&str] = &["demote", "fence", "freeze", "stop"];
 
 /// Finds `value` among `words`, ignoring case, and returns its canonical spelling.
@@ -80,17 +83,17 @@ fn check_id(work: &mut Work<'_>, id: &str) {
     }
 }
 
-/// Refuses a constraint that duplicates those in `same`. `shown` formats one of them for the message.
+/// Refuses a constraint that duplicates those in `duplicates`. `describe` formats one of them for the message.
 fn refuse_duplicates(
     work: &mut Work<'_>,
-    same: &[Element],
-    shown: fn(&Document, Element) -> String,
+    duplicates: &[Element],
+    describe: fn(&Document, Element) -> String,
 ) -> Result<(), Stop> {
-    if same.is_empty() {
+    if duplicates.is_empty() {
         return Ok(());
     }
-    let ids: Vec<String> = same.iter().map(|other| tree::id(&work.cib, *other)).collect();
-    let lines: Vec<String> = same.iter().map(|other| shown(&work.cib, *other)).collect();
+    let ids: Vec<String> = duplicates.iter().map(|other| tree::id(&work.cib, *other)).collect();
+    let lines: Vec<String> = duplicates.iter().map(|other| describe(&work.cib, *other)).collect();
     work.forceable(false, messages::duplicate_constraints_exist_shown(&ids, &lines));
     Err(Stop)
 }

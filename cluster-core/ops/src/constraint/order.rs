@@ -26,8 +26,8 @@ pub struct Request {
 }
 
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let first_action = action(work, request.first_action.as_deref())?;
-    let then_action = action(work, request.then_action.as_deref())?;
+    let first_action = parse_action(work, request.first_action.as_deref())?;
+    let then_action = parse_action(work, request.then_action.as_deref())?;
     for id in [&request.first, &request.then] {
         check_resource(work, id, request.force);
         work.check()?;
@@ -46,13 +46,14 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if !request.force {
         check_duplicates(work, &request.first, &first_action, &request.then, &then_action)?;
     }
-    let is_weak = |(name, value): &(String, String)| {
+    // Only a mandatory, symmetrical order suggests that stopping `first` also demotes `then`.
+    let weakens_order = |(name, value): &(String, String)| {
         matches!(
             (&**name, &**value),
             ("kind", "Optional" | "Serialize") | ("symmetrical", "false" | "0") | ("score", "0")
         )
     };
-    if !attributes.iter().any(is_weak) {
+    if !attributes.iter().any(weakens_order) {
         super::pitfalls::check_mandatory_order(
             work,
             (&request.first, &first_action),
@@ -72,7 +73,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-fn action(work: &mut Work<'_>, given: Option<&str>) -> Result<String, Stop> {
+fn parse_action(work: &mut Work<'_>, given: Option<&str>) -> Result<String, Stop> {
     let given = given.unwrap_or("start");
     if ACTIONS.contains(&given) {
         return Ok(given.to_owned());
@@ -95,13 +96,14 @@ pub(super) fn check_groups(work: &mut Work<'_>, ids: &[&String]) -> Result<(), S
     Ok(())
 }
 
+/// Validates the options, and returns them as attributes in their canonical spelling.
 fn check_options(
     work: &mut Work<'_>,
     options: &IndexMap<String, String>,
 ) -> Result<Vec<(String, String)>, Stop> {
     let mut attributes = Vec::new();
     for (name, value) in options {
-        let words = match name.as_str() {
+        let allowed = match name.as_str() {
             "kind" => KINDS,
             "symmetrical" | "require-all" => TRUTHS,
             "id" => {
@@ -116,10 +118,10 @@ fn check_options(
             _ => return work.stop(messages::invalid_options("", &[name], OPTIONS)),
         };
         work.check()?;
-        let value = match word(value, words) {
+        let value = match word(value, allowed) {
             Some(word) => word,
-            None if words.is_empty() => value,
-            None => return work.stop(messages::invalid_option_value_allowed(name, value, words)),
+            None if allowed.is_empty() => value,
+            None => return work.stop(messages::invalid_option_value_allowed(name, value, allowed)),
         };
         attributes.push((name.clone(), value.to_owned()));
     }
@@ -143,8 +145,8 @@ fn check_duplicates(
             && doc.attr(other, "then-action").unwrap_or(other_first) == then_action
     };
     // Many resources are ordered after the same one, so `then` has the fewer matches.
-    let same: Vec<Element> = doc.with_attr(section, "then", then, is_same).collect();
-    refuse_duplicates(work, &same, crate::dto::constraints::short_order)
+    let duplicates: Vec<Element> = doc.with_attr(section, "then", then, is_same).collect();
+    refuse_duplicates(work, &duplicates, crate::dto::constraints::short_order)
 }
 
 /// Reports the new constraint in pcs's wording, which users and scripts look for.

@@ -17,17 +17,17 @@ pub struct OrderRequest {
 /// Takes resources out of all order constraints.
 pub fn order(work: &mut Work<'_>, request: OrderRequest) -> Result<(), Stop> {
     let section = sections::get(&work.cib, "constraints");
-    let mut found = false;
+    let mut any_removed = false;
     for id in &request.resources {
         let Some(section) = section else { break };
-        let named: Vec<Element> = {
+        let orders: Vec<Element> = {
             let doc = &work.cib;
             doc.children_named(section, "rsc_order")
                 .filter(|order| doc.attr(*order, "first") == Some(id) || doc.attr(*order, "then") == Some(id))
                 .collect()
         };
-        for constraint in named {
-            found = true;
+        for constraint in orders {
+            any_removed = true;
             work.cib.remove(constraint);
         }
         let members: Vec<Element> = {
@@ -38,11 +38,11 @@ pub fn order(work: &mut Work<'_>, request: OrderRequest) -> Result<(), Stop> {
                 .collect()
         };
         for member in members {
-            found = true;
+            any_removed = true;
             references::remove_with_empty_parents(&mut work.cib, member);
         }
     }
-    if !found {
+    if !any_removed {
         return work.stop(messages::constraint_not_found_of_resources("order", &request.resources));
     }
     Ok(())
@@ -68,9 +68,10 @@ pub fn by_id(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         match found {
             Some(element) => {
                 let parent = work.cib.parent(element);
-                let rule = work.cib.name(element) == "rule";
+                let is_rule = work.cib.name(element) == "rule";
                 work.cib.remove(element);
-                if let Some(parent) = parent.filter(|_| rule)
+                // A location without a node, or an outer rule, is removed with its last rule.
+                if let Some(parent) = parent.filter(|_| is_rule)
                     && work.cib.attr(parent, "node").is_none()
                     && work.cib.children(parent).next().is_none()
                 {

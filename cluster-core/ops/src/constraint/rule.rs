@@ -28,11 +28,12 @@ pub struct Request {
     pub add_to: Option<String>,
 }
 
+/// Creates a location constraint with a rule, or adds the rule to the constraint `add_to`.
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let force = request.force_flags.force();
-    let pattern = request.resource_id_type == "REGEX";
-    let existing = request.add_to.as_deref().map(|id| location(work, id)).transpose()?;
-    if !pattern && existing.is_none() {
+    let is_pattern = request.resource_id_type == "REGEX";
+    let existing = request.add_to.as_deref().map(|id| find_location(work, id)).transpose()?;
+    if !is_pattern && existing.is_none() {
         check_member(work, &request.resource_id, force);
     }
     check_options(work, &request, force);
@@ -40,6 +41,7 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let rule = rule_text::read(&request.rule, takes, &mut work.reports);
     work.check()?;
     let Some(rule) = rule else { return Err(Stop) };
+    // Rules are written in the syntax of this schema.
     work.require_schema((3, 9));
     let element = match existing {
         Some(element) => {
@@ -50,7 +52,7 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
             element
         }
         None => {
-            check_duplicates(work, &request, pattern, &rule, force);
+            check_duplicates(work, &request, is_pattern, &rule, force);
             work.check()?;
             let id = match request.constraint_options.get("id") {
                 Some(id) => id.clone(),
@@ -59,7 +61,7 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
                 }
             };
             let element = append(work, "rsc_location", &id);
-            work.cib.set_attr(element, if pattern { "rsc-pattern" } else { "rsc" }, &request.resource_id);
+            work.cib.set_attr(element, if is_pattern { "rsc-pattern" } else { "rsc" }, &request.resource_id);
             element
         }
     };
@@ -68,19 +70,19 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if let Some(discovery) = request.constraint_options.get("resource-discovery") {
         doc.set_attr(element, "resource-discovery", discovery);
     }
-    let written = rule.write(doc, element, 0, request.rule_options.get("id").map(String::as_str), &id);
+    let rule_element = rule.write(doc, element, 0, request.rule_options.get("id").map(String::as_str), &id);
     if let Some(role) = request.rule_options.get("role").and_then(|role| values::role(role)) {
         let role = work.role_for_cib(role);
-        work.cib.set_attr(written, "role", &role);
+        work.cib.set_attr(rule_element, "role", &role);
     }
     match (request.rule_options.get("score"), request.rule_options.get("score-attribute")) {
-        (None, Some(attribute)) => work.cib.set_attr(written, "score-attribute", attribute),
-        (score, _) => work.cib.set_attr(written, "score", score.map_or("INFINITY", String::as_str)),
+        (None, Some(attribute)) => work.cib.set_attr(rule_element, "score-attribute", attribute),
+        (score, _) => work.cib.set_attr(rule_element, "score", score.map_or("INFINITY", String::as_str)),
     }
     Ok(())
 }
 
-fn location(work: &mut Work<'_>, id: &str) -> Result<rhapsody_xml::Element, Stop> {
+fn find_location(work: &mut Work<'_>, id: &str) -> Result<rhapsody_xml::Element, Stop> {
     match ids::find(&work.cib, id).filter(|found| work.cib.name(*found) == "rsc_location") {
         Some(element) => Ok(element),
         None => work.stop(messages::constraint_not_found(id)),
@@ -117,34 +119,36 @@ fn check_options(work: &mut Work<'_>, request: &Request, force: bool) {
 fn check_duplicates(
     work: &mut Work<'_>,
     request: &Request,
-    pattern: bool,
+    is_pattern: bool,
     rule: &rule_text::Rule,
     force: bool,
 ) {
     let mut scratch = rhapsody_xml::Document::new("rsc_location");
     let root = scratch.root();
-    let written = rule.write(&mut scratch, root, 0, None, "x");
-    let wanted = shape(&scratch, written);
+    let rule_element = rule.write(&mut scratch, root, 0, None, "x");
+    let new_form = comparable_form(&scratch, rule_element);
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return };
-    let attribute = if pattern { "rsc-pattern" } else { "rsc" };
-    let same: Vec<String> = doc
+    let attribute = if is_pattern { "rsc-pattern" } else { "rsc" };
+    let duplicate_ids: Vec<String> = doc
         .children_named(section, "rsc_location")
         .filter(|other| doc.attr(*other, attribute) == Some(&request.resource_id))
-        .filter(|other| doc.children_named(*other, "rule").any(|found| shape(doc, found) == wanted))
+        .filter(|other| {
+            doc.children_named(*other, "rule").any(|found| comparable_form(doc, found) == new_form)
+        })
         .map(|other| tree::id(doc, other))
         .collect();
-    duplicates(work, &same, force);
+    duplicates(work, &duplicate_ids, force);
 }
 
 /// A comparable form of a rule, without its ids, scores and role.
-fn shape(doc: &rhapsody_xml::Document, element: rhapsody_xml::Element) -> String {
+fn comparable_form(doc: &rhapsody_xml::Document, element: rhapsody_xml::Element) -> String {
     let mut attributes: Vec<String> = doc
         .attrs(element)
         .filter(|(name, _)| !matches!(*name, "id" | "score" | "score-attribute" | "role"))
         .map(|(name, value)| format!("{name}={value}"))
         .collect();
     attributes.sort();
-    let inner: Vec<String> = doc.children(element).map(|child| shape(doc, child)).collect();
+    let inner: Vec<String> = doc.children(element).map(|child| comparable_form(doc, child)).collect();
     format!("{}[{}]({})", doc.name(element), attributes.join(","), inner.join(";"))
 }

@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const TRUTH: options::Kind = options::Kind::Fits(|value| TRUTHS.contains(&value), TRUTH_HINT);
-const SET: &Table = &[
+const SET_OPTIONS: &Table = &[
     ("action", options::Kind::OneOf(ACTIONS)),
     ("require-all", TRUTH),
     ("role", options::Kind::OneOf(ROLES)),
@@ -33,7 +33,9 @@ pub struct Set {
 pub struct Request {
     pub resource_set_list: Vec<Set>,
     pub constraint_options: Options,
+    /// Allows a resource within a clone or bundle. The spelling is that of pcs.
     pub resource_in_clone_alowed: bool,
+    /// Allows a constraint that duplicates another. The spelling is that of pcs.
     pub duplication_alowed: bool,
 }
 
@@ -63,18 +65,18 @@ impl Kind {
 }
 
 pub fn order(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    run(work, request, Kind::Order)
+    create(work, request, Kind::Order)
 }
 
 pub fn colocation(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    run(work, request, Kind::Colocation)
+    create(work, request, Kind::Colocation)
 }
 
 pub fn ticket(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    run(work, request, Kind::Ticket)
+    create(work, request, Kind::Ticket)
 }
 
-fn run(work: &mut Work<'_>, request: Request, kind: Kind) -> Result<(), Stop> {
+fn create(work: &mut Work<'_>, request: Request, kind: Kind) -> Result<(), Stop> {
     let sets = request.resource_set_list;
     let mut options = check_options(work, &request.constraint_options, kind)?;
     for set in &sets {
@@ -109,7 +111,8 @@ fn run(work: &mut Work<'_>, request: Request, kind: Kind) -> Result<(), Stop> {
     let id = match options.get("id") {
         Some(id) => id.clone(),
         None => {
-            let short: String = sets.iter().flat_map(|set| &set.ids).take(3).map(|id| short(id)).collect();
+            let short: String =
+                sets.iter().flat_map(|set| &set.ids).take(3).map(|id| abbreviate(id)).collect();
             ids::free(&work.cib, &format!("{}_set_{short}", kind.prefix()))
         }
     };
@@ -118,17 +121,17 @@ fn run(work: &mut Work<'_>, request: Request, kind: Kind) -> Result<(), Stop> {
         work.cib.set_attr(element, name, value);
     }
     for set in &sets {
-        write(work, element, set);
+        write_set(work, element, set);
     }
     Ok(())
 }
 
 /// The first and last character of an id, from which pcs builds the ids of set constraints.
-fn short(id: &str) -> String {
+fn abbreviate(id: &str) -> String {
     id.chars().next().into_iter().chain(id.chars().last()).collect()
 }
 
-fn write(work: &mut Work<'_>, constraint: Element, set: &Set) {
+fn write_set(work: &mut Work<'_>, constraint: Element, set: &Set) {
     let schema = work.cib.schema().map(str::to_owned);
     let doc = &mut work.cib;
     let base = format!("{}_set", doc.attr(constraint, "id").unwrap_or_default());
@@ -147,6 +150,7 @@ fn write(work: &mut Work<'_>, constraint: Element, set: &Set) {
     }
 }
 
+/// Validates the constraint's options, and returns them in their canonical spelling.
 fn check_options(work: &mut Work<'_>, given: &Options, kind: Kind) -> Result<Options, Stop> {
     let allowed: &[&str] = match kind {
         Kind::Order => &["id", "kind", "symmetrical"],
@@ -187,7 +191,7 @@ fn check_options(work: &mut Work<'_>, given: &Options, kind: Kind) -> Result<Opt
 }
 
 fn check_set(work: &mut Work<'_>, set: &Set) {
-    let check = Check::new("set", SET);
+    let check = Check::new("set", SET_OPTIONS);
     check.names(set.options.keys(), &mut work.reports);
     for (name, value) in &set.options {
         check.option(name, value, &mut work.reports);
@@ -214,22 +218,22 @@ fn members(doc: &Document, set: Element) -> Vec<String> {
 fn check_duplicates(work: &mut Work<'_>, sets: &[Set], kind: Kind, force: bool) {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return };
-    let wanted: Vec<&Vec<String>> = sets.iter().map(|set| &set.ids).collect();
-    let mut same: Vec<String> = Vec::new();
+    let new_members: Vec<&Vec<String>> = sets.iter().map(|set| &set.ids).collect();
+    let mut duplicate_ids: Vec<String> = Vec::new();
     for other in doc.children_named(section, kind.element()) {
-        let found: Vec<Vec<String>> =
+        let other_members: Vec<Vec<String>> =
             doc.children_named(other, "resource_set").map(|set| members(doc, set)).collect();
-        if !found.is_empty() && found.iter().collect::<Vec<_>>() == wanted {
-            same.push(tree::id(doc, other));
+        if !other_members.is_empty() && other_members.iter().collect::<Vec<_>>() == new_members {
+            duplicate_ids.push(tree::id(doc, other));
         }
     }
-    duplicates(work, &same, force);
+    duplicates(work, &duplicate_ids, force);
 }
 
-/// Reports the duplicate constraints in `same`, if there are any.
-pub(super) fn duplicates(work: &mut Work<'_>, same: &[String], force: bool) {
-    if !same.is_empty() {
-        work.report(Report::info(messages::duplicate_constraints_list(same)));
-        work.forceable(force, messages::duplicate_constraints_exist(same));
+/// Reports the duplicate constraints in `duplicate_ids`, if there are any.
+pub(super) fn duplicates(work: &mut Work<'_>, duplicate_ids: &[String], force: bool) {
+    if !duplicate_ids.is_empty() {
+        work.report(Report::info(messages::duplicate_constraints_list(duplicate_ids)));
+        work.forceable(force, messages::duplicate_constraints_exist(duplicate_ids));
     }
 }

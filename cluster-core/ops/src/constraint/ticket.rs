@@ -14,11 +14,14 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
+    /// The name of the ticket.
     pub ticket_key: String,
     pub resource_id: String,
     /// `loss-policy`, `rsc-role`, `id`.
     pub options: Options,
+    /// Allows a resource within a clone or bundle. The spelling is that of pcs.
     pub resource_in_clone_alowed: bool,
+    /// Allows a constraint that duplicates another. The spelling is that of pcs.
     pub duplication_alowed: bool,
 }
 
@@ -52,15 +55,16 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     check_member(work, &request.resource_id, request.resource_in_clone_alowed);
     work.check()?;
     let role = options.get("rsc-role").cloned();
-    let same = find(work, &request.ticket_key, &request.resource_id, role.as_deref());
-    let same: Vec<String> = same.into_iter().map(|found| tree::id(&work.cib, found)).collect();
-    duplicates(work, &same, request.duplication_alowed);
+    let duplicate_ids = find_duplicates(work, &request.ticket_key, &request.resource_id, role.as_deref());
+    let duplicate_ids: Vec<String> =
+        duplicate_ids.into_iter().map(|found| tree::id(&work.cib, found)).collect();
+    duplicates(work, &duplicate_ids, request.duplication_alowed);
     work.check()?;
     let id = match options.get("id") {
         Some(id) => id.clone(),
         None => {
-            let tail = role.as_ref().map(|role| format!("-{role}")).unwrap_or_default();
-            let base = format!("ticket-{}-{}{tail}", request.ticket_key, request.resource_id);
+            let role_suffix = role.as_ref().map(|role| format!("-{role}")).unwrap_or_default();
+            let base = format!("ticket-{}-{}{role_suffix}", request.ticket_key, request.resource_id);
             ids::free(&work.cib, &ids::sanitized(&base, ""))
         }
     };
@@ -79,7 +83,7 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 }
 
 /// Ticket constraints of a resource with the same role.
-fn find(work: &Work<'_>, ticket: &str, resource: &str, role: Option<&str>) -> Vec<Element> {
+fn find_duplicates(work: &Work<'_>, ticket: &str, resource: &str, role: Option<&str>) -> Vec<Element> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Vec::new() };
     doc.children_named(section, "rsc_ticket")
@@ -99,7 +103,7 @@ pub struct RemoveRequest {
     pub resource_id: String,
 }
 
-/// Takes a resource out of a ticket's constraints, sets included.
+/// Takes a resource out of a ticket's constraints, sets included. Returns whether it was in any.
 pub fn remove_ticket(work: &mut Work<'_>, request: RemoveRequest) -> Result<bool, Stop> {
     let section = sections::get(&work.cib, "constraints");
     let mut found: Vec<Element> = Vec::new();
@@ -117,9 +121,9 @@ pub fn remove_ticket(work: &mut Work<'_>, request: RemoveRequest) -> Result<bool
             }));
         }
     }
-    let any = !found.is_empty();
+    let any_removed = !found.is_empty();
     for element in found {
         references::remove_with_empty_parents(&mut work.cib, element);
     }
-    Ok(any)
+    Ok(any_removed)
 }

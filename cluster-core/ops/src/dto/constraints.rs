@@ -144,6 +144,7 @@ pub struct TicketSet {
     pub attributes: TicketAttributes,
 }
 
+/// Converts the elements of one document to the types above.
 struct Reader<'a> {
     doc: &'a Document,
     in_effect: InEffect<'a>,
@@ -151,36 +152,36 @@ struct Reader<'a> {
 
 /// All constraints of a CIB.
 pub fn read(doc: &Document, in_effect: InEffect<'_>) -> Constraints {
-    let mut all = Constraints::default();
-    let Some(section) = sections::get(doc, "constraints") else { return all };
+    let mut constraints = Constraints::default();
+    let Some(section) = sections::get(doc, "constraints") else { return constraints };
     let reader = Reader { doc, in_effect };
     for element in doc.children(section) {
         let sets: Vec<Set> = doc.children_named(element, "resource_set").map(|set| reader.set(set)).collect();
-        let plain = sets.is_empty();
+        let has_no_sets = sets.is_empty();
         match doc.name(element) {
-            "rsc_location" if plain => all.location.push(reader.location(element)),
-            "rsc_location" => all
+            "rsc_location" if has_no_sets => constraints.location.push(reader.location(element)),
+            "rsc_location" => constraints
                 .location_set
                 .push(LocationSet { resource_sets: sets, attributes: reader.location_attributes(element) }),
-            "rsc_colocation" if plain => all.colocation.push(reader.colocation(element)),
+            "rsc_colocation" if has_no_sets => constraints.colocation.push(reader.colocation(element)),
             "rsc_colocation" => {
-                all.colocation_set.push(ColocationSet {
+                constraints.colocation_set.push(ColocationSet {
                     resource_sets: sets,
                     attributes: reader.colocation_attributes(element),
                 });
             }
-            "rsc_order" if plain => all.order.push(reader.order(element)),
-            "rsc_order" => all
+            "rsc_order" if has_no_sets => constraints.order.push(reader.order(element)),
+            "rsc_order" => constraints
                 .order_set
                 .push(OrderSet { resource_sets: sets, attributes: reader.order_attributes(element) }),
-            "rsc_ticket" if plain => all.ticket.push(reader.ticket(element)),
-            "rsc_ticket" => all
+            "rsc_ticket" if has_no_sets => constraints.ticket.push(reader.ticket(element)),
+            "rsc_ticket" => constraints
                 .ticket_set
                 .push(TicketSet { resource_sets: sets, attributes: reader.ticket_attributes(element) }),
             _ => {}
         }
     }
-    all
+    constraints
 }
 
 impl Reader<'_> {
@@ -188,11 +189,11 @@ impl Reader<'_> {
         self.doc.attr(element, name).map(str::to_owned)
     }
 
-    fn string(&self, element: Element, name: &str) -> String {
+    fn text_or_empty(&self, element: Element, name: &str) -> String {
         self.text(element, name).unwrap_or_default()
     }
 
-    fn truth(&self, element: Element, name: &str) -> Option<bool> {
+    fn flag(&self, element: Element, name: &str) -> Option<bool> {
         self.doc.attr(element, name).map(is_true)
     }
 
@@ -218,9 +219,9 @@ impl Reader<'_> {
     fn set(&self, set: Element) -> Set {
         let members = self.doc.children_named(set, "resource_ref");
         Set {
-            set_id: self.string(set, "id"),
-            sequential: self.truth(set, "sequential"),
-            require_all: self.truth(set, "require-all"),
+            set_id: self.text_or_empty(set, "id"),
+            sequential: self.flag(set, "sequential"),
+            require_all: self.flag(set, "require-all"),
             ordering: self.text(set, "ordering"),
             action: self.text(set, "action"),
             role: self.role(set, "role"),
@@ -232,7 +233,7 @@ impl Reader<'_> {
 
     fn location_attributes(&self, element: Element) -> LocationAttributes {
         LocationAttributes {
-            constraint_id: self.string(element, "id"),
+            constraint_id: self.text_or_empty(element, "id"),
             score: self.text(element, "score"),
             node: self.text(element, "node"),
             rules: self.rules(element),
@@ -252,7 +253,7 @@ impl Reader<'_> {
 
     fn colocation_attributes(&self, element: Element) -> ColocationAttributes {
         ColocationAttributes {
-            constraint_id: self.string(element, "id"),
+            constraint_id: self.text_or_empty(element, "id"),
             score: self.text(element, "score"),
             influence: self.text(element, "influence"),
             lifetime: self.lifetime(element),
@@ -261,8 +262,8 @@ impl Reader<'_> {
 
     fn colocation(&self, element: Element) -> Colocation {
         Colocation {
-            resource_id: self.string(element, "rsc"),
-            with_resource_id: self.string(element, "with-rsc"),
+            resource_id: self.text_or_empty(element, "rsc"),
+            with_resource_id: self.text_or_empty(element, "with-rsc"),
             node_attribute: self.text(element, "node-attribute"),
             resource_role: self.role(element, "rsc-role"),
             with_resource_role: self.role(element, "with-rsc-role"),
@@ -274,9 +275,9 @@ impl Reader<'_> {
 
     fn order_attributes(&self, element: Element) -> OrderAttributes {
         OrderAttributes {
-            constraint_id: self.string(element, "id"),
-            symmetrical: self.truth(element, "symmetrical"),
-            require_all: self.truth(element, "require-all"),
+            constraint_id: self.text_or_empty(element, "id"),
+            symmetrical: self.flag(element, "symmetrical"),
+            require_all: self.flag(element, "require-all"),
             score: self.text(element, "score"),
             kind: self.text(element, "kind"),
         }
@@ -284,8 +285,8 @@ impl Reader<'_> {
 
     fn order(&self, element: Element) -> Order {
         Order {
-            first_resource_id: self.string(element, "first"),
-            then_resource_id: self.string(element, "then"),
+            first_resource_id: self.text_or_empty(element, "first"),
+            then_resource_id: self.text_or_empty(element, "then"),
             first_action: self.text(element, "first-action"),
             then_action: self.text(element, "then-action"),
             first_resource_instance: self.number(element, "first-instance"),
@@ -296,15 +297,15 @@ impl Reader<'_> {
 
     fn ticket_attributes(&self, element: Element) -> TicketAttributes {
         TicketAttributes {
-            constraint_id: self.string(element, "id"),
-            ticket: self.string(element, "ticket"),
+            constraint_id: self.text_or_empty(element, "id"),
+            ticket: self.text_or_empty(element, "ticket"),
             loss_policy: self.text(element, "loss-policy"),
         }
     }
 
     fn ticket(&self, element: Element) -> Ticket {
         Ticket {
-            resource_id: self.string(element, "rsc"),
+            resource_id: self.text_or_empty(element, "rsc"),
             role: self.role(element, "rsc-role"),
             attributes: self.ticket_attributes(element),
         }

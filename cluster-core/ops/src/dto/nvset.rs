@@ -33,6 +33,7 @@ pub fn unknown(_: Element) -> Option<&'static str> {
     None
 }
 
+/// Reads one block, and evaluates its rule with `in_effect`.
 pub fn read(doc: &Document, block: Element, in_effect: InEffect<'_>) -> Nvset {
     let options = doc.attrs(block).filter(|(name, _)| *name != "id");
     let pair = |pair: Element| Nvpair {

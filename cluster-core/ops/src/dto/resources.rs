@@ -208,7 +208,7 @@ fn member_ids(doc: &Document, element: Element) -> Vec<String> {
 fn read_clone(doc: &Document, element: Element) -> Clone {
     let mut meta_attributes = nvset::all(doc, element, "meta_attributes");
     if doc.name(element) == "master" {
-        as_promotable(&mut meta_attributes);
+        add_promotable(&mut meta_attributes);
     }
     Clone {
         id: text(doc, element, "id").unwrap_or_default(),
@@ -220,7 +220,7 @@ fn read_clone(doc: &Document, element: Element) -> Clone {
 }
 
 /// Adds `promotable=true`, which the legacy `<master>` element implies.
-fn as_promotable(blocks: &mut Vec<Nvset>) {
+fn add_promotable(blocks: &mut Vec<Nvset>) {
     if blocks.iter().any(|block| block.get("promotable").is_some()) {
         return;
     }
@@ -245,7 +245,7 @@ fn read_group(doc: &Document, element: Element) -> Group {
 fn read_bundle(doc: &Document, element: Element) -> Bundle {
     let container = doc.children(element).find(|child| matches!(doc.name(*child), "docker" | "podman"));
     let network = doc.child(element, "network");
-    let list = |parent: &str, name: &str| -> Vec<Element> {
+    let mappings = |parent: &str, name: &str| -> Vec<Element> {
         let parent = doc.child(element, parent);
         parent.map(|parent| doc.children_named(parent, name).collect()).unwrap_or_default()
     };
@@ -271,7 +271,7 @@ fn read_bundle(doc: &Document, element: Element) -> Bundle {
             host_netmask: number(doc, network, "host-netmask"),
             add_host: doc.attr(network, "add-host").map(is_true),
         }),
-        port_mappings: list("network", "port-mapping")
+        port_mappings: mappings("network", "port-mapping")
             .into_iter()
             .map(|port| Port {
                 id: text(doc, port, "id").unwrap_or_default(),
@@ -280,7 +280,7 @@ fn read_bundle(doc: &Document, element: Element) -> Bundle {
                 range: text(doc, port, "range"),
             })
             .collect(),
-        storage_mappings: list("storage", "storage-mapping")
+        storage_mappings: mappings("storage", "storage-mapping")
             .into_iter()
             .map(|storage| Storage {
                 id: text(doc, storage, "id").unwrap_or_default(),

@@ -20,13 +20,16 @@ pub struct DatePart {
 #[serde(default)]
 pub struct Expression {
     pub id: String,
+    /// `RULE`, `EXPRESSION`, `DATE_EXPRESSION`, `OP_EXPRESSION` or `RSC_EXPRESSION`.
     #[serde(rename = "type")]
     pub kind: String,
+    /// `IN_EFFECT`, `NOT_YET_IN_EFFECT`, `EXPIRED` or `UNKNOWN`.
     pub in_effect: String,
     pub options: Options,
     pub date_spec: Option<DatePart>,
     pub duration: Option<DatePart>,
     pub expressions: Vec<Expression>,
+    /// The text as users write it.
     pub as_string: String,
 }
 
@@ -35,15 +38,15 @@ pub type InEffect<'a> = &'a dyn Fn(Element) -> Option<&'static str>;
 
 /// Reads a `rule` element.
 pub fn read(doc: &Document, rule: Element, in_effect: InEffect<'_>) -> Expression {
-    let mut expression = empty(doc, rule, "RULE");
+    let mut expression = without_children(doc, rule, "RULE");
     expression.in_effect = in_effect(rule).unwrap_or("UNKNOWN").to_owned();
     expression.expressions =
         doc.children(rule).filter_map(|child| read_expression(doc, child, in_effect)).collect();
-    expression.as_string = text_of_rule(&expression);
+    expression.as_string = rule_text(&expression);
     expression
 }
 
-fn empty(doc: &Document, element: Element, kind: &str) -> Expression {
+fn without_children(doc: &Document, element: Element, kind: &str) -> Expression {
     let options = doc.attrs(element).filter(|(name, _)| *name != "id");
     Expression {
         id: doc.attr(element, "id").unwrap_or_default().to_owned(),
@@ -70,10 +73,10 @@ fn read_expression(doc: &Document, element: Element, in_effect: InEffect<'_>) ->
         "rsc_expression" => "RSC_EXPRESSION",
         _ => return None,
     };
-    let mut expression = empty(doc, element, kind);
+    let mut expression = without_children(doc, element, kind);
     expression.date_spec = doc.child(element, "date_spec").map(|part| date_part(doc, part));
     expression.duration = doc.child(element, "duration").map(|part| date_part(doc, part));
-    expression.as_string = text(&expression);
+    expression.as_string = expression_text(&expression);
     Some(expression)
 }
 
@@ -85,7 +88,7 @@ fn date_part(doc: &Document, part: Element) -> DatePart {
     }
 }
 
-fn text_of_rule(rule: &Expression) -> String {
+fn rule_text(rule: &Expression) -> String {
     let operator = rule.options.get("boolean-op").map_or("and", String::as_str);
     let parts: Vec<String> = rule
         .expressions
@@ -107,17 +110,18 @@ fn quote(text: &str) -> String {
     match (is_plain, text.contains('"') && !text.contains('\'')) {
         (true, _) => text.to_owned(),
         (false, true) => format!("'{text}'"),
+        // As in a shell, a double quote is written as an adjacent part in single quotes.
         (false, false) => format!("\"{}\"", text.replace('"', "\"'\"'\"")),
     }
 }
 
-fn pairs(options: &Options) -> String {
+fn pairs_text(options: &Options) -> String {
     let mut pairs: Vec<_> = options.iter().collect();
     pairs.sort();
     pairs.iter().map(|(name, value)| format!("{name}={}", quote(value))).collect::<Vec<_>>().join(" ")
 }
 
-fn text(expression: &Expression) -> String {
+fn expression_text(expression: &Expression) -> String {
     let option = |name: &str| expression.options.get(name).map_or("", String::as_str);
     match expression.kind.as_str() {
         "EXPRESSION" => match option("operation") {
@@ -141,14 +145,14 @@ fn text(expression: &Expression) -> String {
 }
 
 /// Rewrites a date such as `2030-01-01 10:00:00 +02:00` without spaces.
-fn one_word(date: &str) -> String {
+fn date_without_spaces(date: &str) -> String {
     date.trim().replacen(' ', "T", 1).replace(' ', "")
 }
 
 fn date_text(expression: &Expression) -> String {
-    let option = |name: &str| expression.options.get(name).map(|date| one_word(date));
+    let option = |name: &str| expression.options.get(name).map(|date| date_without_spaces(date));
     if let Some(spec) = &expression.date_spec {
-        return format!("date-spec {}", pairs(&spec.options));
+        return format!("date-spec {}", pairs_text(&spec.options));
     }
     match expression.options.get("operation").map(String::as_str) {
         Some("in_range") => {
@@ -160,7 +164,7 @@ fn date_text(expression: &Expression) -> String {
             if let Some(end) = option("end") {
                 text.push_str(&format!(" {end}"));
             } else if let Some(duration) = &expression.duration {
-                text.push_str(&format!(" duration {}", pairs(&duration.options)));
+                text.push_str(&format!(" duration {}", pairs_text(&duration.options)));
             }
             text
         }

@@ -53,18 +53,20 @@ pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Nodes, Stop> {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
+    /// The name of the node, or the id of the resource.
     pub name: String,
+    /// An empty value removes the attribute.
     pub attributes: Attributes,
     pub force: bool,
 }
 
 /// `node attribute NODE name=value`. Unless forced, an attribute to remove must exist.
 pub fn set(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let sets = request.attributes.values().any(|value| !value.is_empty());
-    let remote = |work: &mut Work<'_>| {
-        if sets { super::standby::add_remote_node_element(work, &request.name) } else { None }
+    let sets_a_value = request.attributes.values().any(|value| !value.is_empty());
+    let add_remote_element = |work: &mut Work<'_>| {
+        if sets_a_value { super::standby::add_remote_node_element(work, &request.name) } else { None }
     };
-    let Some(node) = super::find(work, &request.name).or_else(|| remote(work)) else {
+    let Some(node) = super::find(work, &request.name).or_else(|| add_remote_element(work)) else {
         let attribute = request.attributes.keys().next().map(String::as_str).unwrap_or_default();
         return work.stop(messages::node_not_found_for_attribute(&request.name, attribute));
     };
@@ -94,7 +96,7 @@ pub fn utilization(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         return work.stop(messages::node_not_found_for_utilization(&request.name));
     };
     check_numbers(work, &request.attributes)?;
-    update(work, node, &request.attributes, "nodes-");
+    update_utilization(work, node, &request.attributes, "nodes-");
     Ok(())
 }
 
@@ -105,11 +107,12 @@ pub fn resource(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         return work.stop(messages::id_not_found_for_utilization(&request.name));
     };
     check_numbers(work, &request.attributes)?;
-    update(work, primitive, &request.attributes, "");
+    update_utilization(work, primitive, &request.attributes, "");
     Ok(())
 }
 
-fn update(work: &mut Work<'_>, owner: Element, attributes: &Attributes, prefix: &str) {
+/// Updates the owner's first `utilization` block. The id of a new block begins with `prefix`.
+fn update_utilization(work: &mut Work<'_>, owner: Element, attributes: &Attributes, prefix: &str) {
     work.touch();
     let doc = &mut work.cib;
     let block = match doc.child(owner, "utilization") {

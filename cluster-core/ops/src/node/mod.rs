@@ -39,13 +39,13 @@ pub fn check_new_address(work: &mut Work<'_>, address: &str) {
 /// Whether there is a node of this name: a member, a remote node or a guest.
 pub fn is_known(work: &Work<'_>, name: &str) -> bool {
     use crate::resource::tree;
-    let connects = |primitive| {
+    let defines_node = |primitive| {
         (tree::id(&work.cib, primitive) == name
             && tree::agent_of(&work.cib, primitive) == "ocf:pacemaker:remote")
             || crate::nvset::value(&work.cib, primitive, "meta_attributes", "remote-node") == Some(name)
     };
     find(work, name).is_some()
-        || tree::primitives(&work.cib).into_iter().any(connects)
+        || tree::primitives(&work.cib).into_iter().any(defines_node)
         || addresses(work).iter().any(|used| used == name)
 }
 

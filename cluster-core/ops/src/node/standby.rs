@@ -36,37 +36,37 @@ pub struct MaintenanceAll {
 }
 
 pub fn standby_list(work: &mut Work<'_>, request: StandbyList) -> Result<(), Stop> {
-    switch(work, &request.node_names, "standby", request.standby)
+    set_flag(work, &request.node_names, "standby", request.standby)
 }
 
 pub fn standby_all(work: &mut Work<'_>, request: StandbyAll) -> Result<(), Stop> {
-    let names = all(work);
-    switch(work, &names, "standby", request.standby)
+    let names = all_node_names(work);
+    set_flag(work, &names, "standby", request.standby)
 }
 
 pub fn maintenance_list(work: &mut Work<'_>, request: MaintenanceList) -> Result<(), Stop> {
-    switch(work, &request.node_names, "maintenance", request.maintenance)
+    set_flag(work, &request.node_names, "maintenance", request.maintenance)
 }
 
 pub fn maintenance_all(work: &mut Work<'_>, request: MaintenanceAll) -> Result<(), Stop> {
-    let names = all(work);
-    switch(work, &names, "maintenance", request.maintenance)
+    let names = all_node_names(work);
+    set_flag(work, &names, "maintenance", request.maintenance)
 }
 
 /// Every node of the CIB, and remote and guest nodes.
-fn all(work: &Work<'_>) -> Vec<String> {
+fn all_node_names(work: &Work<'_>) -> Vec<String> {
     let doc = &work.cib;
     let section = sections::get(doc, "nodes");
     let nodes =
         section.map(|section| doc.children_named(section, "node").collect::<Vec<_>>()).unwrap_or_default();
     let mut names: Vec<String> =
         nodes.into_iter().filter_map(|node| doc.attr(node, "uname")).map(str::to_owned).collect();
-    names.extend(remotes(work));
+    names.extend(remote_node_names(work));
     names
 }
 
 /// The names of remote and guest nodes, which resources define.
-fn remotes(work: &Work<'_>) -> Vec<String> {
+fn remote_node_names(work: &Work<'_>) -> Vec<String> {
     let doc = &work.cib;
     tree::primitives(doc)
         .into_iter()
@@ -78,18 +78,19 @@ fn remotes(work: &Work<'_>) -> Vec<String> {
         .collect()
 }
 
-fn switch(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) -> Result<(), Stop> {
+/// Sets `attribute` to `on` on the named nodes, or removes it.
+fn set_flag(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) -> Result<(), Stop> {
     let mut names: Vec<&String> = names.iter().collect();
     names.sort();
     names.dedup();
     let mut nodes: Vec<Element> = Vec::new();
     for name in names {
-        let known = remotes(work).contains(name);
+        let is_remote = remote_node_names(work).contains(name);
         match super::find(work, name) {
             Some(node) => nodes.push(node),
             // A remote node without a `node` element has no attribute to clear.
-            None if known && !on => {}
-            None if known => nodes.extend(add_remote_node_element(work, name)),
+            None if is_remote && !on => {}
+            None if is_remote => nodes.extend(add_remote_node_element(work, name)),
             None => work.error(messages::node_not_found(name)),
         }
     }
@@ -105,7 +106,7 @@ fn switch(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) -> R
 
 /// Creates the `node` element of a remote or guest node. Returns `None` for any other name.
 pub(super) fn add_remote_node_element(work: &mut Work<'_>, name: &str) -> Option<Element> {
-    if !remotes(work).iter().any(|remote| remote == name) {
+    if !remote_node_names(work).iter().any(|remote| remote == name) {
         return None;
     }
     let section = sections::make(&mut work.cib, "nodes");
@@ -119,10 +120,10 @@ pub(super) fn add_remote_node_element(work: &mut Work<'_>, name: &str) -> Option
 /// Sets one attribute of a node, in the block that Pacemaker's own tools use.
 pub fn set(work: &mut Work<'_>, node: Element, name: &str, value: &str) {
     let doc = &mut work.cib;
-    let holder = doc
+    let block_with_name = doc
         .children_named(node, "instance_attributes")
         .find(|block| nvpair::get(doc, *block, name).is_some());
-    let block = holder.or_else(|| doc.child(node, "instance_attributes"));
+    let block = block_with_name.or_else(|| doc.child(node, "instance_attributes"));
     match block {
         Some(block) => {
             nvpair::set_or_remove(doc, block, name, value);

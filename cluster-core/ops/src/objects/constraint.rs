@@ -57,6 +57,7 @@ pub struct ConstraintSpec {
     pub options: Options,
 }
 
+/// The attributes of an element, without `id` and `boolean-op`.
 fn options_of(cib: &Cib, element: Element) -> Options {
     let all = cib.attrs(element).filter(|(name, _)| !matches!(*name, "id" | "boolean-op"));
     all.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
@@ -123,9 +124,9 @@ impl ConstraintType {
     /// The required and the optional fields of a constraint, given the fields that it `has`.
     pub(crate) fn fields(self, has: impl Fn(&str) -> bool) -> (Vec<&'static str>, &'static [&'static str]) {
         let resource = if has("resource_pattern") { "resource_pattern" } else { "resource" };
-        let place = if has("rule") { "rule" } else { "node" };
+        let node_or_rule = if has("rule") { "rule" } else { "node" };
         let (required, optional): (&[&str], &'static [&str]) = match (self, has("sets")) {
-            (ConstraintType::Location, _) => (&[resource, place], &["score", "role"]),
+            (ConstraintType::Location, _) => (&[resource, node_or_rule], &["score", "role"]),
             (ConstraintType::Ticket, true) => (&["ticket", "sets"], &[]),
             (_, true) => (&["sets"], &["score"]),
             (ConstraintType::Colocation, _) => (&["resource", "with"], &["score", "role", "with_role"]),
@@ -151,20 +152,22 @@ fn check_fields(work: &mut Work<'_>, spec: &ConstraintSpec) -> Result<(), Stop> 
     work.check()
 }
 
-fn given<const N: usize>(options: [(&str, Option<String>); N]) -> Options {
+/// Collects the options that have a value.
+fn present_options<const N: usize>(options: [(&str, Option<String>); N]) -> Options {
     options.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
 }
 
+/// Creates the constraint with the operation for its type, and returns its element.
 fn create(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Result<Element, Stop> {
     check_fields(work, &spec)?;
     let force = target.flags.force();
     let mut options = spec.options.clone();
-    options.extend(given([("id", Some(target.id.to_owned())), ("score", spec.score.clone())]));
+    options.extend(present_options([("id", Some(target.id.to_owned())), ("score", spec.score.clone())]));
     let resource = spec.resource.clone().unwrap_or_default();
     match (spec.kind, spec.sets.clone()) {
         (ConstraintType::Location, _) => create_location(work, target, spec),
         (kind, Some(resource_set_list)) => {
-            options.extend(given([("ticket", spec.ticket)]));
+            options.extend(present_options([("ticket", spec.ticket)]));
             let request = set::Request {
                 resource_set_list,
                 constraint_options: options,
@@ -187,7 +190,7 @@ fn create(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Res
             order::run(work, order::Request { first, first_action, then, then_action, options, force })
         }
         (ConstraintType::Ticket, None) => {
-            options.extend(given([("rsc-role", spec.role)]));
+            options.extend(present_options([("rsc-role", spec.role)]));
             let request = ticket::Request {
                 ticket_key: spec.ticket.unwrap_or_default(),
                 resource_id: resource,
@@ -208,7 +211,7 @@ fn create_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpe
     if let Some(rule) = rule {
         let attribute = options.shift_remove("score-attribute");
         // A ban with a lifetime has the role Started, which only the constraint can hold.
-        let (of_constraint, role) = match role.as_deref().and_then(values::role) {
+        let (constraint_role, role) = match role.as_deref().and_then(values::role) {
             Some("Started") => (role, None),
             _ => (None, role),
         };
@@ -217,13 +220,13 @@ fn create_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpe
             resource_id_type: if is_pattern { "REGEX" } else { "PLAIN" }.to_owned(),
             resource_id: resource,
             rule,
-            rule_options: given([("score", score), ("role", role), ("score-attribute", attribute)]),
+            rule_options: present_options([("score", score), ("role", role), ("score-attribute", attribute)]),
             constraint_options: options,
             force_flags: target.flags.clone(),
             add_to: None,
         };
         rule::create(work, request)?;
-        return set_role(work, target, of_constraint);
+        return set_role(work, target, constraint_role);
     }
     let resource_discovery = options.shift_remove("resource-discovery");
     if let Some(name) = options.keys().next() {

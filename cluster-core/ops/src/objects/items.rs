@@ -73,7 +73,7 @@ struct RecipientSpec {
     meta: Attributes,
 }
 
-/// It has one target: `node`, `node_pattern`, or `attribute` with `value`.
+/// A fencing level has one target: `node`, `node_pattern`, or `attribute` with `value`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct FencingLevelSpec {
@@ -109,6 +109,7 @@ impl ItemKind {
         self.elements(cib).into_iter().find(|(found, _)| *found == id).map(|(_, element)| element)
     }
 
+    /// Reads the spec of the object at `element`.
     pub fn spec(self, cib: &Cib, element: Element) -> Value {
         match self {
             ItemKind::Alert => json!(read_alert(cib, element)),
@@ -123,6 +124,7 @@ impl ItemKind {
         }
     }
 
+    /// The name of this kind in messages.
     pub fn noun(self) -> &'static str {
         match self {
             ItemKind::Alert => "alert",
@@ -170,7 +172,8 @@ pub fn delete(work: &mut Work<'_>, request: ItemId) -> Result<(), Stop> {
 
 fn read_alert(cib: &Cib, alert: Element) -> AlertSpec {
     let RecipientSpec { description, parameters, meta, .. } = read_recipient(cib, alert);
-    let recipients = cib.children_named(alert, "recipient").map(|one| read_recipient(cib, one)).collect();
+    let recipients =
+        cib.children_named(alert, "recipient").map(|recipient| read_recipient(cib, recipient)).collect();
     let path = cib.attr(alert, "path").unwrap_or_default().to_owned();
     AlertSpec { path, description, parameters, meta, recipients }
 }
@@ -209,12 +212,13 @@ fn write_alert(
     let mut unmatched: Vec<Element> =
         existing.into_iter().flat_map(|alert| work.cib.children_named(alert, "recipient")).collect();
     for wanted in spec.recipients {
-        let position = unmatched.iter().position(|one| work.cib.attr(*one, "value") == Some(&wanted.value));
+        let position =
+            unmatched.iter().position(|recipient| work.cib.attr(*recipient, "value") == Some(&wanted.value));
         let found = position.map(|position| unmatched.remove(position));
-        let current = found.map(|one| read_recipient(&work.cib, one)).unwrap_or_default();
+        let current = found.map(|recipient| read_recipient(&work.cib, recipient)).unwrap_or_default();
         let request = alert::RecipientRequest {
             alert_id: id.to_owned(),
-            recipient_id: found.map(|one| tree::id(&work.cib, one)),
+            recipient_id: found.map(|recipient| tree::id(&work.cib, recipient)),
             recipient_value: found.is_none().then_some(wanted.value),
             instance_attribute_dict: changes(&current.parameters, &wanted.parameters),
             meta_attribute_dict: changes(&current.meta, &wanted.meta),
@@ -227,7 +231,7 @@ fn write_alert(
             alert::add_recipient(work, request)
         }?;
     }
-    let recipient_id_list = unmatched.into_iter().map(|one| tree::id(&work.cib, one)).collect();
+    let recipient_id_list = unmatched.into_iter().map(|recipient| tree::id(&work.cib, recipient)).collect();
     alert::remove_recipient(work, alert::RemoveRecipientRequest { recipient_id_list })
 }
 

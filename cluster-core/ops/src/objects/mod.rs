@@ -93,6 +93,7 @@ impl Kind {
         self.find(cib, id).map(|element| self.spec(cib, element))
     }
 
+    /// Reads the spec of the object at `element`.
     pub fn spec(self, cib: &Cib, element: Element) -> Value {
         match self {
             Kind::Resource | Kind::FenceDevice => json!(resource::read(cib, element)),
@@ -117,6 +118,7 @@ impl Kind {
         }
     }
 
+    /// The name of this kind in messages.
     pub fn noun(self) -> &'static str {
         match self {
             Kind::Resource => "resource",
@@ -187,6 +189,7 @@ pub fn patch(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
     put(work, Request { spec: merge(current, request.spec), ..request })
 }
 
+/// The resources that a wait checks after an object was written.
 pub(crate) fn awaits(request: &Request, cib: &Cib) -> Vec<Awaited> {
     match request.kind {
         Kind::Resource | Kind::FenceDevice | Kind::Group | Kind::Clone => awaited::started(&request.id, cib),
@@ -194,6 +197,7 @@ pub(crate) fn awaits(request: &Request, cib: &Cib) -> Vec<Awaited> {
     }
 }
 
+/// Applies a JSON merge patch (RFC 7396).
 fn merge(target: Value, patch: Value) -> Value {
     let Value::Object(patch) = patch else { return patch };
     let mut fields = if let Value::Object(fields) = target { fields } else { Map::new() };
@@ -206,13 +210,14 @@ fn merge(target: Value, patch: Value) -> Value {
     Value::Object(fields)
 }
 
+/// The pairs in the owner's first set of this kind.
 fn attributes(cib: &Cib, owner: Element, kind: &str) -> Attributes {
     cib.child(owner, kind).into_iter().flat_map(|set| nvset::pairs(cib, set)).collect()
 }
 
 /// The update from `current` to `wanted` as operations take it: an empty value removes.
 fn changes(current: &Attributes, wanted: &Attributes) -> Attributes {
-    let value = |of: &Attributes, name: &String| of.get(name).cloned().unwrap_or_default();
+    let value = |attributes: &Attributes, name: &String| attributes.get(name).cloned().unwrap_or_default();
     let differing =
         wanted.keys().chain(current.keys()).filter(|name| value(current, name) != value(wanted, name));
     differing.map(|name| (name.clone(), value(wanted, name))).collect()

@@ -157,24 +157,27 @@ fn set_operations(
     let metadata = agent::metadata(work, agent, force);
     operations::check(work, &mut given, metadata.as_deref(), force);
     work.check()?;
-    let kind = |operation: &OperationOptions| {
+    let name_and_role = |operation: &OperationOptions| {
         (operation.get("name").cloned(), operation.get("role").and_then(|role| values::role(role)))
     };
     let mut existing: Vec<_> =
         op_elements(&work.cib, primitive).into_iter().map(|op| (op, read_op(&work.cib, op))).collect();
-    let kinds: Vec<_> = given.iter().chain(existing.iter().map(|(_, options)| options)).map(kind).collect();
+    let present_actions: Vec<_> =
+        given.iter().chain(existing.iter().map(|(_, options)| options)).map(name_and_role).collect();
     let mut missing = operations::complete(work, given, metadata.as_deref(), true);
     // Defaults for further actions would override the cluster's `op_defaults`.
-    missing.retain(|operation| kinds.contains(&kind(operation)));
+    missing.retain(|operation| present_actions.contains(&name_and_role(operation)));
     let cib = &mut work.cib;
+    // Pair existing with wanted operations: first those with the same interval, then by name and role alone. Paired
+    // ones leave both lists, so the remaining existing ones are removed and the remaining wanted ones added.
     for by_interval in [true, false] {
         existing.retain(|(op, current)| {
             let is_match = |wanted: &OperationOptions| {
-                kind(wanted) == kind(current)
+                name_and_role(wanted) == name_and_role(current)
                     && (!by_interval || wanted.get("interval") == current.get("interval"))
             };
-            let Some(at) = missing.iter().position(is_match) else { return true };
-            let wanted = missing.remove(at);
+            let Some(index) = missing.iter().position(is_match) else { return true };
+            let wanted = missing.remove(index);
             if comparable(wanted.iter().map(|(name, value)| (name.as_str(), value.as_str()))) != *current {
                 operations::rewrite(cib, *op, &wanted);
             }

@@ -31,25 +31,25 @@ pub struct PropertySpec {
 }
 
 pub(super) fn read_node(cib: &Cib, node: Element) -> NodeSpec {
-    let mut all = attributes(cib, node, "instance_attributes");
-    let mut flag = |name: &str| all.shift_remove(name).is_some_and(|value| boolean::is_true(&value));
+    let mut others = attributes(cib, node, "instance_attributes");
+    let mut flag = |name: &str| others.shift_remove(name).is_some_and(|value| boolean::is_true(&value));
     let (standby, maintenance) = (flag("standby"), flag("maintenance"));
-    NodeSpec { standby, maintenance, attributes: all, utilization: attributes(cib, node, "utilization") }
+    NodeSpec { standby, maintenance, attributes: others, utilization: attributes(cib, node, "utilization") }
 }
 
 pub(super) fn write_node(work: &mut Work<'_>, target: &Target<'_>, spec: NodeSpec) -> Result<(), Stop> {
     let Some(node) = target.existing else { return work.stop(Kind::Node.not_found(target.id)) };
     let current = read_node(&work.cib, node);
     let mut changed = changes(&current.attributes, &spec.attributes);
-    for (name, was, is) in
+    for (name, old_value, new_value) in
         [("standby", current.standby, spec.standby), ("maintenance", current.maintenance, spec.maintenance)]
     {
         if spec.attributes.contains_key(name) {
             let reason = format!("'{name}' is a field of the node, not one of its 'attributes'");
             return work.stop(messages::api_invalid_parameters(&reason));
         }
-        if was != is {
-            changed.insert(name.to_owned(), if is { "on" } else { "" }.to_owned());
+        if old_value != new_value {
+            changed.insert(name.to_owned(), if new_value { "on" } else { "" }.to_owned());
         }
     }
     let request = |attributes| attribute::Request { name: target.id.to_owned(), attributes, force: false };
@@ -57,6 +57,7 @@ pub(super) fn write_node(work: &mut Work<'_>, target: &Target<'_>, spec: NodeSpe
     attribute::utilization(work, request(changes(&current.utilization, &spec.utilization)))
 }
 
+/// The first `cluster_property_set`, which is the one that commands write.
 pub(super) fn property_set(cib: &Cib) -> Option<Element> {
     cib.child(cib.crm_config()?, "cluster_property_set")
 }
@@ -84,7 +85,7 @@ pub(super) fn write_property(
     target: &Target<'_>,
     spec: PropertySpec,
 ) -> Result<(), Stop> {
-    let mut all = read_properties(&work.cib);
-    all.insert(target.id.to_owned(), spec.value);
-    write_properties(work, target, all)
+    let mut properties = read_properties(&work.cib);
+    properties.insert(target.id.to_owned(), spec.value);
+    write_properties(work, target, properties)
 }

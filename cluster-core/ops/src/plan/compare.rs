@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::HashMap;
 
+/// Whether two objects have the same meaning.
 pub fn same<T: Serialize>(left: &T, right: &T) -> bool {
     canonical(left) == canonical(right)
 }
@@ -67,6 +68,8 @@ fn canonical_rule(text: &str) -> Option<String> {
     Some(dto::rule::read(&scratch, written, &nvset::unknown).as_string)
 }
 
+/// Removes the ids, defaults and empty fields that have no meaning. The `id` at `depth` 0 identifies the object, and
+/// stays.
 fn normalize(value: Value, depth: usize) -> Value {
     match value {
         Value::Object(mut fields) => {

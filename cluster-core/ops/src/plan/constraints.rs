@@ -10,43 +10,52 @@ use crate::dto::constraints::{
 use crate::options::Options;
 use crate::values;
 
-pub fn between(first: &mut Difference, last: &mut Difference, current: &Constraints, wanted: &Constraints) {
+/// Adds the removals to `changes`, and the steps that create constraints to `creations`.
+pub fn between(
+    changes: &mut Difference,
+    creations: &mut Difference,
+    current: &Constraints,
+    wanted: &Constraints,
+) {
     let mut ids: Vec<String> = Vec::new();
-    macro_rules! each {
+    // Each row names a list of `Constraints`, and builds the request that creates one of its entries. An error names
+    // the part of the constraint that no command can set.
+    macro_rules! replace_differing {
         ($($kind:ident |$new:ident, $subject:ident| $create:expr;)*) => {$(
-            let (removed, created) = exchange(&current.$kind, &wanted.$kind, |it| &it.attributes.constraint_id);
+            let (removed, created) =
+                exchange(&current.$kind, &wanted.$kind, |constraint| &constraint.attributes.constraint_id);
             ids.extend(removed.into_iter().map(|old| old.attributes.constraint_id.clone()));
             for $new in created {
                 let $subject = &Section::Constraints.created(&$new.attributes.constraint_id);
                 let request: Result<Request, &str> = $create;
                 match request {
-                    Ok(request) => last.push($subject, request),
-                    Err(part) => last.refuse($subject, part),
+                    Ok(request) => creations.push($subject, request),
+                    Err(unsupported) => creations.refuse($subject, unsupported),
                 }
             }
         )*};
     }
-    each! {
+    replace_differing! {
         location |new, subject| create_location(new);
         location_set |new, subject| Err("the resource sets");
         colocation |new, subject| create_colocation(new);
         colocation_set |new, subject| colocation_options(&new.attributes)
-            .and_then(|options| with_sets(&new.resource_sets, options))
+            .and_then(|options| set_request(&new.resource_sets, options))
             .map(Request::AddColocationSet);
         order |new, subject| create_order(new);
         order_set |new, subject| match new.attributes.require_all {
             Some(_) => Err("the option 'require-all'"),
-            None => with_sets(&new.resource_sets, order_options(&new.attributes)).map(Request::AddOrderSet),
+            None => set_request(&new.resource_sets, order_options(&new.attributes)).map(Request::AddOrderSet),
         };
         ticket |new, subject| Ok(create_ticket(new));
         ticket_set |new, subject| {
             let (policy, ticket) = (new.attributes.loss_policy.clone(), Some(new.attributes.ticket.clone()));
             let options = options([id_of(subject), ("loss-policy", policy), ("ticket", ticket)]);
-            with_sets(&new.resource_sets, options).map(Request::AddTicketSet)
+            set_request(&new.resource_sets, options).map(Request::AddTicketSet)
         };
     }
     if let Some(subject) = ids.first().map(|id| Section::Constraints.existing(id)) {
-        first.push(&subject, Request::RemoveConstraints(remove::Request { ids }));
+        changes.push(&subject, Request::RemoveConstraints(remove::Request { ids }));
     }
 }
 
@@ -55,6 +64,7 @@ pub fn options<const N: usize>(all: [(&str, Option<String>); N]) -> Options {
     all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
 }
 
+/// Spells a boolean as `0` or `1`.
 pub fn digit(value: Option<bool>) -> Option<String> {
     value.map(|value| u8::from(value).to_string())
 }
@@ -84,11 +94,11 @@ fn create_location(new: &Location) -> Result<Request, &'static str> {
             Ok(Request::AddLocation(request))
         }
         (None, [rule]) => {
-            let mut more = rule.options.clone();
-            more.shift_remove("boolean-op");
-            more.sort_keys();
+            let mut given_options = rule.options.clone();
+            given_options.shift_remove("boolean-op");
+            given_options.sort_keys();
             let mut rule_options = options([("id", given(&rule.id))]);
-            rule_options.extend(more);
+            rule_options.extend(given_options);
             Ok(Request::AddLocationRule(rule::Request {
                 resource_id_type: if is_pattern { "REGEX" } else { "PLAIN" }.to_owned(),
                 resource_id: resource,
@@ -115,14 +125,14 @@ fn create_colocation(new: &Colocation) -> Result<Request, &'static str> {
     if new.resource_instance.is_some() || new.with_resource_instance.is_some() {
         return Err("the resource instance");
     }
-    let mut all = colocation_options(&new.attributes)?;
-    all.extend(options([("node-attribute", new.node_attribute.clone())]));
+    let mut attributes = colocation_options(&new.attributes)?;
+    attributes.extend(options([("node-attribute", new.node_attribute.clone())]));
     Ok(Request::AddColocation(colocation::Request {
         resource: new.resource_id.clone(),
         role: new.resource_role.clone(),
         with: new.with_resource_id.clone(),
         with_role: new.with_resource_role.clone(),
-        options: all,
+        options: attributes,
         force: false,
     }))
 }
@@ -164,7 +174,7 @@ fn create_ticket(new: &Ticket) -> Request {
     })
 }
 
-fn with_sets(sets: &[Set], constraint_options: Options) -> Result<set::Request, &'static str> {
+fn set_request(sets: &[Set], constraint_options: Options) -> Result<set::Request, &'static str> {
     if sets.iter().any(|set| set.ordering.is_some() || set.score.is_some() || set.kind.is_some()) {
         return Err("'ordering', 'score' or 'kind' on a resource set");
     }

@@ -27,6 +27,7 @@ impl fmt::Display for Entry {
     }
 }
 
+/// Every object of the configuration that a plan can delete, and every member of such an object.
 pub fn entries(cib: &Cib) -> IndexSet<Entry> {
     let mut found = IndexSet::new();
     for element in cib.configuration().into_iter().flat_map(|all| cib.descendants(all)) {
@@ -55,15 +56,16 @@ pub fn entries(cib: &Cib) -> IndexSet<Entry> {
     found
 }
 
+/// The ids that an object contains or lists: resources, tag members, permission targets and fence devices.
 fn members(cib: &Cib, element: Element) -> Vec<String> {
-    let of_child = |child| match cib.name(child) {
+    let members_in_child = |child| match cib.name(child) {
         "primitive" | "group" | "obj_ref" => vec![tree::id(cib, child)],
         "acl_permission" => Vec::from_iter(cib.attr(child, "reference").map(str::to_owned)),
         "resource_set" => cib.children(child).map(|reference| tree::id(cib, reference)).collect(),
         _ => Vec::new(),
     };
     let devices = cib.attr(element, "devices").into_iter().flat_map(|all| all.split(','));
-    cib.children(element).flat_map(of_child).chain(devices.map(str::to_owned)).collect()
+    cib.children(element).flat_map(members_in_child).chain(devices.map(str::to_owned)).collect()
 }
 
 /// The entries that `after` lacks, without the members of objects that are gone themselves.
@@ -84,18 +86,18 @@ pub fn deleted(before: &Cib, after: &Cib) -> Vec<String> {
         .collect()
 }
 
-/// Why the result must not be written, if it has lost something in a section that the file does not have.
+/// Returns a refusal if `after` has lost an entry in one of the sections that are `absent` from the file.
 pub fn outside_the_file(before: &IndexSet<Entry>, after: &Cib, absent: &[&str]) -> Option<String> {
     let mut lost = missing(before, after);
     lost.retain(|entry| absent.contains(&entry.section));
     let sections: IndexSet<&str> = lost.iter().map(|entry| entry.section).collect();
-    let mut named: Vec<String> = lost.iter().take(NAMED_MAX).map(ToString::to_string).collect();
-    named.extend((lost.len() > NAMED_MAX).then(|| format!("and {} more", lost.len() - NAMED_MAX)));
+    let mut shown: Vec<String> = lost.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    shown.extend((lost.len() > NAMED_MAX).then(|| format!("and {} more", lost.len() - NAMED_MAX)));
     (!lost.is_empty()).then(|| {
         format!(
             "whatever a section of the file does not list is deleted, and here that would also delete {}, although \
              the file has no section for {}; list everything that is to stay, or use --force",
-            named.join(", "),
+            shown.join(", "),
             Vec::from_iter(sections).join(" or ")
         )
     })

@@ -17,31 +17,34 @@ pub fn shown(name: &str, value: &str) -> Option<String> {
     (shown != value || secrets::is_shown_as(name, &value.replace(HIDDEN, "x"), value)).then_some(shown)
 }
 
-/// Hides the secrets in a step's request and in its reports.
+/// Hides the secrets in a step's request and in its reports. `unmarked` has further values to hide, whose option names
+/// do not mark them as secrets.
 pub fn in_step(step: Step, unmarked: &BTreeSet<String>, reports: &mut [Report]) -> Step {
-    let (mut params, mut found) = (step.request.params(), BTreeSet::new());
-    each_text("", &mut params, &mut |name, value| {
+    let (mut params, mut hidden_values) = (step.request.params(), BTreeSet::new());
+    visit_strings("", &mut params, &mut |name, value| {
         if let Some(shown) = shown(name, value).or_else(|| unmarked.contains(value).then(|| HIDDEN.into())) {
-            found.insert(std::mem::replace(value, shown));
+            hidden_values.insert(std::mem::replace(value, shown));
         }
     });
-    if found.is_empty() {
+    if hidden_values.is_empty() {
         return step;
     }
-    let mut scrub = |_: &str, text: &mut String| *text = secrets::scrub(std::mem::take(text), &found);
+    let mut scrub = |_: &str, text: &mut String| *text = secrets::scrub(std::mem::take(text), &hidden_values);
     for report in reports {
         scrub("", &mut report.message.message);
-        report.message.payload.values_mut().for_each(|value| each_text("", value, &mut scrub));
+        report.message.payload.values_mut().for_each(|value| visit_strings("", value, &mut scrub));
     }
     Step { request: step.request.with_params(params), ..step }
 }
 
 /// Visits each string with the name of its field.
-fn each_text(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut String)) {
+fn visit_strings(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut String)) {
     match value {
         Value::String(text) => visit(name, text),
-        Value::Array(items) => items.iter_mut().for_each(|item| each_text("", item, visit)),
-        Value::Object(fields) => fields.iter_mut().for_each(|(name, field)| each_text(name, field, visit)),
+        Value::Array(items) => items.iter_mut().for_each(|item| visit_strings("", item, visit)),
+        Value::Object(fields) => {
+            fields.iter_mut().for_each(|(name, field)| visit_strings(name, field, visit))
+        }
         _ => {}
     }
 }
@@ -51,13 +54,13 @@ fn each_text(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut Str
 pub fn put_back(current: &Configuration, wanted: &mut Configuration) -> Result<(), serde_json::Error> {
     if serde_json::to_string(wanted)?.contains(HIDDEN) {
         let mut value = serde_json::to_value(&*wanted)?;
-        walk(&serde_json::to_value(current)?, &mut value);
+        restore_placeholders(&serde_json::to_value(current)?, &mut value);
         *wanted = serde_json::from_value(value)?;
     }
     Ok(())
 }
 
-fn walk(existing: &Value, wanted: &mut Value) {
+fn restore_placeholders(existing: &Value, wanted: &mut Value) {
     match (existing, wanted) {
         (Value::Object(existing), Value::Object(wanted)) => {
             let name = wanted.get("name").and_then(Value::as_str).unwrap_or_default();
@@ -70,15 +73,16 @@ fn walk(existing: &Value, wanted: &mut Value) {
             }
             for (name, wanted) in wanted.iter_mut() {
                 if let Some(existing) = existing.get(name) {
-                    walk(existing, wanted);
+                    restore_placeholders(existing, wanted);
                 }
             }
         }
         (Value::Array(existing), Value::Array(wanted)) => {
-            let hides = |wanted: &Value| wanted.to_string().contains(HIDDEN);
-            for (at, wanted) in wanted.iter_mut().enumerate().filter(|(_, wanted)| hides(wanted)) {
-                if let Some(existing) = counterpart(existing, at, wanted) {
-                    walk(existing, wanted);
+            let has_placeholder = |wanted: &Value| wanted.to_string().contains(HIDDEN);
+            for (index, wanted) in wanted.iter_mut().enumerate().filter(|(_, wanted)| has_placeholder(wanted))
+            {
+                if let Some(existing) = counterpart(existing, index, wanted) {
+                    restore_placeholders(existing, wanted);
                 }
             }
         }
@@ -88,7 +92,7 @@ fn walk(existing: &Value, wanted: &mut Value) {
 
 /// Finds the current item for `wanted` by its id or name, or else by position, because attribute sets may have
 /// neither.
-fn counterpart<'a>(existing: &'a [Value], at: usize, wanted: &Value) -> Option<&'a Value> {
+fn counterpart<'a>(existing: &'a [Value], index: usize, wanted: &Value) -> Option<&'a Value> {
     for key in ["id", "name"] {
         if let Some(label) = wanted.get(key).and_then(Value::as_str).filter(|label| !label.is_empty()) {
             let found =
@@ -98,7 +102,7 @@ fn counterpart<'a>(existing: &'a [Value], at: usize, wanted: &Value) -> Option<&
             }
         }
     }
-    existing.get(at)
+    existing.get(index)
 }
 
 #[cfg(test)]
@@ -118,7 +122,7 @@ mod tests {
             {"id": "f", "sets": [{"pairs": [
                 {"name": "passwd", "value": "****"}, {"name": "ip", "value": "****"}, {"name": "token", "value": "****"}]}]},
         ]});
-        walk(&existing, &mut wanted);
+        restore_placeholders(&existing, &mut wanted);
         assert_eq!(
             wanted,
             json!({"a": [

@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// A value takes up to a few hundred bytes once it is parsed.
+/// Bounds the memory of a parse, because a parsed value takes up to a few hundred bytes.
 const VALUES_MAX: usize = 4_000_000;
 
 /// Estimates the number of values, by counting commas and opening brackets outside of strings.
@@ -20,6 +20,7 @@ fn count_values(text: &str) -> usize {
     count
 }
 
+/// Parses a configuration, and refuses unknown fields. An error names the field, but never quotes a value.
 pub fn parse(text: &str) -> Result<Configuration, String> {
     if count_values(text) > VALUES_MAX {
         return Err(format!("it exceeds the limit of {VALUES_MAX} values"));
@@ -29,7 +30,7 @@ pub fn parse(text: &str) -> Result<Configuration, String> {
         format!("{error}{}", typography::hint(line))
     })?;
     // A `Value` has no line numbers, so the text is parsed again to locate an error.
-    let located = |problem: String| {
+    let with_location = |problem: String| {
         let mut json = serde_json::Deserializer::from_str(text);
         let error = serde_path_to_error::deserialize::<_, Configuration>(&mut json).err();
         error.map_or(problem, |error| {
@@ -42,11 +43,11 @@ pub fn parse(text: &str) -> Result<Configuration, String> {
     // Resources are most of a large file. Checked one by one, they are not in memory twice as JSON.
     let primitives =
         given.pointer_mut("/resources/primitives").and_then(Value::as_array_mut).map(std::mem::take);
-    let mut wanted: Configuration = strictly(&given, "").map_err(located)?;
+    let mut wanted: Configuration = strictly(&given, "").map_err(with_location)?;
     if let Some(resources) = &mut wanted.resources {
-        for (at, primitive) in primitives.into_iter().flatten().enumerate() {
-            let path = format!("resources.primitives[{at}]");
-            resources.primitives.push(strictly(&primitive, &path).map_err(located)?);
+        for (index, primitive) in primitives.into_iter().flatten().enumerate() {
+            let path = format!("resources.primitives[{index}]");
+            resources.primitives.push(strictly(&primitive, &path).map_err(with_location)?);
         }
     }
     Ok(wanted)
@@ -86,7 +87,7 @@ fn unknown_field(given: &Value, known: &Value, path: &str) -> Option<String> {
             .iter()
             .zip(known)
             .enumerate()
-            .find_map(|(at, (given, known))| unknown_field(given, known, &format!("{path}[{at}]"))),
+            .find_map(|(index, (given, known))| unknown_field(given, known, &format!("{path}[{index}]"))),
         _ => None,
     }
 }

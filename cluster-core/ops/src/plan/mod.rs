@@ -44,12 +44,14 @@ enum Form {
 impl Wanted {
     /// Reads a cluster file, or the JSON of `config --output-format json`.
     pub fn parse(text: &str) -> Result<Wanted, String> {
-        match text.trim_start().starts_with('{') {
-            true => json::parse(text).map(Wanted::from),
-            false => file::Source::parse(text).map(|source| Wanted(Form::Toml(Box::new(source)))),
+        if text.trim_start().starts_with('{') {
+            json::parse(text).map(Wanted::from)
+        } else {
+            file::Source::parse(text).map(|source| Wanted(Form::Toml(Box::new(source))))
         }
     }
 
+    /// The sections that the file does not have, and from which nothing may be deleted.
     fn absent_sections(&self) -> Vec<&'static str> {
         let given = match &self.0 {
             Form::Toml(source) => return source.absent_sections(),
@@ -61,7 +63,7 @@ impl Wanted {
             ("fencing_levels", given.fencing_levels.is_some()),
             ("acls", given.acls.is_some()),
         ];
-        sections.into_iter().filter(|(_, is_there)| !is_there).map(|(name, _)| name).collect()
+        sections.into_iter().filter(|(_, is_present)| !is_present).map(|(name, _)| name).collect()
     }
 }
 
@@ -80,6 +82,7 @@ pub struct Options<'a> {
     pub read_secret: ReadSecret<'a>,
 }
 
+/// The result of [`run`].
 #[derive(Debug, Default)]
 pub struct Plan {
     /// The steps that ran, with their secrets hidden.
@@ -91,6 +94,7 @@ pub struct Plan {
     pub refusal: Option<Refusal>,
 }
 
+/// The reason why the wanted configuration cannot be reached.
 #[derive(Debug)]
 pub struct Refusal {
     /// The line and field of a cluster file, such as `line 7, resources.vip.agent`.
@@ -142,9 +146,13 @@ impl<'a> Planner<'a> {
         };
         hidden::put_back(&current, &mut wanted)
             .map_err(|error| impossible(format!("the configuration cannot be compared: {error}")))?;
+        // Only a cluster file preserves the state that operators set, such as bans and maintenance.
         let keeps_state = self.origins.is_some();
-        let ended = keeps_state.then(|| dependents::lost_maintenance(self.cib, &current, &wanted)).flatten();
-        if let Some(text) = ended.or_else(|| dependents::loss(self.cib, &current, &wanted, keeps_state)) {
+        let lost_maintenance =
+            keeps_state.then(|| dependents::lost_maintenance(self.cib, &current, &wanted)).flatten();
+        if let Some(text) =
+            lost_maintenance.or_else(|| dependents::loss(self.cib, &current, &wanted, keeps_state))
+        {
             return Err(impossible(text));
         }
         for round in 0..=ROUNDS_MAX {
@@ -179,6 +187,7 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
+    /// The line and field in the cluster file of the setting that a `SETTING_MISREAD` warning is about.
     fn place_of_setting(&self, warning: &Report) -> Option<String> {
         let (source, origins) = self.origins.as_ref()?;
         let field = |name: &str| warning.message.payload.get(name)?.as_str();
@@ -201,11 +210,12 @@ impl<'a> Planner<'a> {
 
     fn run_steps(&mut self, steps: Vec<Step>) -> Result<(), Refusal> {
         // For each change of this round, the index of its step.
-        let (earlier, mut authors) = (self.batch.changes(), Vec::new());
+        let (earlier_changes, mut step_of_change) = (self.batch.changes(), Vec::new());
         for step in steps {
-            let params = match self.options.force {
-                true => step.request.clone().forced().params(),
-                false => step.request.params(),
+            let params = if self.options.force {
+                step.request.clone().forced().params()
+            } else {
+                step.request.params()
             };
             let mut outcome = self.batch.run(step.request.name(), params, self.cib, self.env);
             let step = hidden::in_step(step, &self.plan.unmarked_secrets, &mut outcome.reports);
@@ -213,13 +223,13 @@ impl<'a> Planner<'a> {
             if !outcome.done {
                 return Err(self.refusal(step, Cause::Failed));
             }
-            authors.resize(self.batch.changes() - earlier, self.plan.steps.len());
+            step_of_change.resize(self.batch.changes() - earlier_changes, self.plan.steps.len());
             self.plan.steps.push(step);
         }
         self.batch.verify(self.cib, self.env).map_err(|invalid| {
             self.plan.reports.extend(invalid.reports);
-            match authors.get(invalid.change.saturating_sub(earlier)) {
-                Some(at) => self.refusal(self.plan.steps[*at].clone(), Cause::Failed),
+            match step_of_change.get(invalid.change.saturating_sub(earlier_changes)) {
+                Some(index) => self.refusal(self.plan.steps[*index].clone(), Cause::Failed),
                 None => impossible("the result is not a valid CIB".to_owned()),
             }
         })

@@ -5,36 +5,38 @@ use crate::configuration::Configuration;
 use crate::dto::nvset::Nvset;
 use crate::dto::resources::{Op, Resources};
 
-/// One warning for each part of `all` that its commands leave out.
-pub fn warnings(all: &Configuration) -> Vec<String> {
-    let mut found = Omissions::default();
-    if let Some(properties) = &all.properties {
-        found.check_sets("the cluster properties", &[&properties.nvsets]);
-        found.check_empty_values("the cluster properties", &properties.nvsets);
+/// One warning for each part of the configuration that its commands leave out.
+pub fn warnings(configuration: &Configuration) -> Vec<String> {
+    let mut omissions = Omissions::default();
+    if let Some(properties) = &configuration.properties {
+        omissions.check_sets("the cluster properties", &[&properties.nvsets]);
+        omissions.check_empty_values("the cluster properties", &properties.nvsets);
     }
-    for node in all.nodes.iter().flat_map(|nodes| &nodes.nodes) {
+    for node in configuration.nodes.iter().flat_map(|nodes| &nodes.nodes) {
         let owner = format!("node '{}'", node.uname);
-        found.check_sets(&owner, &[&node.instance_attributes, &node.utilization]);
-        found.check_empty_values(&owner, &node.instance_attributes);
+        omissions.check_sets(&owner, &[&node.instance_attributes, &node.utilization]);
+        omissions.check_empty_values(&owner, &node.instance_attributes);
     }
-    if let Some(resources) = &all.resources {
-        found.check_resources(resources);
+    if let Some(resources) = &configuration.resources {
+        omissions.check_resources(resources);
     }
-    found.0.extend(all.alerts.iter().flat_map(|alerts| &alerts.alerts).flat_map(of_alert));
-    found.0
+    omissions.0.extend(configuration.alerts.iter().flat_map(|alerts| &alerts.alerts).flat_map(of_alert));
+    omissions.0
 }
 
-pub(super) fn of_resources(all: &Resources) -> Vec<String> {
-    let mut found = Omissions::default();
-    found.check_resources(all);
-    found.0
+/// As [`warnings`], for resources alone.
+pub(super) fn of_resources(resources: &Resources) -> Vec<String> {
+    let mut omissions = Omissions::default();
+    omissions.check_resources(resources);
+    omissions.0
 }
 
+/// As [`warnings`], for one alert.
 pub(super) fn of_alert(alert: &Alert) -> Vec<String> {
-    let (mut found, owner) = (Omissions::default(), format!("alert '{}'", alert.id));
-    found.check_sets(&owner, &[&alert.instance_attributes, &alert.meta_attributes]);
-    found.check_empty_values(&owner, &alert.instance_attributes);
-    found.0
+    let (mut omissions, owner) = (Omissions::default(), format!("alert '{}'", alert.id));
+    omissions.check_sets(&owner, &[&alert.instance_attributes, &alert.meta_attributes]);
+    omissions.check_empty_values(&owner, &alert.instance_attributes);
+    omissions.0
 }
 
 #[derive(Default)]
@@ -47,8 +49,8 @@ impl Omissions {
         ));
     }
 
-    fn check_resources(&mut self, all: &Resources) {
-        for primitive in &all.primitives {
+    fn check_resources(&mut self, resources: &Resources) {
+        for primitive in &resources.primitives {
             let owner = format!("resource '{}'", primitive.id);
             if primitive.agent_name.kind.is_empty() {
                 self.add(&owner, "the template");
@@ -59,9 +61,18 @@ impl Omissions {
                 self.add(&owner, &format!("the attribute sets of operation '{}'", op.name));
             }
         }
-        let groups = all.groups.iter().map(|it| (&it.id, &it.meta_attributes, &it.instance_attributes));
-        let clones = all.clones.iter().map(|it| (&it.id, &it.meta_attributes, &it.instance_attributes));
-        let bundles = all.bundles.iter().map(|it| (&it.id, &it.meta_attributes, &it.instance_attributes));
+        let groups = resources
+            .groups
+            .iter()
+            .map(|resource| (&resource.id, &resource.meta_attributes, &resource.instance_attributes));
+        let clones = resources
+            .clones
+            .iter()
+            .map(|resource| (&resource.id, &resource.meta_attributes, &resource.instance_attributes));
+        let bundles = resources
+            .bundles
+            .iter()
+            .map(|resource| (&resource.id, &resource.meta_attributes, &resource.instance_attributes));
         for (id, meta, parameters) in groups.chain(clones).chain(bundles) {
             let owner = format!("resource '{id}'");
             self.check_sets(&owner, &[meta]);
@@ -74,7 +85,8 @@ impl Omissions {
 
     /// Commands write the first set of each kind, without a rule.
     fn check_sets(&mut self, owner: &str, kinds: &[&[Nvset]]) {
-        let is_lost = |(at, set): (usize, &Nvset)| !set.nvpairs.is_empty() && (at > 0 || set.rule.is_some());
+        let is_lost =
+            |(index, set): (usize, &Nvset)| !set.nvpairs.is_empty() && (index > 0 || set.rule.is_some());
         if kinds.iter().any(|sets| sets.iter().enumerate().any(is_lost)) {
             self.add(owner, "the rules and further attribute sets");
         }
@@ -88,6 +100,7 @@ impl Omissions {
     }
 }
 
+/// Whether an operation has nested attributes other than `OCF_CHECK_LEVEL`.
 fn has_own_attributes(op: &Op) -> bool {
     let mut parameters = op.instance_attributes.iter().flat_map(|set| &set.nvpairs);
     parameters.any(|pair| pair.name != "OCF_CHECK_LEVEL")

@@ -25,13 +25,15 @@ fn is_agents_node_attribute(name: &str) -> bool {
 /// Removes from `current` the state that `wanted` does not name. Returns a description of each removed item that an
 /// operator had set.
 pub fn leave_out(current: &mut Configuration, wanted: &Configuration) -> Vec<String> {
-    let mut found = Vec::new();
-    let mut strip = |owner: &str, sets: &mut [Nvset], wanted: &[Nvset], operators: &[&str]| {
+    let mut left_out = Vec::new();
+    // Removes and records those of the `operator_attributes` that the wanted sets do not have.
+    let mut strip = |owner: &str, sets: &mut [Nvset], wanted: &[Nvset], operator_attributes: &[&str]| {
         for set in sets {
             set.nvpairs.retain(|pair| {
-                let stays = !operators.contains(&pair.name.as_str()) || names(wanted, &pair.name);
+                let stays =
+                    !operator_attributes.contains(&pair.name.as_str()) || has_attribute(wanted, &pair.name);
                 if !stays {
-                    found.push(format!("{}={} of {owner}", pair.name, pair.value));
+                    left_out.push(format!("{}={} of {owner}", pair.name, pair.value));
                 }
                 stays
             });
@@ -47,15 +49,17 @@ pub fn leave_out(current: &mut Configuration, wanted: &Configuration) -> Vec<Str
         let wanted = wanted.map_or(&[][..], |node| &node.instance_attributes);
         strip(&node.uname, &mut node.instance_attributes, wanted, &["standby", "maintenance"]);
         for set in &mut node.instance_attributes {
-            set.nvpairs.retain(|pair| !is_agents_node_attribute(&pair.name) || names(wanted, &pair.name));
+            set.nvpairs
+                .retain(|pair| !is_agents_node_attribute(&pair.name) || has_attribute(wanted, &pair.name));
         }
     }
     if let Some(resources) = &mut current.resources {
-        let none = Resources::default();
-        let wanted = wanted.resources.as_ref().unwrap_or(&none);
+        let no_resources = Resources::default();
+        let wanted = wanted.resources.as_ref().unwrap_or(&no_resources);
         macro_rules! strip_meta {
             ($($kind:ident)*) => {$(
-                let meta: HashMap<_, _> = wanted.$kind.iter().map(|it| (&it.id, &it.meta_attributes[..])).collect();
+                let meta: HashMap<_, _> =
+                    wanted.$kind.iter().map(|resource| (&resource.id, &resource.meta_attributes[..])).collect();
                 for old in &mut resources.$kind {
                     let wanted = meta.get(&old.id).copied().unwrap_or_default();
                     strip(&old.id, &mut old.meta_attributes, wanted, &["maintenance", "is-managed"]);
@@ -71,14 +75,14 @@ pub fn leave_out(current: &mut Configuration, wanted: &Configuration) -> Vec<Str
             let stays =
                 !is_temporary_constraint(id) || wanted.iter().any(|new| new.attributes.constraint_id == *id);
             if !stays {
-                found.push(format!("the constraint {id}"));
+                left_out.push(format!("the constraint {id}"));
             }
             stays
         });
     }
-    found
+    left_out
 }
 
-fn names(sets: &[Nvset], name: &str) -> bool {
+fn has_attribute(sets: &[Nvset], name: &str) -> bool {
     sets.iter().any(|set| set.get(name).is_some())
 }

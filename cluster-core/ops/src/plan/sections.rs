@@ -15,6 +15,7 @@ use crate::stonith::level::{self, Target};
 use crate::tag::{self, Tag};
 use std::collections::HashSet;
 
+/// The steps that turn one configuration into another.
 #[derive(Default)]
 pub struct Difference {
     pub steps: Vec<Step>,
@@ -49,55 +50,60 @@ impl Difference {
         }
     }
 
-    fn extend(&mut self, more: Difference) {
-        self.steps.extend(more.steps);
-        self.impossible.extend(more.impossible);
+    fn extend(&mut self, later: Difference) {
+        self.steps.extend(later.steps);
+        self.impossible.extend(later.impossible);
     }
 }
 
-/// Sections that `wanted` does not have are left as they are.
+/// Compares two configurations. Sections that `wanted` does not have are left as they are.
 pub fn between(current: &Configuration, wanted: &Configuration) -> Difference {
-    /// One section's removals and changes go to `first`; its creations are returned.
+    /// One section's removals and changes go to `steps`; its creations are returned.
     fn section<T: Default>(
-        first: &mut Difference,
+        steps: &mut Difference,
         (current, wanted): (&Option<T>, &Option<T>),
         compare: impl FnOnce(&mut Difference, &mut Difference, &T, &T),
     ) -> Difference {
         let mut creations = Difference::default();
         if let Some(wanted) = wanted {
-            compare(first, &mut creations, current.as_ref().unwrap_or(&T::default()), wanted);
+            compare(steps, &mut creations, current.as_ref().unwrap_or(&T::default()), wanted);
         }
         creations
     }
-    let mut all = Difference::default();
-    let acls = section(&mut all, (&current.acls, &wanted.acls), acls);
-    let constraints = section(&mut all, (&current.constraints, &wanted.constraints), constraints::between);
-    let tags = section(&mut all, (&current.tags, &wanted.tags), |first, last, old, new| {
-        tags(first, last, &old.tags, &new.tags, &new_resources(current, wanted))
+    let mut difference = Difference::default();
+    let acls = section(&mut difference, (&current.acls, &wanted.acls), acls);
+    let constraints =
+        section(&mut difference, (&current.constraints, &wanted.constraints), constraints::between);
+    let tags = section(&mut difference, (&current.tags, &wanted.tags), |steps, creations, old, new| {
+        tags(steps, creations, &old.tags, &new.tags, &new_resources(current, wanted))
     });
-    let levels = section(&mut all, (&current.fencing_levels, &wanted.fencing_levels), levels);
-    let alerts = section(&mut all, (&current.alerts, &wanted.alerts), |first, last, old, new| {
-        alerts(first, last, &old.alerts, &new.alerts)
+    let levels = section(&mut difference, (&current.fencing_levels, &wanted.fencing_levels), levels);
+    let alerts = section(&mut difference, (&current.alerts, &wanted.alerts), |steps, creations, old, new| {
+        alerts(steps, creations, &old.alerts, &new.alerts)
     });
-    section(&mut all, (&current.properties, &wanted.properties), |first, _, old, new| {
-        properties(first, &old.nvsets, &new.nvsets)
+    section(&mut difference, (&current.properties, &wanted.properties), |steps, _, old, new| {
+        properties(steps, &old.nvsets, &new.nvsets)
     });
     let [resource_defaults, operation_defaults] = [
         (Section::ResourceDefaults, (&current.resource_defaults, &wanted.resource_defaults)),
         (Section::OperationDefaults, (&current.operation_defaults, &wanted.operation_defaults)),
     ]
-    .map(|(of, both)| section(&mut all, both, |first, last, old, new| defaults(first, last, of, old, new)));
-    section(&mut all, (&current.nodes, &wanted.nodes), |first, _, old, new| {
-        nodes(first, &old.nodes, &new.nodes)
+    .map(|(kind, both)| {
+        section(&mut difference, both, |steps, creations, old, new| {
+            defaults(steps, creations, kind, old, new)
+        })
     });
-    let resources = section(&mut all, (&current.resources, &wanted.resources), resources::between);
+    section(&mut difference, (&current.nodes, &wanted.nodes), |steps, _, old, new| {
+        nodes(steps, &old.nodes, &new.nodes)
+    });
+    let resources = section(&mut difference, (&current.resources, &wanted.resources), resources::between);
     // A constraint may name a tag, and a permission may name anything.
     for creations in
         [resource_defaults, operation_defaults, resources, levels, tags, constraints, alerts, acls]
     {
-        all.extend(creations);
+        difference.extend(creations);
     }
-    all
+    difference
 }
 
 /// Converts an id that a file may omit: an empty one becomes `None`.
@@ -118,26 +124,26 @@ fn properties(steps: &mut Difference, current: &[Nvset], wanted: &[Nvset]) {
 }
 
 fn defaults(
-    first: &mut Difference,
-    last: &mut Difference,
-    of: Section,
+    steps: &mut Difference,
+    creations: &mut Difference,
+    section: Section,
     current: &Defaults,
     wanted: &Defaults,
 ) {
     type Variant<R> = fn(R) -> Request;
-    let (remove, create): (Variant<_>, Variant<_>) = match of {
+    let (remove, create): (Variant<_>, Variant<_>) = match section {
         Section::ResourceDefaults => (Request::RemoveResourceDefaults, Request::CreateResourceDefaults),
         _ => (Request::RemoveOperationDefaults, Request::CreateOperationDefaults),
     };
     if !same(&current.instance_attributes, &wanted.instance_attributes) {
-        first.impossible.push((None, "no command can set instance attributes in defaults".to_owned()));
+        steps.impossible.push((None, "no command can set instance attributes in defaults".to_owned()));
     }
     // The order of sets is their precedence, and a new set comes last: all after the first difference are replaced.
     let mut new = wanted.meta_attributes.iter().peekable();
     for old in &current.meta_attributes {
         if new.next_if(|new| same(old, *new)).is_none() {
             let request = defaults::RemoveRequest { nvset_id_list: vec![old.id.clone()] };
-            first.push(&of.existing(&old.id), remove(request));
+            steps.push(&section.existing(&old.id), remove(request));
         }
     }
     for set in new {
@@ -147,7 +153,7 @@ fn defaults(
         nvpairs.sort_keys();
         let nvset_rule = set.rule.as_ref().map(|rule| rule.as_string.clone());
         let request = defaults::CreateRequest { nvpairs, nvset_options, nvset_rule, ..Default::default() };
-        last.push(&of.created(&set.id), create(request));
+        creations.push(&section.created(&set.id), create(request));
     }
 }
 
@@ -169,21 +175,22 @@ fn nodes(steps: &mut Difference, current: &[Node], wanted: &[Node]) {
     }
 }
 
-fn alerts(first: &mut Difference, last: &mut Difference, current: &[Alert], wanted: &[Alert]) {
+fn alerts(steps: &mut Difference, creations: &mut Difference, current: &[Alert], wanted: &[Alert]) {
     let (removed, created) = exchange(current, wanted, |alert| &alert.id);
     if let Some(old) = removed.first() {
         let alert_id_list = removed.iter().map(|old| old.id.clone()).collect();
-        first.push(
+        steps.push(
             &Section::Alerts.existing(&old.id),
             Request::RemoveAlerts(alert::RemoveRequest { alert_id_list }),
         );
     }
     for alert in created {
         let subject = Section::Alerts.created(&alert.id);
-        last.impossible
+        creations
+            .impossible
             .extend(omissions::of_alert(alert).into_iter().map(|text| (Some(subject.clone()), text)));
         if alert.select.is_some() {
-            last.refuse(&subject, "the filter");
+            creations.refuse(&subject, "the filter");
         }
         let request = alert::Request {
             alert_id: Some(alert.id.clone()),
@@ -192,7 +199,7 @@ fn alerts(first: &mut Difference, last: &mut Difference, current: &[Alert], want
             meta_attribute_dict: attributes(&alert.meta_attributes),
             description: alert.description.clone(),
         };
-        last.push(&subject, Request::CreateAlert(request));
+        creations.push(&subject, Request::CreateAlert(request));
         for recipient in &alert.recipients {
             let request = alert::RecipientRequest {
                 alert_id: alert.id.clone(),
@@ -203,18 +210,18 @@ fn alerts(first: &mut Difference, last: &mut Difference, current: &[Alert], want
                 description: recipient.description.clone(),
                 allow_same_value: false,
             };
-            last.push(&subject, Request::AddRecipient(request));
+            creations.push(&subject, Request::AddRecipient(request));
         }
     }
 }
 
-fn acls(first: &mut Difference, last: &mut Difference, current: &Acls, wanted: &Acls) {
+fn acls(steps: &mut Difference, creations: &mut Difference, current: &Acls, wanted: &Acls) {
     let (removed, created) = exchange(&current.roles, &wanted.roles, |role| &role.id);
     for old in removed {
         let request = acl::RemoveRoleRequest { role_id: old.id.clone(), autodelete_users_groups: false };
-        first.push(&Section::Acls.existing(&old.id), Request::RemoveRole(request));
+        steps.push(&Section::Acls.existing(&old.id), Request::RemoveRole(request));
     }
-    create_roles(last, &created);
+    create_roles(creations, &created);
     // Removing a role also unassigns it, so the next round assigns a replaced one again.
     let is_replaced = |role: &String| {
         !wanted.roles.iter().any(|new| new.id == *role) || created.iter().any(|new| new.id == *role)
@@ -226,11 +233,11 @@ fn acls(first: &mut Difference, last: &mut Difference, current: &Acls, wanted: &
         for old in current {
             let subject = Section::Acls.existing(&old.id);
             let Some(new) = wanted.iter().find(|new| new.id == old.id) else {
-                first.push(&subject, remove_member(is_user, old));
+                steps.push(&subject, remove_member(is_user, old));
                 continue;
             };
             for role in old.roles.iter().filter(|role| !new.roles.contains(role) && !is_replaced(role)) {
-                first.push(&subject, assign(is_user, old, role, false));
+                steps.push(&subject, assign(is_user, old, role, false));
             }
             for role in new.roles.iter().filter(|role| !old.roles.contains(role)) {
                 assignments.push(&subject, assign(is_user, old, role, true));
@@ -238,14 +245,15 @@ fn acls(first: &mut Difference, last: &mut Difference, current: &Acls, wanted: &
         }
         for new in wanted.iter().filter(|new| !current.iter().any(|old| old.id == new.id)) {
             let (id, role_list) = (new.id.clone(), new.roles.clone());
-            let request = match is_user {
-                true => Request::CreateUser(acl::TargetRequest { target_id: id, role_list }),
-                false => Request::CreateAclGroup(acl::GroupRequest { group_id: id, role_list }),
+            let request = if is_user {
+                Request::CreateUser(acl::TargetRequest { target_id: id, role_list })
+            } else {
+                Request::CreateAclGroup(acl::GroupRequest { group_id: id, role_list })
             };
-            last.push(&Section::Acls.created(&new.id), request);
+            creations.push(&Section::Acls.created(&new.id), request);
         }
     }
-    last.extend(assignments);
+    creations.extend(assignments);
 }
 
 fn create_roles(steps: &mut Difference, roles: &[&Role]) {
@@ -271,12 +279,14 @@ fn create_roles(steps: &mut Difference, roles: &[&Role]) {
 }
 
 fn remove_member(is_user: bool, member: &Member) -> Request {
-    match is_user {
-        true => Request::RemoveUser(acl::RemoveTarget { target_id: member.id.clone() }),
-        false => Request::RemoveAclGroup(acl::RemoveGroup { group_id: member.id.clone() }),
+    if is_user {
+        Request::RemoveUser(acl::RemoveTarget { target_id: member.id.clone() })
+    } else {
+        Request::RemoveAclGroup(acl::RemoveGroup { group_id: member.id.clone() })
     }
 }
 
+/// The request that assigns a role to a user or group, or unassigns it if `is_assigned` is false.
 fn assign(is_user: bool, member: &Member, role: &str, is_assigned: bool) -> Request {
     let (id, role_id) = (member.id.clone(), role.to_owned());
     if is_user {
@@ -295,8 +305,8 @@ fn new_resources<'a>(current: &'a Configuration, wanted: &'a Configuration) -> H
 
 /// Tags are updated in place, because constraints may name them. New resources join them in the next round.
 fn tags(
-    first: &mut Difference,
-    last: &mut Difference,
+    steps: &mut Difference,
+    creations: &mut Difference,
     current: &[Tag],
     wanted: &[Tag],
     new: &HashSet<&String>,
@@ -305,7 +315,7 @@ fn tags(
         let tag_id = tag.id.clone();
         let Some(old) = current.iter().find(|old| old.id == tag.id) else {
             let request = tag::CreateRequest { tag_id, idref_list: tag.idref_list.clone() };
-            last.push(&Section::Tags.created(&tag.id), Request::CreateTag(request));
+            creations.push(&Section::Tags.created(&tag.id), Request::CreateTag(request));
             continue;
         };
         let only_in = |one: &Tag, other: &Tag| -> Vec<String> {
@@ -319,13 +329,13 @@ fn tags(
         }
         if !idref_add.is_empty() || !idref_remove.is_empty() {
             let request = tag::UpdateRequest { tag_id, idref_add, idref_remove, ..Default::default() };
-            first.push(&Section::Tags.existing(&tag.id), Request::UpdateTag(request));
+            steps.push(&Section::Tags.existing(&tag.id), Request::UpdateTag(request));
         }
     }
     let removed = current.iter().filter(|old| !wanted.iter().any(|tag| tag.id == old.id));
     let tag_ids: Vec<String> = removed.map(|old| old.id.clone()).collect();
     if let Some(subject) = tag_ids.first().map(|id| Section::Tags.existing(id)) {
-        first.push(&subject, Request::RemoveTags(tag::RemoveRequest { tag_ids }));
+        steps.push(&subject, Request::RemoveTags(tag::RemoveRequest { tag_ids }));
     }
 }
 
@@ -341,14 +351,13 @@ pub fn level_requests(all: &Levels) -> Vec<level::AddRequest> {
     let nodes = all
         .target_node
         .iter()
-        .map(|it| request(&it.id, it.index, Target::Node(it.target.clone()), &it.devices));
-    let patterns = all
-        .target_regex
-        .iter()
-        .map(|it| request(&it.id, it.index, Target::Pattern(it.target_pattern.clone()), &it.devices));
-    let attributes = all.target_attribute.iter().map(|it| {
-        let target = Target::Attribute(it.target_attribute.clone(), it.target_value.clone());
-        request(&it.id, it.index, target, &it.devices)
+        .map(|entry| request(&entry.id, entry.index, Target::Node(entry.target.clone()), &entry.devices));
+    let patterns = all.target_regex.iter().map(|entry| {
+        request(&entry.id, entry.index, Target::Pattern(entry.target_pattern.clone()), &entry.devices)
+    });
+    let attributes = all.target_attribute.iter().map(|entry| {
+        let target = Target::Attribute(entry.target_attribute.clone(), entry.target_value.clone());
+        request(&entry.id, entry.index, target, &entry.devices)
     });
     nodes.chain(patterns).chain(attributes).collect()
 }
@@ -363,7 +372,7 @@ pub fn level_name(level: &str, target: &Target, devices: &[String]) -> String {
     format!("{level} {target} {}", devices.join(" "))
 }
 
-fn levels(first: &mut Difference, last: &mut Difference, current: &Levels, wanted: &Levels) {
+fn levels(steps: &mut Difference, creations: &mut Difference, current: &Levels, wanted: &Levels) {
     let name = |level: &level::AddRequest| level_name(&level.level, &level.target, &level.devices);
     let (current, wanted) = (level_requests(current), level_requests(wanted));
     let [current_names, wanted_names] =
@@ -372,9 +381,9 @@ fn levels(first: &mut Difference, last: &mut Difference, current: &Levels, wante
         let subject = Section::FencingLevels.existing(&name(&old));
         let (level, target) = (Some(old.level), Some(old.target));
         let request = level::RemoveRequest { level, target, devices: old.devices, ignore_missing: false };
-        first.push(&subject, Request::RemoveLevel(request));
+        steps.push(&subject, Request::RemoveLevel(request));
     }
     for new in wanted.into_iter().filter(|new| !current_names.contains(&name(new))) {
-        last.push(&Section::FencingLevels.created(&name(&new)), Request::AddLevel(new));
+        creations.push(&Section::FencingLevels.created(&name(&new)), Request::AddLevel(new));
     }
 }

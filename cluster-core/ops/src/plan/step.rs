@@ -8,12 +8,14 @@ use crate::work::ForceFlags;
 use crate::{acl, alert, cib_elements, defaults, property, table, tag};
 use serde_json::Value;
 
+/// One operation of a plan.
 #[derive(Debug, Clone)]
 pub struct Step {
     pub request: Request,
     pub subject: Subject,
 }
 
+/// The object that a step changes.
 #[derive(Debug, Clone)]
 pub struct Subject {
     pub section: Section,
@@ -23,6 +25,7 @@ pub struct Subject {
     pub is_new: bool,
 }
 
+/// The part of the configuration that an object belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Section {
     Properties,
@@ -125,6 +128,7 @@ macro_rules! requests {
                 }
             }
 
+            /// The same request with all its force options on.
             pub(super) fn forced(mut self) -> Request {
                 match &mut self {
                     $(Request::$variant(_request) => { $(_request.$force.turn_on();)* }),*

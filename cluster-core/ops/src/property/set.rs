@@ -13,7 +13,8 @@ use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-const BLOCK: &str = "cib-bootstrap-options";
+const BOOTSTRAP_SET_ID: &str = "cib-bootstrap-options";
+/// The properties that only Rhapsody has.
 const NOT_IN_PCS: [&str; 1] = ["fencing-power-check"];
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -26,7 +27,7 @@ pub struct Request {
 
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let force = request.force_flags.force();
-    check_known(work, &request.cluster_properties, force);
+    check_names(work, &request.cluster_properties, force);
     check_values(work, &request.cluster_properties, force);
     check_removed(work, &request.cluster_properties, force);
     work.check()?;
@@ -38,7 +39,7 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         Some(block) => block,
         None => {
             let block = work.cib.append(section, "cluster_property_set");
-            work.cib.set_attr(block, "id", BLOCK);
+            work.cib.set_attr(block, "id", BOOTSTRAP_SET_ID);
             block
         }
     };
@@ -50,24 +51,25 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 
 /// The first property set, which is the one that this command writes.
 fn first_block(work: &Work<'_>, section: Element) -> Option<Element> {
-    let doc = &work.cib;
-    let blocks: Vec<Element> = doc.children_named(section, "cluster_property_set").collect();
-    blocks.first().copied()
+    work.cib.children_named(section, "cluster_property_set").next()
 }
 
-fn current<'a>(work: &'a Work<'_>, name: &str) -> Option<&'a str> {
+fn current_value<'a>(work: &'a Work<'_>, name: &str) -> Option<&'a str> {
     let section = sections::get(&work.cib, "crm_config")?;
     nvpair::get(&work.cib, first_block(work, section)?, name)
 }
 
-fn check_known(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
+/// Reports read-only, unknown and deprecated properties.
+fn check_names(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
     let described = work.env.agents.described(Described::ClusterProperties);
-    let set = |name: &&String| !given[name.as_str()].is_empty();
+    let has_value = |name: &&String| !given[name.as_str()].is_empty();
     let is_readonly = |name: &&String| READONLY.contains(&name.as_str());
     let readonly: Vec<&String> = given.keys().filter(is_readonly).collect();
     let is_unknown = |name: &&String| !is_readonly(name) && described.parameter(name).is_none();
-    let is_option = |name: &&String| !name.starts_with(rhapsody_api::readiness::ACKNOWLEDGED_PREFIX);
-    let invalid: Vec<&String> = given.keys().filter(set).filter(is_option).filter(is_unknown).collect();
+    let is_not_acknowledgement =
+        |name: &&String| !name.starts_with(rhapsody_api::readiness::ACKNOWLEDGED_PREFIX);
+    let invalid: Vec<&String> =
+        given.keys().filter(has_value).filter(is_not_acknowledgement).filter(is_unknown).collect();
     let known = described.parameters.iter().map(|parameter| &parameter.name);
     // Leave out the properties that only Rhapsody has, so that the message matches pcs's exactly.
     let known = known.filter(|name| !NOT_IN_PCS.contains(&name.as_str()));
@@ -78,7 +80,7 @@ fn check_known(work: &mut Work<'_>, given: &IndexMap<String, String>, force: boo
     if !invalid.is_empty() {
         work.forceable(force, messages::invalid_options("cluster property", &invalid, &allowed));
     }
-    for name in given.keys().filter(set) {
+    for name in given.keys().filter(has_value) {
         if let Some(parameter) = described.parameter(name).filter(|parameter| parameter.deprecated) {
             work.warning(messages::deprecated_option("cluster property", name, &parameter.deprecated_by));
         }
@@ -125,14 +127,15 @@ fn kind_of(parameter: &Parameter) -> Kind {
     }
 }
 
+/// Reports properties that are to be removed, but are not set.
 fn check_removed(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
     let missing: Vec<String> = given
         .iter()
-        .filter(|(name, value)| value.is_empty() && current(work, name).is_none())
+        .filter(|(name, value)| value.is_empty() && current_value(work, name).is_none())
         .map(|(name, _)| name.clone())
         .collect();
     if !missing.is_empty() {
-        work.forceable(force, messages::cannot_do_action_with_absent_property(&missing, BLOCK));
+        work.forceable(force, messages::cannot_do_action_with_absent_property(&missing, BOOTSTRAP_SET_ID));
     }
 }
 

@@ -42,18 +42,19 @@ pub fn options(conf: &Conf) -> Options {
     options
 }
 
+/// The quorum device, if one is defined.
 pub fn device(conf: &Conf) -> Option<Device> {
     let device = device_section(conf)?;
     let model = device.get("model").unwrap_or_default().to_owned();
-    let of = |name: &str| -> Options {
+    let subsection_options = |name: &str| -> Options {
         let pairs = device.sections(name).flat_map(Section::pairs);
         pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     };
     let generic = device.pairs().filter(|(name, _)| *name != "model");
     Some(Device {
-        model_options: of(&model),
+        model_options: subsection_options(&model),
         generic_options: generic.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
-        heuristics_options: of("heuristics"),
+        heuristics_options: subsection_options("heuristics"),
         model,
     })
 }

@@ -56,7 +56,7 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
         update: false,
         force,
     };
-    model(&request.model, force, &mut work.reports);
+    check_model(&request.model, force, &mut work.reports);
     given.check(&work.conf, &mut work.reports);
     warn_if_heuristics_lack_exec(&request.heuristics_options, &mut work.reports);
     work.reports.check()?;
@@ -64,14 +64,14 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
         work.conf.remove("quorum", name);
     }
     let mut device = Section::new("device");
-    set(&mut device, &request.generic_options);
+    set_options(&mut device, &request.generic_options);
     device.set("model", &request.model);
     update_votes(&mut device, &request.model, &request.model_options);
     for (name, options) in
         [(request.model.as_str(), &request.model_options), ("heuristics", &request.heuristics_options)]
     {
         if !options.is_empty() {
-            set(device.add_section(name), options);
+            set_options(device.add_section(name), options);
         }
     }
     let exists = work.conf.root().sections("quorum").next().is_some();
@@ -86,7 +86,7 @@ pub fn add(work: &mut ConfWork<'_>, request: Add) -> Result<(), Stop> {
 }
 
 pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
-    let Some(before) = config::device(&work.conf) else { return not_defined(work) };
+    let Some(before) = config::device(&work.conf) else { return stop_as_not_defined(work) };
     let given = DeviceOptions {
         model: &before.model,
         model_options: &request.model_options,
@@ -104,9 +104,9 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
     let Some(device) =
         work.conf.root_mut().sections_mut("quorum").flat_map(|quorum| quorum.sections_mut("device")).last()
     else {
-        return not_defined(work);
+        return stop_as_not_defined(work);
     };
-    set(device, &request.generic_options);
+    set_options(device, &request.generic_options);
     for (name, options) in
         [(before.model.as_str(), &request.model_options), ("heuristics", &request.heuristics_options)]
     {
@@ -123,7 +123,7 @@ pub fn update(work: &mut ConfWork<'_>, request: Update) -> Result<(), Stop> {
             });
         }
         if let Some(section) = device.sections_mut(name).last() {
-            set(section, options);
+            set_options(section, options);
         }
         device.remove_sections(name, |section| section.is_empty());
     }
@@ -137,7 +137,7 @@ pub fn remove(work: &mut ConfWork<'_>, _: Remove) -> Result<(), Stop> {
         removed += quorum.remove_sections("device", |_| true);
     }
     if removed == 0 {
-        return not_defined(work);
+        return stop_as_not_defined(work);
     }
     update_two_node(&mut work.conf);
     Ok(())
@@ -145,7 +145,7 @@ pub fn remove(work: &mut ConfWork<'_>, _: Remove) -> Result<(), Stop> {
 
 pub fn heuristics_remove(work: &mut ConfWork<'_>, _: Remove) -> Result<(), Stop> {
     if !has_device(&work.conf) {
-        return not_defined(work);
+        return stop_as_not_defined(work);
     }
     for quorum in work.conf.root_mut().sections_mut("quorum") {
         for device in quorum.sections_mut("device") {
@@ -155,7 +155,7 @@ pub fn heuristics_remove(work: &mut ConfWork<'_>, _: Remove) -> Result<(), Stop>
     Ok(())
 }
 
-fn not_defined<T>(work: &mut ConfWork<'_>) -> Result<T, Stop> {
+fn stop_as_not_defined<T>(work: &mut ConfWork<'_>) -> Result<T, Stop> {
     work.reports.stop(messages::qdevice_not_defined())
 }
 
@@ -165,6 +165,7 @@ struct DeviceOptions<'a> {
     model_options: &'a Options,
     generic_options: &'a Options,
     heuristics_options: &'a Options,
+    /// The device exists, so no option is required and an empty value is a removal.
     update: bool,
     force: bool,
 }
@@ -174,9 +175,9 @@ impl DeviceOptions<'_> {
         let force = Some(self.force);
         if self.model == "net" {
             let check = Check { kind: "quorum device model", table: DEVICE_NET, update: self.update, force };
-            self.required(reports);
+            self.check_required(reports);
             check.run(self.model_options, reports);
-            self.algorithm_and_tie_breaker(&check, conf, reports);
+            self.check_algorithm_and_tie_breaker(&check, conf, reports);
         }
         if self.generic_options.contains_key("model") {
             reports.error(messages::invalid_options_generic_model());
@@ -184,10 +185,10 @@ impl DeviceOptions<'_> {
         }
         Check { kind: "quorum device", table: DEVICE, update: self.update, force }
             .run(self.generic_options, reports);
-        self.heuristics(reports);
+        self.check_heuristics(reports);
     }
 
-    fn required(&self, reports: &mut Reports) {
+    fn check_required(&self, reports: &mut Reports) {
         if self.update {
             return;
         }
@@ -202,7 +203,7 @@ impl DeviceOptions<'_> {
 
     /// Checks these two options against their known values. The errors can be forced, because corosync-qdevice may
     /// accept others.
-    fn algorithm_and_tie_breaker(&self, check: &Check<'_>, conf: &Conf, reports: &mut Reports) {
+    fn check_algorithm_and_tie_breaker(&self, check: &Check<'_>, conf: &Conf, reports: &mut Reports) {
         const ALGORITHMS: Kind = Kind::OneOf(&["ffsplit", "lms"]);
         let value = |name: &str| self.model_options.get(name).filter(|value| !value.is_empty());
         if let Some(algorithm) = value("algorithm") {
@@ -218,7 +219,7 @@ impl DeviceOptions<'_> {
         }
     }
 
-    fn heuristics(&self, reports: &mut Reports) {
+    fn check_heuristics(&self, reports: &mut Reports) {
         let is_exec = |name: &str| name.strip_prefix("exec_").is_some_and(|rest| !rest.is_empty());
         let (execs, others): (Options, Options) =
             self.heuristics_options.clone().into_iter().partition(|(name, _)| is_exec(name));
@@ -230,7 +231,7 @@ impl DeviceOptions<'_> {
     }
 }
 
-fn model(model: &str, force: bool, reports: &mut Reports) {
+fn check_model(model: &str, force: bool, reports: &mut Reports) {
     let invalid = |shown: &str| messages::invalid_option_value("model", shown, &["net"]);
     if !Section::can_hold(model) || model.is_empty() {
         reports.error(invalid(&model.escape_debug().to_string()));
@@ -240,12 +241,13 @@ fn model(model: &str, force: bool, reports: &mut Reports) {
 }
 
 fn warn_if_heuristics_lack_exec(options: &Options, reports: &mut Reports) {
-    let on = options.get("mode").is_some_and(|mode| mode == "on" || mode == "sync");
-    if on && !options.keys().any(|name| name.starts_with("exec_")) {
+    let is_enabled = options.get("mode").is_some_and(|mode| mode == "on" || mode == "sync");
+    if is_enabled && !options.keys().any(|name| name.starts_with("exec_")) {
         reports.warning(messages::corosync_quorum_heuristics_enabled_with_no_exec());
     }
 }
 
+/// The options after an update, in which an empty value removes the option.
 fn merged(before: &Options, change: &Options) -> Options {
     let mut after = before.clone();
     after.extend(change.iter().map(|(name, value)| (name.clone(), value.clone())));
@@ -254,7 +256,7 @@ fn merged(before: &Options, change: &Options) -> Options {
 }
 
 /// Sets options in the order of their names. An empty value removes the option.
-fn set(section: &mut Section, options: &Options) {
+fn set_options(section: &mut Section, options: &Options) {
     let mut options: Vec<(&String, &String)> = options.iter().collect();
     options.sort();
     for (name, value) in options {

@@ -34,13 +34,13 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
             work.reports.error(messages::corosync_options_incompatible_with_qdevice(&clashing));
         }
     }
-    let after = |name: &str| match options.get(name) {
+    let value_after_update = |name: &str| match options.get(name) {
         Some(value) => Some(value.as_str()).filter(|value| !value.is_empty()),
         None => work.conf.get("quorum", name),
     };
     // An existing inconsistency is only reported if the request sets the window.
     if options.get("last_man_standing_window").is_some_and(|window| !window.is_empty()) {
-        window_needs_last_man(after("last_man_standing"), &mut work.reports);
+        window_needs_last_man(value_after_update("last_man_standing"), &mut work.reports);
     }
     work.reports.check()?;
     for (name, value) in &options {
@@ -59,6 +59,7 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Reports `last_man_standing_window` as invalid unless `last_man_standing` is on.
 pub(crate) fn window_needs_last_man(last_man_standing: Option<&str>, reports: &mut Reports) {
     if last_man_standing.is_none_or(|value| value == "0") {
         let (window, last_man) = ("last_man_standing_window", "last_man_standing");

@@ -35,9 +35,10 @@ fn is_template(name: &AgentName) -> bool {
 
 /// The name of a fence agent, which users give as a bare type.
 pub fn stonith(work: &mut Work<'_>, kind: &str) -> Result<AgentName, Stop> {
-    match kind.contains(':') {
-        true => work.stop(messages::invalid_stonith_agent_name(kind)),
-        false => Ok(AgentName::stonith(kind)),
+    if kind.contains(':') {
+        work.stop(messages::invalid_stonith_agent_name(kind))
+    } else {
+        Ok(AgentName::stonith(kind))
     }
 }
 

@@ -55,6 +55,7 @@ pub(super) fn network_has(doc: &Document, bundle: Element, option: &str) -> bool
     doc.child(bundle, "network").is_some_and(|network| doc.has_attr(network, option))
 }
 
+/// Whether the cluster can connect to the bundle's container, to run a resource in it.
 pub(super) fn is_accessible(doc: &Document, bundle: Element) -> bool {
     ACCESS.iter().any(|name| network_has(doc, bundle, name))
 }

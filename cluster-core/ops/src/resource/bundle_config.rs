@@ -20,12 +20,13 @@ const PORT_RANGE: Kind = Kind::Fits(
     "port-port",
 );
 
-const TYPES: &[&str] = &["docker", "podman"];
-const CONTAINER: &[&str] =
+const CONTAINER_TYPES: &[&str] = &["docker", "podman"];
+const CONTAINER_OPTIONS: &[&str] =
     &["image", "network", "options", "promoted-max", "replicas", "replicas-per-host", "run-command"];
-const NETWORK: &[&str] = &["add-host", "control-port", "host-interface", "host-netmask", "ip-range-start"];
-const PORT: &[&str] = &["id", "internal-port", "port", "range"];
-const STORAGE: &[&str] = &["id", "options", "source-dir", "source-dir-root", "target-dir"];
+const NETWORK_OPTIONS: &[&str] =
+    &["add-host", "control-port", "host-interface", "host-netmask", "ip-range-start"];
+const PORT_MAP_OPTIONS: &[&str] = &["id", "internal-port", "port", "range"];
+const STORAGE_MAP_OPTIONS: &[&str] = &["id", "options", "source-dir", "source-dir-root", "target-dir"];
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -36,10 +37,13 @@ pub struct Request {
     pub container_options: Attributes,
     pub network_options: Attributes,
     pub port_map_add: Vec<Attributes>,
+    /// The ids of the port mappings to remove.
     pub port_map_remove: Vec<String>,
     pub storage_map_add: Vec<Attributes>,
+    /// The ids of the storage mappings to remove.
     pub storage_map_remove: Vec<String>,
     pub meta_attributes: Attributes,
+    /// Sets `target-role=Stopped` on a new or reset bundle.
     pub ensure_disabled: bool,
     pub force_options: bool,
 }
@@ -47,22 +51,23 @@ pub struct Request {
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     work.check_new_id(&request.bundle_id, "bundle name");
     let kind = request.container_type.clone().unwrap_or_default();
-    if !TYPES.contains(&kind.as_str()) {
-        work.error(messages::invalid_option_value("container type", &kind, TYPES));
+    if !CONTAINER_TYPES.contains(&kind.as_str()) {
+        work.error(messages::invalid_option_value("container type", &kind, CONTAINER_TYPES));
     } else {
         check_container(work, &request, None);
     }
-    check_parts(work, &request, None);
+    check_network_and_maps(work, &request, None);
     work.check()?;
     warn_meta_not_validated(work, &request.meta_attributes);
     if kind == "podman" {
+        // The `podman` element was added in this schema.
         work.require_schema((3, 2));
     }
     let section = sections::make(&mut work.cib, "resources");
     let bundle = work.cib.append(section, "bundle");
     work.cib.set_attr(bundle, "id", &request.bundle_id);
     let container = work.cib.append(bundle, &kind);
-    fill(work, bundle, container, &request);
+    write_settings(work, bundle, container, &request);
     let meta = meta_of(&request);
     if request.ensure_disabled && request.meta_attributes.is_empty() {
         set_meta(work, bundle, &meta, Some(0));
@@ -88,15 +93,16 @@ fn warn_meta_not_validated(work: &mut Work<'_>, meta: &Attributes) {
 
 /// Writes the container options, network and mappings of a new or reset bundle. The caller writes the meta
 /// attributes.
-fn fill(work: &mut Work<'_>, bundle: Element, container: Element, request: &Request) {
+fn write_settings(work: &mut Work<'_>, bundle: Element, container: Element, request: &Request) {
     set_all(&mut work.cib, container, &request.container_options);
     if !request.network_options.is_empty() || !request.port_map_add.is_empty() {
-        let network = part(&mut work.cib, bundle, "network");
+        let network = child_or_new(&mut work.cib, bundle, "network");
         set_all(&mut work.cib, network, &request.network_options);
     }
     add_maps(work, bundle, request);
 }
 
+/// Sets XML attributes. An empty value removes the attribute.
 fn set_all(doc: &mut Document, element: Element, options: &Attributes) {
     for (name, value) in options {
         if value.is_empty() {
@@ -108,7 +114,7 @@ fn set_all(doc: &mut Document, element: Element, options: &Attributes) {
 }
 
 /// Returns the named child of a bundle, and creates it if it is missing.
-fn part(doc: &mut Document, bundle: Element, name: &str) -> Element {
+fn child_or_new(doc: &mut Document, bundle: Element, name: &str) -> Element {
     doc.child(bundle, name).unwrap_or_else(|| doc.append(bundle, name))
 }
 
@@ -119,7 +125,7 @@ fn add_maps(work: &mut Work<'_>, bundle: Element, request: &Request) {
     let all = request.port_map_add.iter().chain(&request.storage_map_add);
     let requested: Vec<String> = all.filter_map(|options| options.get("id").cloned()).collect();
     if !request.port_map_add.is_empty() {
-        let network = part(doc, bundle, "network");
+        let network = child_or_new(doc, bundle, "network");
         for options in &request.port_map_add {
             let name = options.get("port").or(options.get("range")).cloned().unwrap_or_default();
             let base = format!("{bundle_id}-port-map-{}", ids::sanitized_part(&name));
@@ -127,7 +133,7 @@ fn add_maps(work: &mut Work<'_>, bundle: Element, request: &Request) {
         }
     }
     if !request.storage_map_add.is_empty() {
-        let storage = part(doc, bundle, "storage");
+        let storage = child_or_new(doc, bundle, "storage");
         for options in &request.storage_map_add {
             add_map(
                 doc,
@@ -161,18 +167,18 @@ fn add_map(
 
 pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let bundle = bundle::find(work, &request.bundle_id)?;
-    let container = container(work, bundle)?;
+    let container = find_container(work, bundle)?;
     check_container(work, &request, Some(container));
-    check_parts(work, &request, Some(bundle));
+    check_network_and_maps(work, &request, Some(bundle));
     check_accessible(work, bundle, &request);
-    let removed = find_maps(work, bundle, &request);
+    let removed = find_maps_to_remove(work, bundle, &request);
     work.check()?;
     warn_meta_not_validated(work, &request.meta_attributes);
     set_all(&mut work.cib, container, &request.container_options);
     if request.network_options.values().any(|value| !value.is_empty())
         || (!request.network_options.is_empty() && work.cib.child(bundle, "network").is_some())
     {
-        let network = part(&mut work.cib, bundle, "network");
+        let network = child_or_new(&mut work.cib, bundle, "network");
         set_all(&mut work.cib, network, &request.network_options);
     }
     for map in removed {
@@ -189,10 +195,10 @@ fn check_accessible(work: &mut Work<'_>, bundle: Element, request: &Request) {
         Some(value) => !value.is_empty(),
         None => bundle::network_has(&work.cib, bundle, name),
     };
-    let taken = bundle::ACCESS.iter().any(|name| request.network_options.contains_key(*name));
+    let changes_access = bundle::ACCESS.iter().any(|name| request.network_options.contains_key(*name));
     let inner = tree::members(&work.cib, bundle).first().map(|inner| tree::id(&work.cib, *inner));
     if let Some(inner) = inner
-        && taken
+        && changes_access
         && !bundle::ACCESS.iter().any(|name| stays(name))
     {
         let message = messages::resource_in_bundle_not_accessible(&request.bundle_id, &inner);
@@ -200,31 +206,31 @@ fn check_accessible(work: &mut Work<'_>, bundle: Element, request: &Request) {
     }
 }
 
-fn container(work: &mut Work<'_>, bundle: Element) -> Result<Element, Stop> {
+fn find_container(work: &mut Work<'_>, bundle: Element) -> Result<Element, Stop> {
     let doc = &work.cib;
-    match doc.children(bundle).find(|child| TYPES.contains(&doc.name(*child))) {
+    match doc.children(bundle).find(|child| CONTAINER_TYPES.contains(&doc.name(*child))) {
         Some(found) => Ok(found),
         None => {
             let id = tree::id(doc, bundle);
-            work.stop(messages::resource_bundle_unsupported_container_type(&id, TYPES))
+            work.stop(messages::resource_bundle_unsupported_container_type(&id, CONTAINER_TYPES))
         }
     }
 }
 
-fn find_maps(work: &mut Work<'_>, bundle: Element, request: &Request) -> Vec<Element> {
+fn find_maps_to_remove(work: &mut Work<'_>, bundle: Element, request: &Request) -> Vec<Element> {
     let mut found = Vec::new();
-    for (part, name, ids, word) in [
+    for (parent, name, ids, option_kind) in [
         ("network", "port-mapping", &request.port_map_remove, "port-map"),
         ("storage", "storage-mapping", &request.storage_map_remove, "storage-map"),
     ] {
         for id in ids {
             let doc = &work.cib;
-            let map = doc
-                .child(bundle, part)
-                .and_then(|part| doc.children_named(part, name).find(|map| doc.attr(*map, "id") == Some(id)));
+            let map = doc.child(bundle, parent).and_then(|parent| {
+                doc.children_named(parent, name).find(|map| doc.attr(*map, "id") == Some(id))
+            });
             match map {
                 Some(map) => found.push(map),
-                None => work.error(messages::id_not_found_in_bundle(id, word, &request.bundle_id)),
+                None => work.error(messages::id_not_found_in_bundle(id, option_kind, &request.bundle_id)),
             }
         }
     }
@@ -234,17 +240,17 @@ fn find_maps(work: &mut Work<'_>, bundle: Element, request: &Request) -> Vec<Ele
 /// Replaces all settings of a bundle, and keeps its resource.
 pub fn reset(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let bundle = bundle::find(work, &request.bundle_id)?;
-    let container = container(work, bundle)?;
+    let container = find_container(work, bundle)?;
     check_container(work, &request, None);
-    check_parts(work, &request, None);
+    check_network_and_maps(work, &request, None);
     work.check()?;
     warn_meta_not_validated(work, &request.meta_attributes);
     let doc = &mut work.cib;
     clear_attributes(doc, container);
     for name in ["network", "storage"] {
-        if let Some(part) = doc.child(bundle, name) {
-            clear_attributes(doc, part);
-            let maps: Vec<Element> = doc.children(part).collect();
+        if let Some(parent) = doc.child(bundle, name) {
+            clear_attributes(doc, parent);
+            let maps: Vec<Element> = doc.children(parent).collect();
             for map in maps {
                 doc.remove(map);
             }
@@ -256,7 +262,7 @@ pub fn reset(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
             doc.remove(pair);
         }
     }
-    fill(work, bundle, container, &request);
+    write_settings(work, bundle, container, &request);
     set_meta(work, bundle, &meta_of(&request), Some(0));
     Ok(())
 }
@@ -288,39 +294,39 @@ fn check_container(work: &mut Work<'_>, request: &Request, existing: Option<Elem
     {
         work.error(messages::prerequisite_option_must_not_be_set("container", "promoted-max", "masters"));
     }
-    check_names(work, options, existing.is_none(), CONTAINER, "container", request.force_options);
+    check_names(work, options, existing.is_none(), CONTAINER_OPTIONS, "container", request.force_options);
 }
 
-/// Reports unknown option names. Unless the element is `new`, an empty value is a removal and may have any name.
+/// Reports unknown option names. Unless the element `is_new`, an empty value is a removal and may have any name.
 fn check_names(
     work: &mut Work<'_>,
     options: &Attributes,
-    new: bool,
+    is_new: bool,
     known: &[&str],
-    word: &str,
+    option_kind: &str,
     force: bool,
 ) {
     let invalid: Vec<String> = options
         .iter()
-        .filter(|(name, value)| (new || !value.is_empty()) && !known.contains(&name.as_str()))
+        .filter(|(name, value)| (is_new || !value.is_empty()) && !known.contains(&name.as_str()))
         .map(|(name, _)| name.clone())
         .collect();
     if invalid.is_empty() {
         return;
     }
-    work.forceable(force, messages::invalid_options(word, &invalid, known));
+    work.forceable(force, messages::invalid_options(option_kind, &invalid, known));
     // An attribute that no schema allows would make the whole CIB invalid, so it fails even when forced.
     if force && invalid.iter().any(|name| name != "masters" && !options[name].is_empty()) {
         work.error(messages::cib_push_error_schema());
     }
 }
 
-fn check_parts(work: &mut Work<'_>, request: &Request, bundle: Option<Element>) {
+fn check_network_and_maps(work: &mut Work<'_>, request: &Request, bundle: Option<Element>) {
     let force = request.force_options;
-    let new = bundle.and_then(|bundle| work.cib.child(bundle, "network")).is_none();
-    check_names(work, &request.network_options, new, NETWORK, "network", force);
+    let is_new = bundle.and_then(|bundle| work.cib.child(bundle, "network")).is_none();
+    check_names(work, &request.network_options, is_new, NETWORK_OPTIONS, "network", force);
     for (name, kind, force) in [("control-port", CIB_PORT, false), ("host-netmask", NETMASK, force)] {
-        if let Some(value) = request.network_options.get(name).filter(|value| new || !value.is_empty()) {
+        if let Some(value) = request.network_options.get(name).filter(|value| is_new || !value.is_empty()) {
             kind.check_forceable(name, value, force, &mut work.reports);
         }
     }
@@ -348,20 +354,20 @@ fn check_map_ids(work: &mut Work<'_>, request: &Request) {
     }
 }
 
-fn exactly_one(work: &mut Work<'_>, map: &Attributes, names: [&str; 2], word: &str) {
+fn check_exactly_one(work: &mut Work<'_>, map: &Attributes, names: [&str; 2], option_kind: &str) {
     match names.iter().filter(|name| map.contains_key(**name)).count() {
-        0 => work.error(messages::required_options_of_alternatives_missing(word, &names)),
+        0 => work.error(messages::required_options_of_alternatives_missing(option_kind, &names)),
         1 => {}
-        _ => work.error(messages::mutually_exclusive_options(word, &names)),
+        _ => work.error(messages::mutually_exclusive_options(option_kind, &names)),
     }
 }
 
 fn check_port(work: &mut Work<'_>, map: &Attributes, force: bool) {
-    check_names(work, map, false, PORT, "port-map", force);
+    check_names(work, map, false, PORT_MAP_OPTIONS, "port-map", force);
     if map.contains_key("internal-port") && !map.contains_key("port") {
         work.error(messages::prerequisite_option_is_missing("port-map", "internal-port", "port"));
     }
-    exactly_one(work, map, ["port", "range"], "port-map");
+    check_exactly_one(work, map, ["port", "range"], "port-map");
     for name in ["port", "internal-port"] {
         if let Some(value) = map.get(name) {
             CIB_PORT.check(name, value, &mut work.reports);
@@ -373,8 +379,8 @@ fn check_port(work: &mut Work<'_>, map: &Attributes, force: bool) {
 }
 
 fn check_storage(work: &mut Work<'_>, map: &Attributes, force: bool) {
-    check_names(work, map, false, STORAGE, "storage-map", force);
-    exactly_one(work, map, ["source-dir", "source-dir-root"], "storage-map");
+    check_names(work, map, false, STORAGE_MAP_OPTIONS, "storage-map", force);
+    check_exactly_one(work, map, ["source-dir", "source-dir-root"], "storage-map");
     if !map.contains_key("target-dir") {
         work.error(messages::required_options_are_missing("storage-map", &["target-dir"]));
     }

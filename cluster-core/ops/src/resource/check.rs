@@ -14,7 +14,9 @@ use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The agent that checks a service on the node where it runs.
 pub const SERVICE_CHECK: &str = "ocf:rhapsody:ServiceCheck";
+/// The agent that runs a check on every node, and publishes the result as a node attribute.
 pub const NODE_CHECK: &str = "ocf:rhapsody:NodeCheck";
 /// The score of a node that passes a check that bans. A node without a result is not banned, but must not win by a
 /// location preference either.
@@ -22,6 +24,10 @@ pub const PASSING_SCORE: i64 = 10_000;
 /// A check can fail on every node for an outside cause, and the service must come back when that is over.
 const FAILURE_TIMEOUT: &str = "2min";
 const STICKINESS: &str = "resource-stickiness";
+/// The timeout of one attempt, for a check without a `timeout` option.
+const ATTEMPT_TIMEOUT_DEFAULT_S: u64 = 5;
+/// The part of the monitor timeout that is left for publishing the result.
+const PUBLISH_MARGIN_S: u64 = 20;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -49,7 +55,7 @@ impl CheckRequest {
         doc: &Document,
         agent: &str,
         interval: &str,
-        start: Option<String>,
+        start_timeout: Option<String>,
     ) -> create::Request {
         let id = self.take("id").unwrap_or_else(|| ids::free(doc, &format!("{}-check", self.resource_id)));
         let interval = self.take("interval").unwrap_or_else(|| interval.to_owned());
@@ -59,7 +65,7 @@ impl CheckRequest {
             resource_agent_name: agent.to_owned(),
             operation_list: vec![
                 attributes([("name", "monitor"), ("interval", &interval), ("timeout", &timeout)]),
-                attributes([("name", "start"), ("timeout", start.as_ref().unwrap_or(&timeout))]),
+                attributes([("name", "start"), ("timeout", start_timeout.as_ref().unwrap_or(&timeout))]),
             ],
             instance_attributes: self.options,
             enable_agent_self_validation: true,
@@ -75,8 +81,9 @@ fn attributes<const N: usize>(pairs: [(&str, &str); N]) -> Attributes {
 /// The monitor timeout for a check whose attempts time out after `attempt`. The agent spends at most half of it on an
 /// attempt, and needs time to publish the result.
 pub fn monitor_timeout(attempt: Option<&str>) -> String {
-    let attempt_s = attempt.and_then(duration::parse_ms).map_or(5, |ms| ms.div_ceil(1000));
-    format!("{}s", attempt_s.saturating_mul(2).saturating_add(20))
+    let attempt_s =
+        attempt.and_then(duration::parse_ms).map_or(ATTEMPT_TIMEOUT_DEFAULT_S, |ms| ms.div_ceil(1000));
+    format!("{}s", attempt_s.saturating_mul(2).saturating_add(PUBLISH_MARGIN_S))
 }
 
 /// The node attribute that a NodeCheck sets to 1 or 0.
@@ -89,7 +96,7 @@ fn find(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     found.map_or_else(|| work.stop(messages::id_not_found_of_resource(id)), Ok)
 }
 
-/// `resource check add`.
+/// `resource check add`: creates a ServiceCheck for a primitive, and orders the primitive's dependents after it.
 pub fn add(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
     let id = request.resource_id.clone();
     let service = find(work, &id)?;
@@ -106,8 +113,8 @@ pub fn add(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
     if let Some(reason) = obstacle {
         return work.stop(messages::check_not_possible(&id, reason));
     }
-    let start = request.take("start_timeout").unwrap_or_else(|| "60s".to_owned());
-    let mut check = request.primitive(&work.cib, SERVICE_CHECK, "10s", Some(start));
+    let start_timeout = request.take("start_timeout").unwrap_or_else(|| "60s".to_owned());
+    let mut check = request.primitive(&work.cib, SERVICE_CHECK, "10s", Some(start_timeout));
     check.meta_attributes = attributes([("container", &id), ("failure-timeout", FAILURE_TIMEOUT)]);
     let first = check.resource_id.clone();
     create::run(work, check)?;
@@ -118,10 +125,11 @@ pub fn add(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
     Ok(())
 }
 
-/// `resource check steer`.
+/// `resource check steer`: creates a cloned NodeCheck, and location rules that prefer the nodes that pass it. Without a
+/// `weight`, the nodes that fail are banned.
 pub fn steer(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
-    let named = find(work, &request.resource_id)?;
-    let steered = tree::id(&work.cib, tree::top(&work.cib, named));
+    let resource = find(work, &request.resource_id)?;
+    let steered = tree::id(&work.cib, tree::top(&work.cib, resource));
     let weight = request.take("weight");
     if let Some(text) = weight.as_deref().filter(|text| !matches!(text.parse(), Ok(1..1_000_000))) {
         return work.stop(messages::invalid_option_value("weight", text, "a number from 1 to 999999"));
@@ -129,6 +137,7 @@ pub fn steer(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop>
     let primitive = request.primitive(&work.cib, NODE_CHECK, "2s", None);
     let check = primitive.resource_id.clone();
     create_as_clone::run(work, create_as_clone::Request { primitive, ..Default::default() })?;
+    // Each rule has the suffix of its id, the attribute value that it matches, and its score.
     let ban = weight.is_none().then(|| ("ban", 0, "-INFINITY".to_owned()));
     let bonus = ("bonus", 1, weight.unwrap_or_else(|| PASSING_SCORE.to_string()));
     for (name, value, score) in ban.into_iter().chain([bonus]) {
@@ -144,7 +153,7 @@ pub fn steer(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop>
     Ok(())
 }
 
-/// `resource create-service`: a group of an address and a unit, and the unit's check.
+/// `resource create-service`: a group of an address and a systemd unit, and the unit's check.
 pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
     let (name, force) = (request.resource_id.clone(), request.force_flags.force());
     let Some(unit) = request.take("unit") else {
@@ -152,9 +161,9 @@ pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<
     };
     work.check_new_id(&name, "service name");
     work.check()?;
-    let mut member = |part: &str, agent: &str, instance_attributes| {
+    let mut create_member = |suffix: &str, agent: &str, instance_attributes| {
         let primitive = create::Request {
-            resource_id: format!("{name}-{part}"),
+            resource_id: format!("{name}-{suffix}"),
             resource_agent_name: agent.to_owned(),
             operation_list: vec![attributes([("name", "monitor"), ("interval", "10s"), ("timeout", "100s")])],
             instance_attributes,
@@ -170,9 +179,9 @@ pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<
             Some((ip, prefix)) => attributes([("ip", ip), ("cidr_netmask", prefix)]),
             None => attributes([("ip", &address)]),
         };
-        member("address", "ocf:heartbeat:IPaddr2", parameters)?;
+        create_member("address", "ocf:heartbeat:IPaddr2", parameters)?;
     }
-    member("unit", &format!("systemd:{unit}"), Attributes::new())?;
+    create_member("unit", &format!("systemd:{unit}"), Attributes::new())?;
     if !has_default_stickiness(&work.cib) {
         // Without it, the service would be interrupted again as soon as a failed node returns.
         let group = find(work, &name)?;
@@ -237,7 +246,8 @@ pub fn not_awaited(doc: &Document) -> Vec<(String, String)> {
     for check in tree::primitives(doc) {
         let Some(service) = service_of(doc, check).and_then(|id| tree::find(doc, id)) else { continue };
         let (id, waiting) = (tree::id(doc, check), followers(doc, check));
-        let missing = dependents(doc, service).into_iter().filter(|it| *it != id && !waiting.contains(it));
+        let missing =
+            dependents(doc, service).into_iter().filter(|other| *other != id && !waiting.contains(other));
         found.extend(missing.map(|dependent| (id.clone(), dependent)));
     }
     found

@@ -32,10 +32,10 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if tree::is_stonith(&work.cib, resource) {
         return work.stop(messages::resource_does_not_accept_stonith(None));
     }
-    let cloned =
+    let is_cloned =
         |group: Element| tree::parent(&work.cib, group).is_some_and(|outer| tree::is_clone(&work.cib, outer));
     if let Some(parent) = tree::parent(&work.cib, resource)
-        && (work.cib.name(parent) != "group" || cloned(parent))
+        && (work.cib.name(parent) != "group" || is_cloned(parent))
     {
         return work.stop(messages::cannot_clone(id, work.cib.name(parent)));
     }
@@ -57,17 +57,17 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         CloneOptions { id: request.clone_id, meta: request.meta_attributes.clone(), disabled: false };
     let old_id = tree::id(&work.cib, resource);
     let clone_id = wrap(work, resource, &options);
-    point_constraints(work, &old_id, &clone_id);
-    let notifies = agents
+    redirect_constraints(work, &old_id, &clone_id);
+    let notifying_agent = agents
         .into_iter()
         .filter_map(|(_, _, metadata)| metadata)
         .find(|metadata| metadata.has_action("notify"));
-    warn_notify(work, notifies.as_ref(), &clone_id, &request.meta_attributes);
+    warn_notify(work, notifying_agent.as_ref(), &clone_id, &request.meta_attributes);
     Ok(())
 }
 
 /// Makes the constraints that name the resource `old` name its clone `new` instead.
-fn point_constraints(work: &mut Work<'_>, old: &str, new: &str) {
+fn redirect_constraints(work: &mut Work<'_>, old: &str, new: &str) {
     for constraint in super::references::constraints_naming(&work.cib, old) {
         for name in ["rsc", "with-rsc", "first", "then"] {
             if work.cib.attr(constraint, name) == Some(old) {
@@ -100,17 +100,17 @@ pub fn check_options(
     let is_on = |name: &str| meta.get(name).is_some_and(|value| boolean::is_true(value));
     for (id, agent, metadata) in agents {
         let group = group_of(&work.cib, id);
-        let wrong =
+        let incompatible =
             |option| messages::clone_incompatible_meta_attributes(option, agent, id, group.as_deref());
         if !agent.starts_with("ocf:") {
             for option in ["globally-unique", "promotable"].into_iter().filter(|option| is_on(option)) {
-                work.error(wrong(option));
+                work.error(incompatible(option));
             }
         } else if is_on("promotable")
             && let Some(metadata) = metadata
             && !(metadata.has_action("promote") && metadata.has_action("demote"))
         {
-            work.forceable(force, wrong("promotable"));
+            work.forceable(force, incompatible("promotable"));
         }
     }
 }
@@ -120,9 +120,12 @@ fn group_of(doc: &Document, id: &str) -> Option<String> {
     Some(tree::id(doc, group))
 }
 
+/// The settings of a new clone.
 pub struct CloneOptions {
+    /// The default is `RESOURCE-clone`.
     pub id: Option<String>,
     pub meta: Attributes,
+    /// Sets `target-role=Stopped` on the clone.
     pub disabled: bool,
 }
 

@@ -27,8 +27,11 @@ pub struct Request {
     pub allow_absent_agent: bool,
     pub allow_invalid_operation: bool,
     pub allow_invalid_instance_attributes: bool,
+    /// Allows a resource that defines a remote or guest node.
     pub allow_not_suitable_command: bool,
+    /// Adds the agent's default operations, and not only its monitors. The default is true.
     pub use_default_operations: Option<bool>,
+    /// Sets `target-role=Stopped`.
     pub ensure_disabled: bool,
     /// Makes it an error, not a warning, if the agent rejects its options.
     pub enable_agent_self_validation: bool,
@@ -102,6 +105,7 @@ pub fn pairs(attributes: &Attributes) -> Vec<(String, String)> {
     attributes.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
+/// Checks the instance attributes against the agent's metadata, and has the agent validate them.
 fn check_attributes(
     work: &mut Work<'_>,
     request: &Request,
@@ -121,7 +125,7 @@ fn check_attributes(
         _ => metadata,
     };
     let fencing = work.env.agents.described(Described::FencingDevice);
-    let (word, extra): (&str, &[Parameter]) = match kind {
+    let (noun, extra): (&str, &[Parameter]) = match kind {
         Kind::Resource | Kind::Remote => ("resource", &[]),
         Kind::Stonith => ("stonith", &fencing.parameters),
     };
@@ -133,7 +137,7 @@ fn check_attributes(
     for (name, _) in given.iter().filter(|(_, value)| value.is_empty() && !force) {
         work.error(messages::option_cannot_be_empty(name));
     }
-    work.report_all(check::new_options(Subject { kind: word, force }, metadata, extra, &given));
+    work.report_all(check::new_options(Subject { kind: noun, force }, metadata, extra, &given));
     check_unique(work, name, metadata, &given, None, force);
     validate(work, request, name, metadata, &given);
 }
@@ -147,14 +151,14 @@ pub fn check_single_lines(work: &mut Work<'_>, agent: &AgentName, given: &Attrib
     }
 }
 
-/// Reports values of unique parameters that another resource of the same agent already has. `own` is the resource
+/// Reports values of unique parameters that another resource of the same agent already has. `updated` is the resource
 /// being updated.
 pub fn check_unique(
     work: &mut Work<'_>,
     name: &AgentName,
     metadata: &Metadata,
     given: &[(String, String)],
-    own: Option<Element>,
+    updated: Option<Element>,
     force: bool,
 ) {
     let agent = name.to_string();
@@ -173,7 +177,7 @@ pub fn check_unique(
         let owner = |pair: Element| doc.parent(doc.parent(pair)?);
         let conflicts = |other: Element| {
             doc.name(other) == "primitive"
-                && Some(other) != own
+                && Some(other) != updated
                 && options.iter().all(|(name, value)| {
                     nvset::value(doc, other, "instance_attributes", name) == Some(value.as_str())
                 })
@@ -181,13 +185,14 @@ pub fn check_unique(
         };
         let Some((_, value)) = options.first() else { continue };
         let pairs = doc.with_attr(section, "value", value, |pair| owner(pair).is_some_and(conflicts));
-        let mut same: Vec<String> = pairs.filter_map(owner).map(|other| tree::id(doc, other)).collect();
-        if same.is_empty() {
+        let mut conflicting: Vec<String> =
+            pairs.filter_map(owner).map(|other| tree::id(doc, other)).collect();
+        if conflicting.is_empty() {
             continue;
         }
-        same.sort();
-        same.dedup();
-        let message = messages::resource_instance_attr_value_not_unique(options, &agent, &same);
+        conflicting.sort();
+        conflicting.dedup();
+        let message = messages::resource_instance_attr_value_not_unique(options, &agent, &conflicting);
         work.reports.forceable(force, message);
     }
 }
@@ -228,24 +233,25 @@ pub fn validation_failed(work: &mut Work<'_>, output: &str, strict: bool, force:
 }
 
 fn check_meta(work: &mut Work<'_>, request: &Request, kind: Kind) {
-    let what = if kind == Kind::Stonith { "stonith" } else { "primitive" };
+    let resource_type = if kind == Kind::Stonith { "stonith" } else { "primitive" };
     let mut given = request.meta_attributes.clone();
+    // `container` links a ServiceCheck to its service, so it is not reported as unknown there.
     given.retain(|name, _| name != "container" || request.resource_agent_name != super::check::SERVICE_CHECK);
-    warn_meta_without_effect(work, what, &given);
+    warn_meta_without_effect(work, resource_type, &given);
 }
 
-/// Warns of meta attributes that the cluster does not know. `what` is `primitive` or `stonith`.
-pub fn warn_meta_without_effect(work: &mut Work<'_>, what: &str, given: &Attributes) {
+/// Warns of meta attributes that the cluster does not know. `resource_type` is `primitive` or `stonith`.
+pub fn warn_meta_without_effect(work: &mut Work<'_>, resource_type: &str, given: &Attributes) {
     let described = work.env.agents.described(Described::PrimitiveMeta);
     let mut known: Vec<&str> = described.parameters.iter().map(|parameter| parameter.name.as_str()).collect();
-    if what == "stonith" {
+    if resource_type == "stonith" {
         // Only fence devices have these.
         known.extend(["provides", "power-check"]);
     }
     let set = given.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
     let unknown: Vec<&String> = set.filter(|name| !known.contains(&name.as_str())).collect();
     if !unknown.is_empty() {
-        work.warning(messages::meta_attrs_unknown_to_pcmk(&[what], &unknown, &known));
+        work.warning(messages::meta_attrs_unknown_to_pcmk(&[resource_type], &unknown, &known));
     }
 }
 

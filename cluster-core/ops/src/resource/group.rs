@@ -19,11 +19,11 @@ pub struct AddRequest {
 
 /// `resource.group_add`.
 pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
-    let group = find_or_check(work, &request.group_id, &request.resource_id_list);
+    let group = find_group_or_check_id(work, &request.group_id, &request.resource_id_list);
     let mut elements = Vec::new();
-    let mut found = Vec::new();
+    let mut seen_ids = Vec::new();
     for id in &request.resource_id_list {
-        if found.contains(id) {
+        if seen_ids.contains(id) {
             continue;
         }
         match tree::find(&work.cib, id) {
@@ -35,7 +35,7 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
                 }
             },
             Some(element) => {
-                found.push(id.clone());
+                seen_ids.push(id.clone());
                 check_member(work, element);
                 elements.push(element);
             }
@@ -49,16 +49,18 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
         work.error(messages::add_remove_items_duplication(&request.group_id, &repeated));
     }
     if let Some(group) = group.flatten() {
-        let inside: Vec<String> = elements
+        let already_members: Vec<String> = elements
             .iter()
             .filter(|element| {
                 request.adjacent_resource_id.is_none() && work.cib.parent(**element) == Some(group)
             })
             .map(|element| tree::id(&work.cib, *element))
             .collect();
-        if !inside.is_empty() {
-            let message =
-                messages::add_remove_cannot_add_items_already_in_the_container(&request.group_id, &inside);
+        if !already_members.is_empty() {
+            let message = messages::add_remove_cannot_add_items_already_in_the_container(
+                &request.group_id,
+                &already_members,
+            );
             work.error(message);
         }
     }
@@ -76,9 +78,9 @@ pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
     work.check()?;
     let group = match group.flatten() {
         Some(group) => group,
-        None => new(work, &request.group_id, None),
+        None => create_group(work, &request.group_id, None),
     };
-    place(work, group, &elements, adjacent, request.put_after_adjacent.unwrap_or(true));
+    move_into_group(work, group, &elements, adjacent, request.put_after_adjacent.unwrap_or(true));
     Ok(())
 }
 
@@ -92,17 +94,17 @@ pub(crate) fn adopt(
 ) -> Result<(), Stop> {
     let element = tree::find(&work.cib, &id).ok_or(Stop)?;
     let members = [id];
-    let group = find_or_check(work, group_id, &members).flatten();
+    let group = find_group_or_check_id(work, group_id, &members).flatten();
     let adjacent = check_adjacent(work, group, group_id, adjacent, &members);
     work.check()?;
-    let group = group.unwrap_or_else(|| new(work, group_id, None));
-    place(work, group, &[element], adjacent, after);
+    let group = group.unwrap_or_else(|| create_group(work, group_id, None));
+    move_into_group(work, group, &[element], adjacent, after);
     Ok(())
 }
 
 /// Looks up the group. Returns `Some(None)` if it must be created, and `None`, with an error, if another element has
 /// the id.
-fn find_or_check(work: &mut Work<'_>, id: &str, members: &[String]) -> Option<Option<Element>> {
+fn find_group_or_check_id(work: &mut Work<'_>, id: &str, members: &[String]) -> Option<Option<Element>> {
     if let Some(found) = ids::find(&work.cib, id) {
         if work.cib.name(found) == "group" {
             return Some(Some(found));
@@ -118,6 +120,7 @@ fn find_or_check(work: &mut Work<'_>, id: &str, members: &[String]) -> Option<Op
     Some(None)
 }
 
+/// Reports a resource that cannot join a group: anything but a primitive that is in no clone or bundle.
 fn check_member(work: &mut Work<'_>, element: Element) {
     let doc = &work.cib;
     let id = tree::id(doc, element);
@@ -125,8 +128,8 @@ fn check_member(work: &mut Work<'_>, element: Element) {
     if what != "primitive" {
         work.reports.error(messages::cannot_group_resource_wrong_type(&id, what, None));
     } else if let Some(parent) = tree::parent(doc, element).filter(|parent| doc.name(*parent) != "group") {
-        let parent = (tree::id(doc, parent), doc.name(parent));
-        let parent = Some((parent.0.as_str(), parent.1));
+        let parent_id = tree::id(doc, parent);
+        let parent = Some((parent_id.as_str(), doc.name(parent)));
         work.reports.error(messages::cannot_group_resource_wrong_type(&id, what, parent));
     }
 }
@@ -169,18 +172,18 @@ fn check_emptied_groups(work: &mut Work<'_>, target: Option<Element>, moving: &[
     for group in groups {
         let id = tree::id(doc, group);
         let clone = tree::parent(doc, group).map(|clone| tree::id(doc, clone));
-        let (leaving, left): (Vec<Element>, Vec<Element>) =
+        let (leaving, staying): (Vec<Element>, Vec<Element>) =
             tree::members(doc, group).into_iter().partition(|member| moving.contains(member));
-        let named =
+        let is_referenced =
             references::is_needed(doc, &id) || clone.is_some_and(|id| references::is_needed(doc, &id));
-        if left.is_empty() && named {
+        if staying.is_empty() && is_referenced {
             let leaving: Vec<String> = leaving.iter().map(|member| tree::id(doc, *member)).collect();
             work.reports.error(messages::cannot_leave_group_empty_after_move(&id, &leaving));
         }
     }
 }
 
-fn new(work: &mut Work<'_>, id: &str, position: Option<usize>) -> Element {
+fn create_group(work: &mut Work<'_>, id: &str, position: Option<usize>) -> Element {
     let section = sections::make(&mut work.cib, "resources");
     let doc = &mut work.cib;
     let position = position.unwrap_or_else(|| doc.children(section).count());
@@ -189,18 +192,25 @@ fn new(work: &mut Work<'_>, id: &str, position: Option<usize>) -> Element {
     group
 }
 
-/// Moves resources into a group, and removes the groups that become empty.
-fn place(work: &mut Work<'_>, group: Element, elements: &[Element], adjacent: Option<Element>, after: bool) {
+/// Moves resources into a group: `after` or before the `adjacent` member, or else to the end. Groups that become empty
+/// are removed.
+fn move_into_group(
+    work: &mut Work<'_>,
+    group: Element,
+    elements: &[Element],
+    adjacent: Option<Element>,
+    after: bool,
+) {
     let doc = &mut work.cib;
-    let mut last = adjacent;
-    for (n, element) in elements.iter().enumerate() {
+    let mut previous = adjacent;
+    for (index, element) in elements.iter().enumerate() {
         let old_parent = doc.parent(*element);
-        let position = match last {
+        let position = match previous {
             Some(neighbour) => {
                 let at = doc.position(neighbour);
                 // Removing the element from an earlier position in the same group shifts the target by one.
                 let shift = usize::from(old_parent == Some(group) && doc.position(*element) < at);
-                at - shift + usize::from(after || n > 0)
+                at - shift + usize::from(after || index > 0)
             }
             None => {
                 let end = doc.children(group).count();
@@ -209,20 +219,20 @@ fn place(work: &mut Work<'_>, group: Element, elements: &[Element], adjacent: Op
         };
         doc.move_to(*element, group, position);
         if adjacent.is_some() {
-            last = Some(*element);
+            previous = Some(*element);
         }
         if let Some(old) = old_parent
             && old != group
             && doc.name(old) == "group"
             && tree::members(doc, old).is_empty()
         {
-            dissolve(doc, old);
+            remove_empty_group(doc, old);
         }
     }
 }
 
 /// Removes an empty group, and the clone that held only it.
-fn dissolve(doc: &mut rhapsody_xml::Document, group: Element) {
+fn remove_empty_group(doc: &mut rhapsody_xml::Document, group: Element) {
     let parent = tree::parent(doc, group);
     references::forget(doc, group);
     doc.remove(group);
@@ -248,7 +258,7 @@ pub struct CreateRequest {
 pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
     let primitive = &request.primitive;
     let prepared = create::prepare(work, primitive, create::Kind::Resource);
-    let group = find_or_check(work, &request.group_id, std::slice::from_ref(&primitive.resource_id));
+    let group = find_group_or_check_id(work, &request.group_id, std::slice::from_ref(&primitive.resource_id));
     let adjacent = check_adjacent(
         work,
         group.flatten(),
@@ -260,11 +270,11 @@ pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
     work.check()?;
     let group = match group.flatten() {
         Some(group) => group,
-        None => new(work, &request.group_id, None),
+        None => create_group(work, &request.group_id, None),
     };
     let element = create::append(work, group, None, primitive, &prepared);
     if adjacent.is_some() {
-        place(work, group, &[element], adjacent, request.put_after_adjacent.unwrap_or(true));
+        move_into_group(work, group, &[element], adjacent, request.put_after_adjacent.unwrap_or(true));
     }
     Ok(())
 }

@@ -6,6 +6,7 @@ use rhapsody_cib::{Cib, Element, duration, time};
 const BAN: &str = "cli-ban-";
 const PREFERENCE: &str = "cli-prefer-";
 
+/// The id of the constraint that bans `resource` from `node`.
 pub fn ban_id(resource: &str, node: &str) -> String {
     format!("{BAN}{resource}-on-{node}")
 }
@@ -34,6 +35,7 @@ pub struct Placement<'a> {
 }
 
 impl Placement<'_> {
+    /// Writes a constraint with the score `-INFINITY`.
     pub fn ban(&self, cib: &mut Cib) {
         let id = ban_id(self.resource, self.node);
         self.write(cib, &id, "-INFINITY", ["rule", "expr", "lifetime"].map(|part| format!("{id}-{part}")));

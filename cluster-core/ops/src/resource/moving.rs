@@ -9,6 +9,10 @@ use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+// Exit codes of agents, as `rc-code` records them.
+const OCF_SUCCESS: &str = "0";
+const OCF_RUNNING_PROMOTED: &str = "8";
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
@@ -16,10 +20,11 @@ pub struct Request {
     pub node: Option<String>,
     /// Only the promoted role.
     pub master: bool,
+    /// An ISO 8601 duration, after which the constraint expires.
     pub lifetime: Option<String>,
 }
 
-fn find(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
+fn find_movable(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     match tree::find(&work.cib, id) {
         Some(found) if tree::is_stonith(&work.cib, found) => {
             work.stop(messages::resource_does_not_accept_stonith(None))
@@ -47,7 +52,7 @@ fn current_node(work: &Work<'_>, id: &str) -> Option<String> {
         promoted.extend(roles.contains(&Active::Promoted).then_some(name));
     }
     match (&active[..], &promoted[..]) {
-        ([one], _) | (_, [one]) => Some((*one).to_owned()),
+        ([node], _) | (_, [node]) => Some((*node).to_owned()),
         _ => None,
     }
 }
@@ -62,20 +67,20 @@ enum Active {
 /// active.
 fn active_role(work: &Work<'_>, resource: Element) -> Option<Active> {
     let doc = &work.cib;
-    let call = |op: &Element| doc.attr(*op, "call-id").and_then(|id| id.parse::<i64>().ok()).unwrap_or(-1);
+    let call_id = |op: &Element| doc.attr(*op, "call-id").and_then(|id| id.parse::<i64>().ok()).unwrap_or(-1);
     let shows_role = |op: &Element| {
         matches!(doc.attr(*op, "operation"), Some("start" | "stop" | "monitor" | "promote" | "demote"))
     };
-    let last = doc.children_named(resource, "lrm_rsc_op").filter(shows_role).max_by_key(call)?;
+    let last = doc.children_named(resource, "lrm_rsc_op").filter(shows_role).max_by_key(call_id)?;
     match (doc.attr(last, "operation")?, doc.attr(last, "rc-code")?) {
         ("stop", _) => None,
-        ("promote", "0") | (_, "8") => Some(Active::Promoted),
-        (_, "0") => Some(Active::Started),
+        ("promote", OCF_SUCCESS) | (_, OCF_RUNNING_PROMOTED) => Some(Active::Promoted),
+        (_, OCF_SUCCESS) => Some(Active::Started),
         _ => None,
     }
 }
 
-fn node(work: &mut Work<'_>, request: &Request) -> Result<String, Stop> {
+fn requested_or_current_node(work: &mut Work<'_>, request: &Request) -> Result<String, Stop> {
     if let Some(node) = &request.node {
         return check_node_exists(work, node).map(|()| node.clone());
     }
@@ -97,10 +102,10 @@ fn check_node_exists(work: &mut Work<'_>, node: &str) -> Result<(), Stop> {
 }
 
 pub fn ban(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let resource = find(work, &request.resource_id)?;
+    let resource = find_movable(work, &request.resource_id)?;
     check_promoted(work, resource, &request, "ban")?;
     let request = resolve_lifetime(work, request)?;
-    ban_until(work, request)
+    write_ban(work, request)
 }
 
 /// Replaces the request's lifetime with the time at which it ends.
@@ -114,8 +119,9 @@ fn resolve_lifetime(work: &mut Work<'_>, request: Request) -> Result<Request, St
     Ok(Request { lifetime: Some(end), ..request })
 }
 
-fn ban_until(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let node = node(work, &request)?;
+/// Writes the ban. The request's `lifetime` must already be the end time, from `resolve_lifetime`.
+fn write_ban(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
+    let node = requested_or_current_node(work, &request)?;
     let id = &request.resource_id;
     let name = move_constraints::ban_id(id, &node);
     let message = messages::resource_ban_constraint_created(id, &node, &name, request.master);
@@ -123,13 +129,19 @@ fn ban_until(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     for _ in 0..if request.master { 2 } else { 1 } {
         work.warning(message.clone());
     }
-    Placement { resource: id, role: &role(work, &request), node: &node, end: request.lifetime.as_deref() }
-        .ban(&mut work.cib);
+    Placement {
+        resource: id,
+        role: &constraint_role(work, &request),
+        node: &node,
+        end: request.lifetime.as_deref(),
+    }
+    .ban(&mut work.cib);
     Ok(())
 }
 
+/// Prefers the requested node. Without one, bans the resource from its current node.
 pub fn move_with_constraint(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let resource = find(work, &request.resource_id)?;
+    let resource = find_movable(work, &request.resource_id)?;
     check_promoted(work, resource, &request, "move")?;
     let request = resolve_lifetime(work, request)?;
     let id = request.resource_id.clone();
@@ -137,7 +149,7 @@ pub fn move_with_constraint(work: &mut Work<'_>, request: Request) -> Result<(),
         Some(node) => {
             let node = node.clone();
             check_node_exists(work, &node)?;
-            let (role, end) = (role(work, &request), request.lifetime.as_deref());
+            let (role, end) = (constraint_role(work, &request), request.lifetime.as_deref());
             let placement = Placement { resource: &id, role: &role, node: &node, end };
             // Lifting the ban and adding the preference each advance the epoch.
             if placement.prefer(&mut work.cib) {
@@ -147,9 +159,9 @@ pub fn move_with_constraint(work: &mut Work<'_>, request: Request) -> Result<(),
             Ok(())
         }
         None => {
-            let node = node(work, &request)?;
+            let node = requested_or_current_node(work, &request)?;
             let request = Request { node: Some(node), ..request };
-            ban_until(work, request)
+            write_ban(work, request)
         }
     }
 }
@@ -163,7 +175,7 @@ fn check_promoted(work: &mut Work<'_>, resource: Element, request: &Request, ver
     Ok(())
 }
 
-fn role(work: &Work<'_>, request: &Request) -> String {
+fn constraint_role(work: &Work<'_>, request: &Request) -> String {
     if request.master { work.role_for_cib("Promoted") } else { "Started".to_owned() }
 }
 
@@ -172,23 +184,25 @@ fn role(work: &Work<'_>, request: &Request) -> String {
 pub struct ClearRequest {
     pub resource_id: String,
     pub node: Option<String>,
+    /// Only the constraints on the promoted role.
     pub master: bool,
+    /// Only the constraints whose lifetime has ended.
     pub expired: bool,
 }
 
 pub fn clear(work: &mut Work<'_>, request: ClearRequest) -> Result<(), Stop> {
-    find(work, &request.resource_id)?;
+    find_movable(work, &request.resource_id)?;
     let id = &request.resource_id;
     let doc = &work.cib;
     let now = work.env.now;
     let mut found: Vec<(Element, String)> = Vec::new();
     for constraint in move_constraints::find(doc, Some(id), request.node.as_deref()) {
         let name = tree::id(doc, constraint);
-        let role =
+        let matches_role =
             !request.master || doc.attr(constraint, "role").and_then(crate::values::role) == Some("Promoted");
-        let expired = !request.expired
+        let matches_expiry = !request.expired
             || doc.child(constraint, "rule").is_some_and(|rule| in_effect(doc, rule, now) == "EXPIRED");
-        if role && expired {
+        if matches_role && matches_expiry {
             found.push((constraint, name));
         }
     }

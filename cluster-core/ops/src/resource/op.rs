@@ -22,34 +22,35 @@ pub struct AddRequest {
 }
 
 pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
-    let primitive = primitive(work, &request.resource_id)?;
+    let primitive = find_primitive(work, &request.resource_id)?;
     let operation = prepare(work, primitive, request.operation, None, request.force)?;
     check_same_interval(work, primitive, &operation, None)?;
     let name = &operation["name"];
     // A promotable clone has one monitor for each role, and these are not duplicates.
-    let of_role = |role: Option<&str>| match name.as_str() {
+    let monitor_role = |role: Option<&str>| match name.as_str() {
         "monitor" => values::role(role.unwrap_or("Started")),
         _ => None,
     };
-    let role = of_role(operation.get("role").map(String::as_str));
+    let role = monitor_role(operation.get("role").map(String::as_str));
     let level = |op: Element| crate::nvset::value(&work.cib, op, "instance_attributes", "OCF_CHECK_LEVEL");
-    let same: Vec<Element> = ops(&work.cib, primitive)
+    let duplicates: Vec<Element> = ops(&work.cib, primitive)
         .into_iter()
         .filter(|op| {
             work.cib.attr(*op, "name") == Some(name)
-                && of_role(work.cib.attr(*op, "role")) == role
+                && monitor_role(work.cib.attr(*op, "role")) == role
                 && level(*op) == operation.get("OCF_CHECK_LEVEL").map(String::as_str)
         })
         .collect();
-    if !same.is_empty() && !request.force {
-        let same: Vec<OpAttributes<'_>> = same.iter().map(|op| work.cib.attrs(*op).collect()).collect();
-        return work.stop(messages::operation_already_exists(&request.resource_id, name, &same));
+    if !duplicates.is_empty() && !request.force {
+        let duplicates: Vec<OpAttributes<'_>> =
+            duplicates.iter().map(|op| work.cib.attrs(*op).collect()).collect();
+        return work.stop(messages::operation_already_exists(&request.resource_id, name, &duplicates));
     }
-    insert(work, primitive, &operation, None);
+    insert_operation(work, primitive, &operation, None);
     Ok(())
 }
 
-fn primitive(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
+fn find_primitive(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     match tree::find(&work.cib, id).filter(|found| work.cib.name(*found) == "primitive") {
         Some(found) => Ok(found),
         None => work.stop(messages::id_not_found_to_update(id)),
@@ -80,8 +81,8 @@ fn prepare(
         return work.stop(messages::id_already_exists_for_operation(&id));
     }
     if !operation.contains_key("interval") {
-        let default = if operation["name"] == "monitor" { "60s" } else { "0s" };
-        operation.insert("interval".to_owned(), default.to_owned());
+        let default = operations::default_interval(&operation["name"]);
+        operation.insert("interval".to_owned(), default);
     }
     Ok(operation)
 }
@@ -100,22 +101,23 @@ fn check_same_interval(
 ) -> Result<(), Stop> {
     let doc = &work.cib;
     let name = operation["name"].as_str();
-    let wanted = values::interval_ms(&operation["interval"]);
-    let same: Vec<OpAttributes<'_>> = ops(doc, primitive)
+    let interval_ms = values::interval_ms(&operation["interval"]);
+    let duplicates: Vec<OpAttributes<'_>> = ops(doc, primitive)
         .into_iter()
         .filter(|op| Some(*op) != except && doc.attr(*op, "name") == Some(name))
-        .filter(|op| doc.attr(*op, "interval").and_then(values::interval_ms) == wanted)
+        .filter(|op| doc.attr(*op, "interval").and_then(values::interval_ms) == interval_ms)
         .map(|op| doc.attrs(op).collect())
         .collect();
-    if same.is_empty() {
+    if duplicates.is_empty() {
         return Ok(());
     }
-    let seconds = wanted.unwrap_or(0) / 1000;
+    let seconds = interval_ms.unwrap_or(0) / 1000;
     let id = tree::id(doc, primitive);
-    work.reports.stop(messages::operation_already_exists_with_interval(&id, name, seconds, &same))
+    work.reports.stop(messages::operation_already_exists_with_interval(&id, name, seconds, &duplicates))
 }
 
-fn insert(
+/// Writes an operation at `position`, or last. `OCF_CHECK_LEVEL` becomes a nested instance attribute.
+fn insert_operation(
     work: &mut Work<'_>,
     primitive: Element,
     operation: &OperationOptions,
@@ -169,13 +171,13 @@ pub fn update(
     if let Some(old) = old {
         work.cib.remove(old);
     }
-    let new = insert(work, primitive, &operation, position);
-    keep_order(&mut work.cib, new, &order);
+    let new = insert_operation(work, primitive, &operation, position);
+    restore_attribute_order(&mut work.cib, new, &order);
     Ok(())
 }
 
 /// Restores the previous order of the attributes, so that rewriting an identical operation does not change the CIB.
-fn keep_order(doc: &mut Document, element: Element, order: &[String]) {
+fn restore_attribute_order(doc: &mut Document, element: Element, order: &[String]) {
     let mut attributes: Vec<(String, String)> =
         doc.attrs(element).map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     attributes.sort_by_key(|(name, _)| order.iter().position(|known| known == name).unwrap_or(order.len()));
@@ -206,11 +208,11 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
             None => work.stop(messages::id_not_found_to_remove_operation(&request.id)),
         };
     };
-    let primitive = primitive(work, &request.id)?;
+    let primitive = find_primitive(work, &request.id)?;
     let doc = &work.cib;
     // A name alone matches all operations of that name. With options, an operation must have exactly those.
-    let exact = wanted.len() > 1;
-    let fits = |op: &Element| {
+    let has_options = wanted.len() > 1;
+    let is_match = |op: &Element| {
         let attributes: Vec<(&str, &str)> = doc.attrs(*op).filter(|(name, _)| *name != "id").collect();
         // A role has an old and a new name, and the CIB may hold either.
         let same_role = |role: &str| {
@@ -219,9 +221,9 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
         wanted
             .iter()
             .all(|(name, value)| attributes.contains(&(name, value)) || (name == "role" && same_role(value)))
-            && (!exact || attributes.len() == wanted.len())
+            && (!has_options || attributes.len() == wanted.len())
     };
-    let found: Vec<Element> = ops(doc, primitive).into_iter().filter(fits).collect();
+    let found: Vec<Element> = ops(doc, primitive).into_iter().filter(is_match).collect();
     if found.is_empty() {
         let name = wanted.get("name").map_or("", String::as_str);
         let options = wanted.iter().filter(|(name, _)| *name != "name");

@@ -29,17 +29,17 @@ const OPTIONS: &[&str] = &[
 ];
 const ON_FAIL: &[&str] =
     &["block", "demote", "fence", "ignore", "restart", "restart-container", "standby", "stop"];
-const TRUTH: Kind =
+const BOOLEAN: Kind =
     Kind::Fits(|text| values::TRUTHS.iter().any(|word| word.eq_ignore_ascii_case(text)), values::TRUTH_HINT);
-const TIME: Kind = Kind::Fits(values::is_duration, INTERVAL_HINT);
+const DURATION: Kind = Kind::Fits(values::is_duration, INTERVAL_HINT);
 /// The options with typed values, in the order in which pcs reports their errors.
 const VALUES: &Table = &[
     ("on-fail", Kind::OneOf(ON_FAIL)),
-    ("record-pending", TRUTH),
-    ("enabled", TRUTH),
-    ("interval", TIME),
-    ("timeout", TIME),
-    ("start-delay", TIME),
+    ("record-pending", BOOLEAN),
+    ("enabled", BOOLEAN),
+    ("interval", DURATION),
+    ("timeout", DURATION),
+    ("start-delay", DURATION),
 ];
 /// The roles that an operation can have, by their current names.
 pub const ROLES: &[&str] = &["Promoted", "Started", "Stopped", "Unpromoted"];
@@ -74,6 +74,7 @@ pub fn check(work: &mut Work<'_>, given: &mut [OperationOptions], metadata: Opti
         check_names(&names, &allowed, force, &mut work.reports);
     }
     if given.iter().any(|operation| option(operation, "on-fail") == Some("demote")) && !work.failed() {
+        // `on-fail=demote` was added in this schema.
         work.require_schema((3, 4));
     }
     check_repeated(work, given);
@@ -130,20 +131,20 @@ fn check_options(operation: &OperationOptions, reports: &mut Reports) {
     }
 }
 
-fn same_kind(left: &OperationOptions, right: &OperationOptions) -> bool {
+fn same_action(left: &OperationOptions, right: &OperationOptions) -> bool {
     left.get("name") == right.get("name")
 }
 
 /// Reports operations that have the same name and interval.
 fn check_repeated(work: &mut Work<'_>, given: &[OperationOptions]) {
-    let mut found: IndexMap<(String, u64), Vec<String>> = IndexMap::new();
+    let mut intervals_by_action: IndexMap<(String, u64), Vec<String>> = IndexMap::new();
     for operation in given {
         let name = option(operation, "name").unwrap_or_default().to_owned();
         let interval = option(operation, "interval").map_or_else(|| default_interval(&name), str::to_owned);
         let Some(ms) = values::interval_ms(&interval) else { continue };
-        found.entry((name, ms)).or_default().push(interval);
+        intervals_by_action.entry((name, ms)).or_default().push(interval);
     }
-    let repeated: Vec<(String, Vec<String>)> = found
+    let repeated: Vec<(String, Vec<String>)> = intervals_by_action
         .into_iter()
         .filter(|(_, intervals)| intervals.len() > 1)
         .map(|((name, _), intervals)| (name, intervals))
@@ -153,6 +154,7 @@ fn check_repeated(work: &mut Work<'_>, given: &[OperationOptions]) {
     }
 }
 
+/// The interval of an operation that has none: only a monitor recurs.
 pub(crate) fn default_interval(name: &str) -> String {
     if name == "monitor" { "60s".to_owned() } else { "0s".to_owned() }
 }
@@ -164,37 +166,38 @@ pub fn complete(
     metadata: Option<&Metadata>,
     with_defaults: bool,
 ) -> Vec<OperationOptions> {
-    let mut all: Vec<OperationOptions> = given;
+    let mut operations: Vec<OperationOptions> = given;
     let mut defaults = default_operations(metadata, with_defaults);
-    defaults.retain(|default| !all.iter().any(|operation| same_kind(operation, default)));
-    make_unique(work, &mut defaults);
-    all.extend(defaults);
-    if !all.iter().any(|operation| option(operation, "name") == Some("monitor")) {
+    defaults.retain(|default| !operations.iter().any(|operation| same_action(operation, default)));
+    make_intervals_unique(work, &mut defaults);
+    operations.extend(defaults);
+    if !operations.iter().any(|operation| option(operation, "name") == Some("monitor")) {
         let mut monitor = OperationOptions::new();
         monitor.insert("name".to_owned(), "monitor".to_owned());
-        all.push(monitor);
+        operations.push(monitor);
     }
-    for operation in &mut all {
+    for operation in &mut operations {
         let name = option(operation, "name").unwrap_or_default().to_owned();
         if !operation.contains_key("interval") {
             operation.insert("interval".to_owned(), default_interval(&name));
         }
     }
-    all.sort_by(|left, right| left.get("name").cmp(&right.get("name")));
-    all
+    operations.sort_by(|left, right| left.get("name").cmp(&right.get("name")));
+    operations
 }
 
-/// The operations that the agent's metadata recommends. Without `all`, and for fence agents, only the monitors.
-pub(crate) fn default_operations(metadata: Option<&Metadata>, all: bool) -> Vec<OperationOptions> {
+/// The operations that the agent's metadata recommends. Without `all_actions`, and for fence agents, only the monitors.
+pub(crate) fn default_operations(metadata: Option<&Metadata>, all_actions: bool) -> Vec<OperationOptions> {
     let Some(metadata) = metadata else { return Vec::new() };
     let stonith = metadata.name.starts_with("stonith:");
     let mut operations = Vec::new();
     for action in &metadata.actions {
-        let wanted = match stonith || !all {
-            true => action.name == "monitor",
-            false => !NEVER_DEFAULT.contains(&action.name.as_str()),
+        let is_default = if stonith || !all_actions {
+            action.name == "monitor"
+        } else {
+            !NEVER_DEFAULT.contains(&action.name.as_str())
         };
-        if !wanted {
+        if !is_default {
             continue;
         }
         let mut operation = OperationOptions::new();
@@ -217,17 +220,17 @@ pub(crate) fn default_operations(metadata: Option<&Metadata>, all: bool) -> Vec<
 }
 
 /// If an agent's defaults repeat an action's interval, adds seconds until it is unique.
-fn make_unique(work: &mut Work<'_>, defaults: &mut [OperationOptions]) {
+fn make_intervals_unique(work: &mut Work<'_>, defaults: &mut [OperationOptions]) {
     let mut used: Vec<(String, u64)> = Vec::new();
     for operation in defaults {
         let name = option(operation, "name").unwrap_or_default().to_owned();
         let interval = option(operation, "interval").unwrap_or_default().to_owned();
         let Some(mut ms) = values::interval_ms(&interval) else { continue };
-        let wanted = ms;
+        let original_ms = ms;
         while used.contains(&(name.clone(), ms)) {
             ms = ms.saturating_add(1000);
         }
-        if ms != wanted {
+        if ms != original_ms {
             let adapted = (ms / 1000).to_string();
             work.warning(messages::resource_operation_interval_adapted(&name, &interval, &adapted));
             operation.insert("interval".to_owned(), adapted);

@@ -4,13 +4,13 @@ use crate::sections;
 use rhapsody_xml::{Document, Element};
 
 /// Attributes of constraints that name resources or tags.
-const NAMING: &[&str] = &["rsc", "with-rsc", "first", "then"];
+const REFERENCE_ATTRIBUTES: &[&str] = &["rsc", "with-rsc", "first", "then"];
 
 /// Constraints that name this id directly.
 pub fn constraints_naming(doc: &Document, id: &str) -> Vec<Element> {
     let Some(section) = sections::get(doc, "constraints") else { return Vec::new() };
     doc.children(section)
-        .filter(|constraint| NAMING.iter().any(|name| doc.attr(*constraint, name) == Some(id)))
+        .filter(|constraint| REFERENCE_ATTRIBUTES.iter().any(|name| doc.attr(*constraint, name) == Some(id)))
         .collect()
 }
 
@@ -70,23 +70,23 @@ pub fn forget_device(doc: &mut Document, id: &str) {
         if !devices.iter().any(|device| device == id) {
             continue;
         }
-        let left: Vec<String> = devices.into_iter().filter(|device| device != id).collect();
-        if left.is_empty() {
+        let remaining: Vec<String> = devices.into_iter().filter(|device| device != id).collect();
+        if remaining.is_empty() {
             doc.remove(level);
         } else {
-            doc.set_attr(level, "devices", &left.join(","));
+            doc.set_attr(level, "devices", &remaining.join(","));
         }
     }
 }
 
 /// Removes an element, and all references to it or to its descendants.
 pub fn remove(doc: &mut Document, element: Element) {
-    let inside: Vec<String> =
+    let removed_ids: Vec<String> =
         doc.descendants(element).filter_map(|inner| doc.attr(inner, "id")).map(str::to_owned).collect();
     let is_reference = matches!(doc.name(element), "resource_ref" | "obj_ref");
     doc.remove(element);
     if !is_reference {
-        for id in inside {
+        for id in removed_ids {
             forget_id(doc, &id);
         }
     }
@@ -101,8 +101,8 @@ pub fn remove_with_empty_parents(doc: &mut Document, element: Element) {
         doc.name(parent),
         "resource_set" | "tag" | "rsc_colocation" | "rsc_order" | "rsc_ticket" | "rsc_location"
     );
-    let holds = |child: Element| matches!(doc.name(child), "resource_set" | "resource_ref" | "obj_ref");
-    if container && !doc.children(parent).any(holds) {
+    let is_member = |child: Element| matches!(doc.name(child), "resource_set" | "resource_ref" | "obj_ref");
+    if container && !doc.children(parent).any(is_member) {
         remove_with_empty_parents(doc, parent);
     }
 }

@@ -65,35 +65,41 @@ struct PendingNode {
 }
 
 fn build_tree(doc: &Document, root: Element) -> Node {
-    let mut all = vec![PendingNode {
+    let mut nodes = vec![PendingNode {
         kind: Kind::Resource,
         element: root,
         parent: None,
         elsewhere: false,
         children: vec![],
     }];
-    let mut done: HashSet<(Kind, Element)> = HashSet::new();
+    let mut expanded: HashSet<(Kind, Element)> = HashSet::new();
     let mut queue = VecDeque::from([0]);
-    while let Some(at) = queue.pop_front() {
-        if !done.insert((all[at].kind, all[at].element)) {
-            all[at].elsewhere = true;
+    while let Some(index) = queue.pop_front() {
+        if !expanded.insert((nodes[index].kind, nodes[index].element)) {
+            nodes[index].elsewhere = true;
             continue;
         }
-        for (kind, element) in neighbours(doc, &all, at) {
-            let child = all.len();
-            all[at].children.push(child);
+        for (kind, element) in neighbours(doc, &nodes, index) {
+            let child = nodes.len();
+            nodes[index].children.push(child);
             queue.push_back(child);
-            all.push(PendingNode { kind, element, parent: Some(at), elsewhere: false, children: vec![] });
+            nodes.push(PendingNode {
+                kind,
+                element,
+                parent: Some(index),
+                elsewhere: false,
+                children: vec![],
+            });
         }
     }
-    finish(doc, &all, 0)
+    to_output_node(doc, &nodes, 0)
 }
 
 /// The neighbours of a node, except those through which it was reached.
-fn neighbours(doc: &Document, all: &[PendingNode], at: usize) -> Vec<(Kind, Element)> {
-    let node = &all[at];
-    let ancestors: Vec<(Kind, Element)> = std::iter::successors(node.parent, |parent| all[*parent].parent)
-        .map(|above| (all[above].kind, all[above].element))
+fn neighbours(doc: &Document, nodes: &[PendingNode], index: usize) -> Vec<(Kind, Element)> {
+    let node = &nodes[index];
+    let ancestors: Vec<(Kind, Element)> = std::iter::successors(node.parent, |parent| nodes[*parent].parent)
+        .map(|above| (nodes[above].kind, nodes[above].element))
         .collect();
     if node.kind != Kind::Resource {
         let members = members(doc, node.kind, node.element).into_iter();
@@ -106,18 +112,19 @@ fn neighbours(doc: &Document, all: &[PendingNode], at: usize) -> Vec<(Kind, Elem
     let mut found: Vec<(Kind, Element)> = orders_of(doc, resource);
     if doc.name(resource) != "primitive" {
         // A container that was reached from its only member has no other member to show.
-        let below = node.parent.is_some_and(|parent| all[parent].kind == Kind::Outer);
-        if !below || tree::members(doc, resource).len() > 1 {
+        let reached_from_member = node.parent.is_some_and(|parent| nodes[parent].kind == Kind::Outer);
+        if !reached_from_member || tree::members(doc, resource).len() > 1 {
             found.push((Kind::Inner, resource));
         }
     }
-    let above = node.parent.is_some_and(|parent| all[parent].kind == Kind::Inner);
-    if let Some(outer) = tree::parent(doc, resource).filter(|_| !above) {
+    let reached_from_container = node.parent.is_some_and(|parent| nodes[parent].kind == Kind::Inner);
+    if let Some(outer) = tree::parent(doc, resource).filter(|_| !reached_from_container) {
         found.push((Kind::Outer, outer));
     }
     found.into_iter().filter(|relation| ancestors.first() != Some(relation)).collect()
 }
 
+/// The resources that a relation connects.
 fn members(doc: &Document, kind: Kind, relation: Element) -> Vec<Element> {
     let named =
         |element: Element, attribute: &str| doc.attr(element, attribute).and_then(|id| tree::find(doc, id));
@@ -147,9 +154,11 @@ fn orders_of(doc: &Document, resource: Element) -> Vec<(Kind, Element)> {
         .collect()
 }
 
-fn finish(doc: &Document, all: &[PendingNode], at: usize) -> Node {
-    let node = &all[at];
-    let mut members: Vec<Node> = node.children.iter().map(|child| finish(doc, all, *child)).collect();
+/// Converts the node at `index` and its descendants, with siblings sorted.
+fn to_output_node(doc: &Document, nodes: &[PendingNode], index: usize) -> Node {
+    let node = &nodes[index];
+    let mut members: Vec<Node> =
+        node.children.iter().map(|child| to_output_node(doc, nodes, *child)).collect();
     members.sort_by(|left, right| (left.kind, &left.id).cmp(&(right.kind, &right.id)));
     let resource = (node.kind == Kind::Resource).then(|| match doc.name(node.element) {
         "primitive" => tree::agent_of(doc, node.element),
@@ -183,8 +192,8 @@ fn details(doc: &Document, kind: Kind, relation: Element) -> Vec<String> {
                 attribute("then-action", &first_action),
                 attribute("then", "")
             )];
-            let about_sides = ["id", "first", "first-action", "then", "then-action"];
-            lines.extend(Some(options(doc, relation, &about_sides)).filter(|line| !line.is_empty()));
+            let shown_attributes = ["id", "first", "first-action", "then", "then-action"];
+            lines.extend(Some(options(doc, relation, &shown_attributes)).filter(|line| !line.is_empty()));
             lines
         }
         Kind::OrderSet => {
@@ -239,9 +248,10 @@ mod tests {
             Kind::OrderSet => "set ",
         };
         let mark = if node.elsewhere { "*" } else { "" };
-        match members.is_empty() {
-            true => format!("{kind}{}{mark}", node.id),
-            false => format!("{kind}{}{mark}[{}]", node.id, members.join(" ")),
+        if members.is_empty() {
+            format!("{kind}{}{mark}", node.id)
+        } else {
+            format!("{kind}{}{mark}[{}]", node.id, members.join(" "))
         }
     }
 

@@ -26,7 +26,7 @@ pub struct ManageRequest {
 }
 
 /// The element types that a request may name. A tag stands for its members.
-const SWITCHED: &[&str] = &["bundle", "clone", "group", "master", "primitive", "tag"];
+const ACCEPTED_TYPES: &[&str] = &["bundle", "clone", "group", "master", "primitive", "tag"];
 
 /// The resources with these ids; a tag stands for its members.
 pub fn find(work: &mut Work<'_>, names: &[String]) -> Result<Vec<Element>, Stop> {
@@ -47,10 +47,10 @@ pub fn find(work: &mut Work<'_>, names: &[String]) -> Result<Vec<Element>, Stop>
                 elements.extend(members.iter().filter_map(|id| tree::find(&work.cib, id)));
             }
             Some(other) => {
-                let what = work.cib.name(other);
-                work.error(messages::id_belongs_to_unexpected_type(name, SWITCHED, what));
+                let actual_type = work.cib.name(other);
+                work.error(messages::id_belongs_to_unexpected_type(name, ACCEPTED_TYPES, actual_type));
             }
-            None => work.error(messages::id_not_found(name, SWITCHED)),
+            None => work.error(messages::id_not_found(name, ACCEPTED_TYPES)),
         }
         for element in elements {
             if !found.contains(&element) {
@@ -69,16 +69,16 @@ fn is_clone_or_bundle(doc: &Document, element: Element) -> bool {
 /// The elements whose `target-role` is cleared to enable a resource: the resource, its parent clone or bundle, and
 /// its members if it is a clone or bundle.
 fn to_enable(doc: &Document, resource: Element) -> Vec<Element> {
-    let mut all = vec![resource];
+    let mut elements = vec![resource];
     if is_clone_or_bundle(doc, resource) {
-        all.extend(tree::members(doc, resource));
+        elements.extend(tree::members(doc, resource));
     }
     if let Some(parent) = tree::parent(doc, resource)
         && is_clone_or_bundle(doc, parent)
     {
-        all.push(parent);
+        elements.push(parent);
     }
-    all
+    elements
 }
 
 /// Refuses a bundle whose resource the cluster cannot connect to. The scheduler ignores such a bundle, so enabling or
@@ -114,7 +114,7 @@ pub fn enable(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 pub fn disable(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let resources = find(work, &request.resource_or_tag_ids)?;
     refuse_unusable(work, &resources);
-    warn_fencing(work, &resources, request.force_flags.force());
+    check_fencing_remains(work, &resources, request.force_flags.force());
     work.check()?;
     for resource in resources {
         warn_unmanaged(work, resource);
@@ -124,7 +124,7 @@ pub fn disable(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 }
 
 /// Refuses, unless forced, to disable the last means of fencing.
-fn warn_fencing(work: &mut Work<'_>, resources: &[Element], force: bool) {
+fn check_fencing_remains(work: &mut Work<'_>, resources: &[Element], force: bool) {
     let doc = &work.cib;
     if !resources.iter().any(|resource| tree::is_stonith(doc, *resource)) {
         return;
@@ -133,21 +133,25 @@ fn warn_fencing(work: &mut Work<'_>, resources: &[Element], force: bool) {
         nvset::value(doc, primitive, "meta_attributes", "target-role")
             .is_some_and(|role| role.eq_ignore_ascii_case("Stopped"))
     };
-    let left = tree::primitives(doc).into_iter().any(|primitive| {
+    let device_remains = tree::primitives(doc).into_iter().any(|primitive| {
         tree::is_stonith(doc, primitive) && !resources.contains(&primitive) && !stopped(primitive)
     });
     // Disabling devices that are already disabled loses nothing.
-    let off = |resource: &Element| {
+    let is_already_stopped = |resource: &Element| {
         tree::primitives_in(doc, *resource)
             .into_iter()
             .all(|inner| !tree::is_stonith(doc, inner) || stopped(inner))
     };
-    if left || resources.iter().all(off) || !rhapsody_cib::sbd::watchdog_waits(doc).is_empty() {
+    if device_remains
+        || resources.iter().all(is_already_stopped)
+        || !rhapsody_cib::sbd::watchdog_waits(doc).is_empty()
+    {
         return;
     }
     work.forceable(force, messages::no_stonith_means_would_be_left());
 }
 
+/// Warns if the resource or one of its ancestors has `is-managed=false`.
 fn warn_unmanaged(work: &mut Work<'_>, resource: Element) {
     let doc = &work.cib;
     let unmanaged = |element: Element| {
@@ -155,12 +159,12 @@ fn warn_unmanaged(work: &mut Work<'_>, resource: Element) {
             == Some(false)
     };
     let mut ancestor = Some(resource);
-    let mut found = false;
+    let mut is_unmanaged = false;
     while let Some(element) = ancestor {
-        found |= unmanaged(element);
+        is_unmanaged |= unmanaged(element);
         ancestor = tree::parent(doc, element);
     }
-    if found {
+    if is_unmanaged {
         work.warning(messages::resource_is_unmanaged(&tree::id(doc, resource)));
     }
 }
@@ -183,23 +187,23 @@ fn unset(work: &mut Work<'_>, element: Element, name: &str) {
 
 /// The elements from which `manage` removes `is-managed`: the resource, its descendants and its ancestors.
 fn to_manage(doc: &Document, resource: Element) -> Vec<Element> {
-    let mut all = vec![resource];
+    let mut elements = vec![resource];
     if is_clone_or_bundle(doc, resource) {
         for member in tree::members(doc, resource) {
-            all.push(member);
-            all.extend(tree::members(doc, member));
+            elements.push(member);
+            elements.extend(tree::members(doc, member));
         }
     } else {
-        all.extend(tree::members(doc, resource));
+        elements.extend(tree::members(doc, resource));
     }
     let mut ancestor = tree::parent(doc, resource);
     while let Some(parent) = ancestor {
         if is_clone_or_bundle(doc, parent) || doc.name(parent) == "group" {
-            all.push(parent);
+            elements.push(parent);
         }
         ancestor = tree::parent(doc, parent);
     }
-    all
+    elements
 }
 
 pub fn manage(work: &mut Work<'_>, request: ManageRequest) -> Result<(), Stop> {
@@ -221,7 +225,7 @@ pub fn manage(work: &mut Work<'_>, request: ManageRequest) -> Result<(), Stop> {
             for op in monitors {
                 work.cib.remove_attr(op, "enabled");
             }
-        } else if !monitors.is_empty() && monitors.iter().all(|op| is_off(&work.cib, *op)) {
+        } else if !monitors.is_empty() && monitors.iter().all(|op| is_disabled_op(&work.cib, *op)) {
             let id = tree::id(&work.cib, primitive);
             work.warning(messages::resource_managed_no_monitor_enabled(&id));
         }
@@ -229,6 +233,7 @@ pub fn manage(work: &mut Work<'_>, request: ManageRequest) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Sets `is-managed=false` on the primitives of each resource, and on a bundle itself.
 pub fn unmanage(work: &mut Work<'_>, request: ManageRequest) -> Result<(), Stop> {
     let resources = find(work, &request.resource_or_tag_ids)?;
     for resource in resources {
@@ -261,6 +266,6 @@ fn monitors(doc: &Document, primitive: Element) -> Vec<Element> {
     doc.children_named(operations, "op").filter(|op| doc.attr(*op, "name") == Some("monitor")).collect()
 }
 
-fn is_off(doc: &Document, op: Element) -> bool {
+fn is_disabled_op(doc: &Document, op: Element) -> bool {
     doc.attr(op, "enabled").and_then(rhapsody_cib::boolean::parse) == Some(false)
 }

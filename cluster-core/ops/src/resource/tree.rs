@@ -4,6 +4,7 @@ use crate::ids;
 use crate::sections;
 use rhapsody_xml::{Document, Element};
 
+/// The names of the elements that are resources.
 pub const KINDS: &[&str] = &["primitive", "group", "clone", "master", "bundle"];
 
 pub fn is_resource(doc: &Document, element: Element) -> bool {
@@ -55,13 +56,13 @@ pub fn primitives_in(doc: &Document, resource: Element) -> Vec<Element> {
 /// and is not included.
 pub fn gone(old: &Document, new: &Document) -> Vec<Element> {
     let mut found = Vec::new();
-    let mut todo: Vec<Element> = sections::get(old, "resources").into_iter().collect();
-    while let Some(parent) = todo.pop() {
+    let mut pending: Vec<Element> = sections::get(old, "resources").into_iter().collect();
+    while let Some(parent) = pending.pop() {
         for child in old.children(parent).filter(|child| is_resource(old, *child)) {
             let remains = |resource| find(new, &id(old, resource)).is_some();
             let survives = remains(child)
                 || (old.name(child) != "bundle" && primitives_in(old, child).into_iter().any(remains));
-            if survives { todo.push(child) } else { found.push(child) }
+            if survives { pending.push(child) } else { found.push(child) }
         }
     }
     found
@@ -79,12 +80,12 @@ pub fn is_promotable(doc: &Document, clone: Element) -> bool {
 
 /// The full agent name of a primitive.
 pub fn agent_of(doc: &Document, primitive: Element) -> String {
-    let part = |name: &str| doc.attr(primitive, name);
-    match part("provider") {
+    let attribute = |name: &str| doc.attr(primitive, name);
+    match attribute("provider") {
         Some(provider) => {
-            format!("{}:{provider}:{}", part("class").unwrap_or(""), part("type").unwrap_or(""))
+            format!("{}:{provider}:{}", attribute("class").unwrap_or(""), attribute("type").unwrap_or(""))
         }
-        None => format!("{}:{}", part("class").unwrap_or(""), part("type").unwrap_or("")),
+        None => format!("{}:{}", attribute("class").unwrap_or(""), attribute("type").unwrap_or("")),
     }
 }
 

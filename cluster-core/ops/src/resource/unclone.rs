@@ -14,12 +14,13 @@ pub struct Request {
     pub resource_id: String,
 }
 
+/// Removes the clone that is or contains the resource, and keeps the cloned resources.
 pub fn unclone(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let id = &request.resource_id;
-    let Some(found) = tree::find(&work.cib, id) else {
+    let Some(resource) = tree::find(&work.cib, id) else {
         return work.stop(messages::id_not_found_to_unclone(id));
     };
-    let mut clone = Some(found);
+    let mut clone = Some(resource);
     while let Some(element) = clone.filter(|element| !tree::is_clone(&work.cib, *element)) {
         clone = tree::parent(&work.cib, element);
     }
@@ -28,20 +29,19 @@ pub fn unclone(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     };
     let parent = work.cib.parent(clone);
     // A member of a cloned group leaves the group, and the other members stay cloned.
-    let inner = tree::members(&work.cib, clone);
-    let leaves = work.cib.name(found) == "primitive"
-        && tree::parent(&work.cib, found).is_some_and(|group| work.cib.name(group) == "group");
+    let cloned_resources = tree::members(&work.cib, clone);
+    let is_group_member = work.cib.name(resource) == "primitive"
+        && tree::parent(&work.cib, resource).is_some_and(|group| work.cib.name(group) == "group");
     let Some(parent) = parent else { return Err(Stop) };
-    if leaves && let Some(group) = tree::parent(&work.cib, found) {
-        if tree::members(&work.cib, group).len() > 1 {
-            work.cib.move_to(found, parent, usize::MAX);
-            return Ok(());
+    if is_group_member && let Some(group) = tree::parent(&work.cib, resource) {
+        let is_last_member = tree::members(&work.cib, group).len() <= 1;
+        work.cib.move_to(resource, parent, usize::MAX);
+        if is_last_member {
+            references::remove(&mut work.cib, clone);
         }
-        work.cib.move_to(found, parent, usize::MAX);
-        references::remove(&mut work.cib, clone);
         return Ok(());
     }
-    for member in inner {
+    for member in cloned_resources {
         work.cib.move_to(member, parent, usize::MAX);
     }
     references::remove(&mut work.cib, clone);
@@ -56,6 +56,7 @@ pub struct UngroupRequest {
     pub resource_ids: Vec<String>,
 }
 
+/// Moves members out of a group. The group is removed with its last member.
 pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop> {
     let id = &request.group_id;
     let Some(group) = tree::find(&work.cib, id).filter(|found| work.cib.name(*found) == "group") else {
@@ -74,19 +75,19 @@ pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop>
     if request.resource_ids.is_empty() {
         leaving = members.clone();
     }
-    let whole = leaving.len() == members.len();
+    let empties_group = leaving.len() == members.len();
     let clone = tree::parent(&work.cib, group).filter(|parent| tree::is_clone(&work.cib, *parent));
-    if whole && leaving.len() > 1 && clone.is_some() {
+    if empties_group && leaving.len() > 1 && clone.is_some() {
         return work.stop(messages::cannot_remove_all_from_cloned_group(id));
     }
     let destination = match clone {
-        Some(clone) if whole => clone,
+        Some(clone) if empties_group => clone,
         _ => sections::make(&mut work.cib, "resources"),
     };
     for member in leaving {
         work.cib.move_to(member, destination, usize::MAX);
     }
-    if whole {
+    if empties_group {
         for constraint in dependent_constraints(work, id) {
             let id = tree::id(&work.cib, constraint);
             work.reports.info(messages::cib_remove_dependant_constraint(&id));

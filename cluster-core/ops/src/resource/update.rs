@@ -94,6 +94,7 @@ fn convert_master(work: &mut Work<'_>, clone: Element) {
     }
 }
 
+/// Checks the changed instance attributes against the agent's metadata, and has the agent validate the result.
 fn check_options(work: &mut Work<'_>, resource: Element, request: &Request) {
     if request.instance_attributes.is_empty() {
         return;
@@ -106,21 +107,22 @@ fn check_options(work: &mut Work<'_>, resource: Element, request: &Request) {
     let extra: &[Parameter] = if stonith { &fencing.parameters } else { &[] };
     let subject = Subject { kind: if stonith { "stonith" } else { "resource" }, force: request.force };
     let given = pairs(&request.instance_attributes);
-    let current = current(work, resource);
-    let has_now = |name: &str| current.iter().any(|(known, _)| known == name);
+    let current = current_options(work, resource);
+    let is_configured = |name: &str| current.iter().any(|(known, _)| known == name);
     // An existing option may be changed or removed even if the agent does not know it.
-    let new: Vec<(String, String)> = given.iter().filter(|(name, _)| !has_now(name)).cloned().collect();
+    let new: Vec<(String, String)> = given.iter().filter(|(name, _)| !is_configured(name)).cloned().collect();
     let mut reports: Vec<Report> = check::known_only(subject, &metadata, extra, &new);
-    let after = after(&current, &given);
+    let after = merged_options(&current, &given);
     let touched_required = given.iter().any(|(name, _)| is_required(&metadata, name));
     if touched_required {
         reports
             .extend(check::required(subject, &metadata, |name| after.iter().any(|(known, _)| known == name)));
     }
-    let set: Vec<(String, String)> = given.iter().filter(|(_, value)| !value.is_empty()).cloned().collect();
-    reports.extend(check::deprecated(subject, &metadata, &set));
+    let with_values: Vec<(String, String)> =
+        given.iter().filter(|(_, value)| !value.is_empty()).cloned().collect();
+    reports.extend(check::deprecated(subject, &metadata, &with_values));
     work.report_all(reports);
-    create::check_unique(work, &name, &metadata, &set, Some(resource), request.force);
+    create::check_unique(work, &name, &metadata, &with_values, Some(resource), request.force);
     if work.failed()
         || !metadata.has_action("validate-all")
         || !work.may_validate(request.enable_agent_self_validation)
@@ -169,12 +171,13 @@ fn is_required(metadata: &Metadata, name: &str) -> bool {
     })
 }
 
-fn current(work: &Work<'_>, resource: Element) -> Vec<(String, String)> {
+fn current_options(work: &Work<'_>, resource: Element) -> Vec<(String, String)> {
     let doc = &work.cib;
     doc.child(resource, "instance_attributes").map(|block| nvset::pairs(doc, block)).unwrap_or_default()
 }
 
-fn after(current: &[(String, String)], given: &[(String, String)]) -> Vec<(String, String)> {
+/// The options after an update, in which an empty value removes the option.
+fn merged_options(current: &[(String, String)], given: &[(String, String)]) -> Vec<(String, String)> {
     let mut all: Attributes = current.iter().cloned().collect();
     for (name, value) in given {
         if value.is_empty() {
@@ -188,10 +191,11 @@ fn after(current: &[(String, String)], given: &[(String, String)]) -> Vec<(Strin
 
 /// Refuses, unless forced, to change `remote-node`, because guest nodes have their own commands.
 fn check_guest(work: &mut Work<'_>, resource: Element, meta: &Attributes, force: bool) {
-    let now = nvset::value(&work.cib, resource, "meta_attributes", "remote-node").map(str::to_owned);
-    match (meta.get("remote-node").map(String::as_str), now) {
+    let current_guest =
+        nvset::value(&work.cib, resource, "meta_attributes", "remote-node").map(str::to_owned);
+    match (meta.get("remote-node").map(String::as_str), current_guest) {
         (Some(""), Some(_)) => work.forceable(force, messages::use_command_node_remove_guest()),
-        (Some(name), now) if !name.is_empty() && now.as_deref() != Some(name) => {
+        (Some(name), current_guest) if !name.is_empty() && current_guest.as_deref() != Some(name) => {
             work.forceable(force, messages::use_command_node_add_guest())
         }
         _ => {}
@@ -213,17 +217,17 @@ pub fn meta(work: &mut Work<'_>, request: MetaRequest) -> Result<(), Stop> {
         return work.stop(messages::id_not_found(id, &["primitive"]));
     };
     let force = request.force_flags.force();
-    let wraps = matches!(work.cib.name(resource), "clone" | "master" | "bundle");
+    let is_clone_or_bundle = matches!(work.cib.name(resource), "clone" | "master" | "bundle");
     check_guest(work, resource, &request.meta_attrs, force);
-    if wraps && request.meta_attrs.values().any(|value| !value.is_empty()) {
+    if is_clone_or_bundle && request.meta_attrs.values().any(|value| !value.is_empty()) {
         work.warning(messages::meta_attrs_not_validated_unsupported_type(&["bundle", "clone"]));
         let agents = clone::agents_in(work, resource);
         if tree::is_clone(&work.cib, resource) {
             clone::check_options(work, &request.meta_attrs, &agents, force);
         }
-    } else if !wraps {
-        let what = if tree::is_stonith(&work.cib, resource) { "stonith" } else { "primitive" };
-        create::warn_meta_without_effect(work, what, &request.meta_attrs);
+    } else if !is_clone_or_bundle {
+        let resource_type = if tree::is_stonith(&work.cib, resource) { "stonith" } else { "primitive" };
+        create::warn_meta_without_effect(work, resource_type, &request.meta_attrs);
     }
     work.check()?;
     convert_master(work, resource);

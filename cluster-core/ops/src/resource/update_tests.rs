@@ -30,9 +30,10 @@ impl Agents for CountingAgents {
 
     fn validate(&self, _: &AgentName, options: &[(String, String)]) -> Validation {
         self.validations.set(self.validations.get() + 1);
-        match options.iter().any(|(_, value)| value == "wrong") {
-            true => Validation::Invalid("no".to_owned()),
-            false => Validation::Valid,
+        if options.iter().any(|(_, value)| value == "wrong") {
+            Validation::Invalid("no".to_owned())
+        } else {
+            Validation::Valid
         }
     }
 }

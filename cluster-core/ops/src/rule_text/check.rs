@@ -11,8 +11,11 @@ use std::cmp::Ordering;
 /// The kinds of expression that a rule may contain in a given place.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Takes {
+    /// Tests of node attributes.
     pub attributes: bool,
+    /// `resource` expressions.
     pub resources: bool,
+    /// `op` expressions.
     pub operations: bool,
 }
 
@@ -43,15 +46,15 @@ const DATE_SPEC: &Table = &[
 impl Rule {
     /// Reports disallowed expressions and invalid values.
     pub(super) fn check(&self, takes: Takes, reports: &mut Reports) {
-        if !takes.attributes && self.asks_for_attribute() {
+        if !takes.attributes && self.has_attribute_expression() {
             reports.error(messages::rule_expression_not_allowed("EXPRESSION"));
         }
         self.check_values(takes, reports);
     }
 
-    fn asks_for_attribute(&self) -> bool {
+    fn has_attribute_expression(&self) -> bool {
         match self {
-            Rule::All(parts) | Rule::Any(parts) => parts.iter().any(Rule::asks_for_attribute),
+            Rule::All(parts) | Rule::Any(parts) => parts.iter().any(Rule::has_attribute_expression),
             rule => matches!(rule, Rule::Defined { .. } | Rule::Compare { .. }),
         }
     }
@@ -113,15 +116,16 @@ impl Rule {
     }
 }
 
+/// Checks the options of a `duration` or `date-spec`, which `kind` names in messages.
 fn check_pairs(pairs: &Pairs, table: &Table, kind: &str, reports: &mut Reports) {
     let check = Check::new(kind, table);
     check.names(pairs.iter().map(|(name, _)| name), reports);
-    let is_twice = |name: &&String| pairs.iter().filter(|(other, _)| other == *name).count() > 1;
-    let mut twice: Vec<&String> = pairs.iter().map(|(name, _)| name).filter(is_twice).collect();
-    twice.sort();
-    twice.dedup();
-    if !twice.is_empty() {
-        reports.error(messages::rule_expression_options_duplication(&twice));
+    let is_repeated = |name: &&String| pairs.iter().filter(|(other, _)| other == *name).count() > 1;
+    let mut duplicates: Vec<&String> = pairs.iter().map(|(name, _)| name).filter(is_repeated).collect();
+    duplicates.sort();
+    duplicates.dedup();
+    if !duplicates.is_empty() {
+        reports.error(messages::rule_expression_options_duplication(&duplicates));
     }
     for (name, value) in pairs {
         check.option(name, value, reports);

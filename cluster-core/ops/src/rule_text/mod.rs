@@ -11,21 +11,26 @@ pub use check::Takes;
 use parse::parse;
 use rhapsody_api::messages;
 
+/// A parsed rule, or one of its expressions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Rule {
+    /// Expressions joined by `and`.
     All(Vec<Rule>),
+    /// Expressions joined by `or`.
     Any(Vec<Rule>),
     /// `defined` or `not_defined`.
     Defined {
         attribute: String,
         negated: bool,
     },
+    /// A comparison of a node attribute. `kind` is the type to compare as, such as `integer`.
     Compare {
         attribute: String,
         operation: String,
         kind: Option<String>,
         value: String,
     },
+    /// `date gt`, `date lt` or `date in_range`.
     Date {
         operation: String,
         start: Option<String>,
@@ -33,6 +38,7 @@ pub enum Rule {
         duration: Option<Pairs>,
     },
     DateSpec(Pairs),
+    /// A test of the resource's agent. An empty part matches any.
     Resource {
         class: String,
         provider: String,

@@ -10,12 +10,12 @@ struct Token {
     quoted: bool,
 }
 
-fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
-    let mut found: Vec<Token> = Vec::new();
+fn tokenize(text: &str) -> Result<Vec<Token>, ParseError> {
+    let mut tokens: Vec<Token> = Vec::new();
     let mut chars = text.chars().enumerate().peekable();
     while let Some(&(at, c)) = chars.peek() {
         let column = at + 1;
-        if found.len() > WORDS_MAX {
+        if tokens.len() > WORDS_MAX {
             return Err(ParseError::TooLarge(WORDS_MAX, "words"));
         }
         match c {
@@ -24,7 +24,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
             }
             '(' | ')' => {
                 chars.next();
-                found.push(Token { text: c.to_string(), column, quoted: false });
+                tokens.push(Token { text: c.to_string(), column, quoted: false });
             }
             '"' | '\'' => {
                 let mut word = String::new();
@@ -38,7 +38,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
                         }
                     }
                 }
-                found.push(Token { text: word, column, quoted: true });
+                tokens.push(Token { text: word, column, quoted: true });
             }
             _ => {
                 let mut word = String::new();
@@ -59,11 +59,11 @@ fn tokens(text: &str) -> Result<Vec<Token>, ParseError> {
                         }
                     }
                 }
-                found.push(Token { text: word, column, quoted: false });
+                tokens.push(Token { text: word, column, quoted: false });
             }
         }
     }
-    if found.len() > WORDS_MAX { Err(ParseError::TooLarge(WORDS_MAX, "words")) } else { Ok(found) }
+    if tokens.len() > WORDS_MAX { Err(ParseError::TooLarge(WORDS_MAX, "words")) } else { Ok(tokens) }
 }
 
 /// The deepest nesting that is accepted, far beyond any real rule.
@@ -78,8 +78,8 @@ enum Operator {
     Or,
 }
 
-fn joined(word: Operator, parts: Vec<Rule>) -> Rule {
-    match word {
+fn joined(operator: Operator, parts: Vec<Rule>) -> Rule {
+    match operator {
         Operator::And => Rule::All(parts),
         Operator::Or => Rule::Any(parts),
     }
@@ -87,18 +87,20 @@ fn joined(word: Operator, parts: Vec<Rule>) -> Rule {
 
 struct Parser {
     tokens: Vec<Token>,
+    /// The index of the next token.
     at: usize,
+    /// The column after the text, where an unexpected end is reported.
     end: usize,
 }
 
 /// The types of values. A value that equals one of these names must be quoted or preceded by its type.
-const KINDS: &[&str] = &["string", "integer", "number", "version"];
+const VALUE_TYPES: &[&str] = &["string", "integer", "number", "version"];
 
 const COMPARISONS: &[&str] = &["lt", "gt", "lte", "gte", "eq", "ne"];
 
 /// Reads a rule.
 pub(super) fn parse(text: &str) -> Result<Rule, ParseError> {
-    let mut parser = Parser { tokens: tokens(text)?, at: 0, end: text.chars().count() + 1 };
+    let mut parser = Parser { tokens: tokenize(text)?, at: 0, end: text.chars().count() + 1 };
     let rule = parser.chain(0)?;
     match parser.tokens.get(parser.at) {
         Some(token) => Err(ParseError::Syntax { column: token.column }),
@@ -119,6 +121,7 @@ impl Parser {
         self.keyword(self.at)
     }
 
+    /// The token at this index in lower case, unless it is quoted.
     fn keyword(&self, at: usize) -> Option<String> {
         self.tokens.get(at).filter(|token| !token.quoted).map(|token| token.text.to_ascii_lowercase())
     }
@@ -127,6 +130,7 @@ impl Parser {
         self.peek().as_deref() == Some(keyword)
     }
 
+    /// Consumes the next token, which must not be a parenthesis.
     fn word(&mut self) -> Result<String, ParseError> {
         match self.tokens.get(self.at) {
             Some(token) if token.quoted || !matches!(token.text.as_str(), "(" | ")") => {
@@ -144,22 +148,22 @@ impl Parser {
             return Err(TOO_DEEP);
         }
         let first = self.single(depth)?;
-        let Some(mut word) = self.operator() else { return Ok(first) };
+        let Some(mut current) = self.operator() else { return Ok(first) };
         let mut parts = vec![first];
-        let mut left = 0;
+        let mut operator_changes = 0;
         while let Some(next) = self.operator() {
-            if next != word {
-                left += 1;
-                if left > DEPTH_MAX {
+            if next != current {
+                operator_changes += 1;
+                if operator_changes > DEPTH_MAX {
                     return Err(TOO_DEEP);
                 }
-                parts = vec![joined(word, parts)];
-                word = next;
+                parts = vec![joined(current, parts)];
+                current = next;
             }
             self.at += 1;
             parts.push(self.single(depth)?);
         }
-        Ok(joined(word, parts))
+        Ok(joined(current, parts))
     }
 
     fn operator(&self) -> Option<Operator> {
@@ -170,6 +174,7 @@ impl Parser {
         }
     }
 
+    /// Parses one expression, or a group in parentheses.
     fn single(&mut self, depth: usize) -> Result<Rule, ParseError> {
         match self.peek().as_deref() {
             Some("(") => {
@@ -235,7 +240,7 @@ impl Parser {
             return self.fail();
         };
         self.at += 1;
-        let kind = self.peek().filter(|word| KINDS.contains(&word.as_str()));
+        let kind = self.peek().filter(|word| VALUE_TYPES.contains(&word.as_str()));
         if kind.is_some() {
             self.at += 1;
         }
@@ -262,8 +267,8 @@ impl Parser {
                     return self.fail();
                 }
                 self.at += 1;
-                let pairs = self.keyword(self.at + 1).is_some_and(|word| word.contains('='));
-                if self.is_next("duration") && pairs {
+                let pairs_follow = self.keyword(self.at + 1).is_some_and(|word| word.contains('='));
+                if self.is_next("duration") && pairs_follow {
                     self.at += 1;
                     let duration = Some(self.pairs()?);
                     return Ok(Rule::Date { operation: "in_range".to_owned(), start, end: None, duration });

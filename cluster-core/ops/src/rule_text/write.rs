@@ -14,13 +14,14 @@ struct FreeIds {
 }
 
 impl FreeIds {
-    fn of(doc: &Document) -> FreeIds {
+    fn new(doc: &Document) -> FreeIds {
         FreeIds {
             given: if doc.is_indexed() { HashSet::new() } else { ids::taken(doc) },
             next: HashMap::new(),
         }
     }
 
+    /// Returns and reserves the first unused one of `base`, `base-1`, `base-2`, ...
     fn take(&mut self, doc: &Document, base: &str) -> String {
         let next = self.next.entry(base.to_owned()).or_default();
         loop {
@@ -44,15 +45,15 @@ impl Rule {
         base: &str,
     ) -> Element {
         let rule = doc.insert(parent, position, "rule");
-        let mut free = FreeIds::of(doc);
-        let id = id.map_or_else(|| free.take(doc, &format!("{base}-rule")), str::to_owned);
+        let mut free_ids = FreeIds::new(doc);
+        let id = id.map_or_else(|| free_ids.take(doc, &format!("{base}-rule")), str::to_owned);
         doc.set_attr(rule, "id", &id);
-        free.given.insert(id.clone());
-        self.write_parts(doc, &mut free, rule, &id);
+        free_ids.given.insert(id.clone());
+        self.write_parts(doc, &mut free_ids, rule, &id);
         rule
     }
 
-    fn write_parts(&self, doc: &mut Document, free: &mut FreeIds, rule: Element, id: &str) {
+    fn write_parts(&self, doc: &mut Document, free_ids: &mut FreeIds, rule: Element, id: &str) {
         let (operator, parts) = match self {
             Rule::All(parts) => ("and", parts.as_slice()),
             Rule::Any(parts) => ("or", parts.as_slice()),
@@ -60,24 +61,24 @@ impl Rule {
         };
         doc.set_attr(rule, "boolean-op", operator);
         for part in parts {
-            part.write_part(doc, free, rule, id);
+            part.write_part(doc, free_ids, rule, id);
         }
     }
 
-    fn write_part(&self, doc: &mut Document, free: &mut FreeIds, rule: Element, base: &str) {
+    fn write_part(&self, doc: &mut Document, free_ids: &mut FreeIds, rule: Element, base: &str) {
         match self {
             Rule::All(_) | Rule::Any(_) => {
-                let inner = new(doc, free, rule, "rule", &format!("{base}-rule"));
+                let inner = append_with_id(doc, free_ids, rule, "rule", &format!("{base}-rule"));
                 let id = doc.attr(inner, "id").unwrap_or_default().to_owned();
-                self.write_parts(doc, free, inner, &id);
+                self.write_parts(doc, free_ids, inner, &id);
             }
             Rule::Defined { attribute, negated } => {
-                let element = new(doc, free, rule, "expression", &format!("{base}-expr"));
+                let element = append_with_id(doc, free_ids, rule, "expression", &format!("{base}-expr"));
                 doc.set_attr(element, "attribute", attribute);
                 doc.set_attr(element, "operation", if *negated { "not_defined" } else { "defined" });
             }
             Rule::Compare { attribute, operation, kind, value } => {
-                let element = new(doc, free, rule, "expression", &format!("{base}-expr"));
+                let element = append_with_id(doc, free_ids, rule, "expression", &format!("{base}-expr"));
                 doc.set_attr(element, "attribute", attribute);
                 doc.set_attr(element, "operation", operation);
                 doc.set_attr(element, "value", value);
@@ -86,7 +87,7 @@ impl Rule {
                 }
             }
             Rule::Date { operation, start, end, duration } => {
-                let element = new(doc, free, rule, "date_expression", &format!("{base}-expr"));
+                let element = append_with_id(doc, free_ids, rule, "date_expression", &format!("{base}-expr"));
                 doc.set_attr(element, "operation", operation);
                 for (name, value) in [("start", start), ("end", end)] {
                     if let Some(value) = value {
@@ -94,13 +95,13 @@ impl Rule {
                     }
                 }
                 if let Some(duration) = duration {
-                    write_pairs(doc, free, element, "duration", "duration", duration);
+                    write_pairs(doc, free_ids, element, "duration", "duration", duration);
                 }
             }
             Rule::DateSpec(pairs) => {
-                let element = new(doc, free, rule, "date_expression", &format!("{base}-expr"));
+                let element = append_with_id(doc, free_ids, rule, "date_expression", &format!("{base}-expr"));
                 doc.set_attr(element, "operation", "date_spec");
-                write_pairs(doc, free, element, "date_spec", "datespec", pairs);
+                write_pairs(doc, free_ids, element, "date_spec", "datespec", pairs);
             }
             Rule::Resource { class, provider, kind } => {
                 let parts: Vec<&str> = [class, provider, kind]
@@ -109,7 +110,7 @@ impl Rule {
                     .filter(|part| !part.is_empty())
                     .collect();
                 let id = ids::sanitized_part(&format!("{base}-rsc-{}", parts.join("-")));
-                let element = new(doc, free, rule, "rsc_expression", &id);
+                let element = append_with_id(doc, free_ids, rule, "rsc_expression", &id);
                 for (name, value) in [("class", class), ("provider", provider), ("type", kind)] {
                     if !value.is_empty() {
                         doc.set_attr(element, name, value);
@@ -118,7 +119,7 @@ impl Rule {
             }
             Rule::Op { name, interval } => {
                 let id = format!("{base}-op-{}", ids::sanitized_part(name));
-                let element = new(doc, free, rule, "op_expression", &id);
+                let element = append_with_id(doc, free_ids, rule, "op_expression", &id);
                 doc.set_attr(element, "name", name);
                 if let Some(interval) = interval {
                     doc.set_attr(element, "interval", interval);
@@ -128,8 +129,14 @@ impl Rule {
     }
 }
 
-fn new(doc: &mut Document, free: &mut FreeIds, parent: Element, name: &str, base: &str) -> Element {
-    let id = free.take(doc, base);
+fn append_with_id(
+    doc: &mut Document,
+    free_ids: &mut FreeIds,
+    parent: Element,
+    name: &str,
+    base: &str,
+) -> Element {
+    let id = free_ids.take(doc, base);
     let element = doc.append(parent, name);
     doc.set_attr(element, "id", &id);
     element
@@ -137,14 +144,14 @@ fn new(doc: &mut Document, free: &mut FreeIds, parent: Element, name: &str, base
 
 fn write_pairs(
     doc: &mut Document,
-    free: &mut FreeIds,
+    free_ids: &mut FreeIds,
     parent: Element,
     name: &str,
     suffix: &str,
     pairs: &Pairs,
 ) {
     let base = format!("{}-{suffix}", doc.attr(parent, "id").unwrap_or_default());
-    let element = new(doc, free, parent, name, &base);
+    let element = append_with_id(doc, free_ids, parent, name, &base);
     for (name, value) in pairs {
         doc.set_attr(element, name, value);
     }

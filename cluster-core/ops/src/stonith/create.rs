@@ -34,6 +34,7 @@ pub struct InGroup {
     pub put_after_adjacent: bool,
 }
 
+/// Creates a fence device in a group, and creates the group if it does not exist.
 pub fn in_group(work: &mut Work<'_>, request: InGroup) -> Result<(), Stop> {
     let id = request.device.stonith_id.clone();
     run(work, request.device)?;

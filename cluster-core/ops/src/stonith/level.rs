@@ -40,12 +40,14 @@ impl Target {
         }
     }
 
-    fn base(&self) -> &str {
+    /// The part of the target that a generated id contains.
+    fn id_part(&self) -> &str {
         match self {
             Target::Node(name) | Target::Pattern(name) | Target::Attribute(name, _) => name,
         }
     }
 
+    /// The XML attributes that select this target.
     fn attributes(&self) -> Vec<(&'static str, &str)> {
         match self {
             Target::Node(name) => vec![("target", name)],
@@ -83,15 +85,15 @@ pub(super) fn add_forcing(work: &mut Work<'_>, request: AddRequest, force_node: 
             work.error(message);
         }
     }
-    if let Some(message) = check_devices(work, &request.devices).filter(|_| !malformed) {
+    if let Some(message) = missing_devices_error(work, &request.devices).filter(|_| !malformed) {
         work.forceable(request.force, message);
     }
     if let Some(id) = &request.level_id {
         work.check_new_id(id, "fencing level id");
     }
     work.check()?;
-    let same = find(work, Some(&request.level), Some(&request.target), &request.devices);
-    if !same.is_empty() {
+    let duplicates = find_levels(work, Some(&request.level), Some(&request.target), &request.devices);
+    if !duplicates.is_empty() {
         let (kind, target) = request.target.type_and_value();
         return work.stop(messages::cib_fencing_level_already_exists(
             &request.level,
@@ -102,7 +104,7 @@ pub(super) fn add_forcing(work: &mut Work<'_>, request: AddRequest, force_node: 
     let id = match &request.level_id {
         Some(id) => id.clone(),
         None => {
-            let base = format!("fl-{}-{}", request.target.base(), request.level);
+            let base = format!("fl-{}-{}", request.target.id_part(), request.level);
             ids::free(&work.cib, &ids::sanitized(&base, ""))
         }
     };
@@ -118,6 +120,7 @@ pub(super) fn add_forcing(work: &mut Work<'_>, request: AddRequest, force_node: 
     Ok(())
 }
 
+/// Reports an index outside 1 to 9. Leading zeros are allowed.
 fn check_level(work: &mut Work<'_>, level: &str) {
     let is_level = |text: &str| matches!(text.trim_start_matches('0').as_bytes(), [b'1'..=b'9']);
     Kind::Fits(is_level, "1..9").check("level", level, &mut work.reports);
@@ -133,7 +136,7 @@ fn check_node(work: &mut Work<'_>, target: &Target, force: bool) {
 }
 
 /// The error for those ids that are not fence devices, if there are any.
-fn check_devices(work: &Work<'_>, devices: &[String]) -> Option<Message> {
+fn missing_devices_error(work: &Work<'_>, devices: &[String]) -> Option<Message> {
     let doc = &work.cib;
     let is_device = |id: &String| tree::find(doc, id).is_some_and(|found| tree::is_stonith(doc, found));
     let missing: Vec<String> = devices.iter().filter(|id| !is_device(id)).cloned().collect();
@@ -141,7 +144,12 @@ fn check_devices(work: &Work<'_>, devices: &[String]) -> Option<Message> {
 }
 
 /// The levels that match all given criteria.
-fn find(work: &Work<'_>, level: Option<&str>, target: Option<&Target>, devices: &[String]) -> Vec<Element> {
+fn find_levels(
+    work: &Work<'_>,
+    level: Option<&str>,
+    target: Option<&Target>,
+    devices: &[String],
+) -> Vec<Element> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "fencing-topology") else { return Vec::new() };
     let number = |text: &str| text.trim_start_matches('0').to_owned();
@@ -177,7 +185,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
         }
     }
     work.check()?;
-    let found = find(work, request.level.as_deref(), request.target.as_ref(), &request.devices);
+    let found = find_levels(work, request.level.as_deref(), request.target.as_ref(), &request.devices);
     if found.is_empty() && !request.ignore_missing {
         let target = request.target.as_ref().map(Target::type_and_value);
         return work.stop(messages::cib_fencing_level_does_not_exist(
@@ -194,7 +202,7 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
 
 /// Removes all levels.
 pub fn clear(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
-    for level in find(work, None, None, &[]) {
+    for level in find_levels(work, None, None, &[]) {
         work.cib.remove(level);
     }
     Ok(())
@@ -202,22 +210,22 @@ pub fn clear(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
 
 /// Checks that the nodes and devices of all levels exist.
 pub fn verify(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
-    let all = levels::read(&work.cib);
-    let mut devices: Vec<String> = all
+    let configured = levels::read(&work.cib);
+    let mut devices: Vec<String> = configured
         .target_node
         .iter()
         .map(|level| &level.devices)
-        .chain(all.target_regex.iter().map(|level| &level.devices))
-        .chain(all.target_attribute.iter().map(|level| &level.devices))
+        .chain(configured.target_regex.iter().map(|level| &level.devices))
+        .chain(configured.target_attribute.iter().map(|level| &level.devices))
         .flatten()
         .cloned()
         .collect();
     devices.sort();
     devices.dedup();
-    if let Some(message) = check_devices(work, &devices) {
+    if let Some(message) = missing_devices_error(work, &devices) {
         work.error(message);
     }
-    let mut nodes: Vec<String> = all.target_node.iter().map(|level| level.target.clone()).collect();
+    let mut nodes: Vec<String> = configured.target_node.iter().map(|level| level.target.clone()).collect();
     nodes.sort();
     nodes.dedup();
     for node in nodes {

@@ -6,6 +6,7 @@ use rhapsody_api::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The name of a node or a pattern, or the name and value of a node attribute.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum TargetValue {
@@ -22,8 +23,10 @@ pub struct AddLevel {
     pub target_value: Option<TargetValue>,
     pub devices: Vec<String>,
     pub level_id: Option<String>,
+    /// Allows devices that do not exist.
     #[serde(default)]
     pub force_device: bool,
+    /// Allows a node that does not exist.
     #[serde(default)]
     pub force_node: bool,
 }
@@ -38,7 +41,7 @@ pub struct RemoveLevels {
     pub ignore_if_missing: bool,
 }
 
-fn target(work: &mut Work<'_>, kind: &str, value: Option<TargetValue>) -> Result<Target, Stop> {
+fn parse_target(work: &mut Work<'_>, kind: &str, value: Option<TargetValue>) -> Result<Target, Stop> {
     match (kind, value) {
         ("node", Some(TargetValue::Name(name))) => Ok(Target::Node(name)),
         ("regexp", Some(TargetValue::Name(pattern))) => Ok(Target::Pattern(pattern)),
@@ -51,14 +54,14 @@ fn target(work: &mut Work<'_>, kind: &str, value: Option<TargetValue>) -> Result
 
 pub fn add(work: &mut Work<'_>, request: AddLevel) -> Result<(), Stop> {
     let AddLevel { level, target_type, target_value, devices, level_id, force_device, force_node } = request;
-    let target = target(work, &target_type, target_value)?;
+    let target = parse_target(work, &target_type, target_value)?;
     level::add_forcing(work, AddRequest { level, target, devices, level_id, force: force_device }, force_node)
 }
 
 pub fn remove(work: &mut Work<'_>, request: RemoveLevels) -> Result<(), Stop> {
     let target = match (request.target_type, request.target_value) {
         (None, None) => None,
-        (kind, value) => Some(target(work, &kind.unwrap_or_default(), value)?),
+        (kind, value) => Some(parse_target(work, &kind.unwrap_or_default(), value)?),
     };
     let (devices, ignore_missing) = (request.devices.unwrap_or_default(), request.ignore_if_missing);
     level::remove(work, RemoveRequest { level: request.level, target, devices, ignore_missing })

@@ -17,6 +17,7 @@ use indexmap::{IndexMap, IndexSet};
 use rhapsody_cib::Cib;
 use std::collections::HashSet;
 
+/// A cluster file that was exported from a CIB.
 pub struct Export {
     pub text: String,
     /// The operators' state that the file leaves out, such as `standby=on of n1`.
@@ -29,12 +30,12 @@ pub fn export(cib: &Cib, env: &Env<'_>, with_secrets: bool) -> Result<Export, Ve
     if !missing.is_empty() {
         return Err(missing);
     }
-    let mut all =
+    let mut configuration =
         configuration::read(cib, env).map_err(|_| vec!["an unreadable configuration".to_owned()])?;
-    let left_out = operator::leave_out(&mut all, &Configuration::default());
+    let left_out = operator::leave_out(&mut configuration, &Configuration::default());
     let mut exporter = Exporter { agents: Agents::new(env), with_secrets, variables: HashSet::new() };
-    let text = write::toml(&exporter.file(&all));
-    let missing = verify(&text, &all, cib, env);
+    let text = write::toml(&exporter.file(&configuration));
+    let missing = verify(&text, &configuration, cib, env);
     if missing.is_empty() { Ok(Export { text, left_out }) } else { Err(missing) }
 }
 
@@ -56,9 +57,9 @@ fn verify(text: &str, current: &Configuration, cib: &Cib, env: &Env<'_>) -> Vec<
         Err(problem) => return vec![problem],
     };
     let subjects = difference.steps.iter().map(|step| format!("a part of {}", step.subject));
-    let all: IndexSet<String> =
+    let problems: IndexSet<String> =
         difference.impossible.into_iter().map(|(_, text)| text).chain(subjects).collect();
-    all.into_iter().collect()
+    problems.into_iter().collect()
 }
 
 struct Exporter<'a> {
@@ -81,10 +82,12 @@ fn sorted<'a, T: 'a>(
 impl Exporter<'_> {
     fn file(&mut self, all: &Configuration) -> ClusterFile {
         let mut file = ClusterFile { complete: true, ..ClusterFile::default() };
-        file.properties = all.properties.as_ref().map(|it| self.settings("property", &it.nvsets));
+        file.properties = all.properties.as_ref().map(|section| self.settings("property", &section.nvsets));
         file.properties.iter_mut().for_each(|all| all.retain(|name, _| !READONLY.contains(&name.as_str())));
-        file.resource_defaults = all.resource_defaults.as_ref().map(|it| self.defaults("rsc_defaults", it));
-        file.operation_defaults = all.operation_defaults.as_ref().map(|it| self.defaults("op_defaults", it));
+        file.resource_defaults =
+            all.resource_defaults.as_ref().map(|section| self.defaults("rsc_defaults", section));
+        file.operation_defaults =
+            all.operation_defaults.as_ref().map(|section| self.defaults("op_defaults", section));
         let nodes = sorted(all.nodes.iter().flat_map(|all| &all.nodes), |node| &node.uname).map(|node| {
             let attributes = self.settings(&node.uname, &node.instance_attributes);
             let utilization = self.settings(&node.uname, &node.utilization);
@@ -104,12 +107,14 @@ impl Exporter<'_> {
         file
     }
 
+    /// Converts one value. Unless secrets are exported, a secret becomes a reference to a new environment variable.
     fn setting(&mut self, owner: &str, name: &str, value: &str) -> Setting {
         if self.with_secrets || hidden::shown(name, value).is_none() {
             return Setting::Plain(Text(value.to_owned()));
         }
-        let usual = if name.is_empty() { owner.to_owned() } else { format!("{owner}_{name}") };
-        let mut variable = usual.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        let default_name = if name.is_empty() { owner.to_owned() } else { format!("{owner}_{name}") };
+        let mut variable =
+            default_name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         // `a-b` and `a_b` must not share a password.
         while !self.variables.insert(variable.clone()) {
             variable.push('_');
@@ -128,9 +133,9 @@ impl Exporter<'_> {
             return Defaults::Plain(self.settings(element, sets));
         }
         // The first set without an id gets the usual one.
-        let usual = format!("{element}-meta_attributes");
+        let default_id = format!("{element}-meta_attributes");
         let set = |set: &Nvset| DefaultSet {
-            id: Some(set.id.clone()).filter(|id| *id != usual),
+            id: Some(set.id.clone()).filter(|id| *id != default_id),
             score: set.options.get("score").cloned().map(Text),
             rule: set.rule.as_ref().map(|rule| rule.as_string.clone()),
             meta: self.settings(&set.id, std::slice::from_ref(set)),
@@ -139,64 +144,71 @@ impl Exporter<'_> {
     }
 
     fn resources(&mut self, file: &mut ClusterFile, all: &Resources) {
-        for it in sorted(&all.primitives, |it| &it.id) {
-            let section = if is_device(it) { &mut file.fence_devices } else { &mut file.resources };
-            section.get_or_insert_default().insert(it.id.clone(), self.primitive(it));
+        for source in sorted(&all.primitives, |source| &source.id) {
+            let section = if is_device(source) { &mut file.fence_devices } else { &mut file.resources };
+            section.get_or_insert_default().insert(source.id.clone(), self.primitive(source));
         }
-        for it in sorted(&all.groups, |it| &it.id) {
-            let (description, meta) = (it.description.clone(), self.settings(&it.id, &it.meta_attributes));
-            let group = model::Group { members: it.member_ids.clone(), description, meta };
-            file.groups.get_or_insert_default().insert(it.id.clone(), group);
+        for source in sorted(&all.groups, |source| &source.id) {
+            let (description, meta) =
+                (source.description.clone(), self.settings(&source.id, &source.meta_attributes));
+            let group = model::Group { members: source.member_ids.clone(), description, meta };
+            file.groups.get_or_insert_default().insert(source.id.clone(), group);
         }
-        for it in sorted(&all.clones, |it| &it.id) {
-            let (description, meta) = (it.description.clone(), self.settings(&it.id, &it.meta_attributes));
-            let clone = model::Clone { resource: it.member_id.clone(), description, meta };
-            file.clones.get_or_insert_default().insert(it.id.clone(), clone);
+        for source in sorted(&all.clones, |source| &source.id) {
+            let (description, meta) =
+                (source.description.clone(), self.settings(&source.id, &source.meta_attributes));
+            let clone = model::Clone { resource: source.member_id.clone(), description, meta };
+            file.clones.get_or_insert_default().insert(source.id.clone(), clone);
         }
-        for it in sorted(&all.bundles, |it| &it.id).cloned() {
+        for source in sorted(&all.bundles, |source| &source.id).cloned() {
             let bundle = model::Bundle {
-                kind: it.container_type.unwrap_or_default(),
-                resource: it.member_id,
-                description: it.description,
-                container: it.container_options.unwrap_or_default(),
-                network: it.network,
-                port_mappings: it.port_mappings,
-                storage_mappings: it.storage_mappings,
-                meta: self.settings(&it.id, &it.meta_attributes),
+                kind: source.container_type.unwrap_or_default(),
+                resource: source.member_id,
+                description: source.description,
+                container: source.container_options.unwrap_or_default(),
+                network: source.network,
+                port_mappings: source.port_mappings,
+                storage_mappings: source.storage_mappings,
+                meta: self.settings(&source.id, &source.meta_attributes),
             };
-            file.bundles.get_or_insert_default().insert(it.id, bundle);
+            file.bundles.get_or_insert_default().insert(source.id, bundle);
         }
     }
 
-    fn primitive(&mut self, it: &Primitive) -> model::Resource {
-        let implied = self.agents.implied(&it.agent_name);
-        let (operations, has_defaults) = operations::listed(it, &implied);
-        let mut meta = self.settings(&it.id, &it.meta_attributes);
+    fn primitive(&mut self, source: &Primitive) -> model::Resource {
+        let implied = self.agents.implied(&source.agent_name);
+        let (operations, has_defaults) = operations::listed(source, &implied);
+        let mut meta = self.settings(&source.id, &source.meta_attributes);
         if implied.provides_unfencing {
             meta.shift_remove("provides");
         }
         model::Resource {
-            agent: if is_device(it) { it.agent_name.kind.clone() } else { it.agent_name.to_string() },
-            description: it.description.clone(),
-            parameters: self.settings(&it.id, &it.instance_attributes),
+            agent: if is_device(source) {
+                source.agent_name.kind.clone()
+            } else {
+                source.agent_name.to_string()
+            },
+            description: source.description.clone(),
+            parameters: self.settings(&source.id, &source.instance_attributes),
             meta,
             operations,
             default_operations: (!has_defaults).then_some(Flag(false)),
-            utilization: self.settings(&it.id, &it.utilization),
+            utilization: self.settings(&source.id, &source.utilization),
         }
     }
 
     fn alert(&mut self, alert: &alert::Alert) -> model::Alert {
-        let usual = format!("{}-recipient", alert.id);
-        let recipient = |it: &alert::Recipient| {
-            let value = self.setting(&it.id, "", &it.value);
-            let needs_id = matches!(value, Setting::Secret(_)) || !constraints::is_generated(&it.id, &usual);
+        let default_id = format!("{}-recipient", alert.id);
+        let recipient = |source: &alert::Recipient| {
+            let value = self.setting(&source.id, "", &source.value);
+            let needs_id =
+                matches!(value, Setting::Secret(_)) || !constraints::is_generated(&source.id, &default_id);
             model::Recipient {
-                id: needs_id.then(|| it.id.clone()),
+                id: needs_id.then(|| source.id.clone()),
                 value,
-                description: it.description.clone(),
-                parameters: self.settings(&it.id, &it.instance_attributes),
-                meta: self.settings(&it.id, &it.meta_attributes),
+                description: source.description.clone(),
+                parameters: self.settings(&source.id, &source.instance_attributes),
+                meta: self.settings(&source.id, &source.meta_attributes),
             }
         };
         model::Alert {
@@ -211,13 +223,16 @@ impl Exporter<'_> {
 
 fn levels(all: &crate::dto::levels::Levels) -> Vec<model::Level> {
     let mut all = sections::level_requests(all);
-    all.sort_by_cached_key(|it| {
-        (sections::level_name("", &it.target, &[]), it.level.clone(), it.devices.clone())
+    all.sort_by_cached_key(|request| {
+        (sections::level_name("", &request.target, &[]), request.level.clone(), request.devices.clone())
     });
-    let level = |it: crate::stonith::level::AddRequest| {
-        let level =
-            model::Level { level: it.level.parse().unwrap_or(0), devices: it.devices, ..Default::default() };
-        match it.target {
+    let level = |request: crate::stonith::level::AddRequest| {
+        let level = model::Level {
+            level: request.level.parse().unwrap_or(0),
+            devices: request.devices,
+            ..Default::default()
+        };
+        match request.target {
             Target::Node(name) => model::Level { node: Some(Text(name)), ..level },
             Target::Pattern(pattern) => model::Level { node_pattern: Some(pattern), ..level },
             Target::Attribute(name, value) => {
@@ -229,23 +244,24 @@ fn levels(all: &crate::dto::levels::Levels) -> Vec<model::Level> {
 }
 
 fn acls(all: &acl::Acls) -> model::Acls {
-    let permission = |it: &acl::Permission| {
-        let scope = |name: &str| it.scope.clone().filter(|(scope, _)| scope == name).map(|(_, value)| value);
+    let permission = |entry: &acl::Permission| {
+        let scope =
+            |name: &str| entry.scope.clone().filter(|(scope, _)| scope == name).map(|(_, value)| value);
         model::Permission {
-            kind: it.kind.clone().unwrap_or_default(),
+            kind: entry.kind.clone().unwrap_or_default(),
             id: scope("id"),
             xpath: scope("xpath"),
         }
     };
-    let role = |it: &acl::Role| {
-        let permissions = it.permissions.iter().map(permission).collect();
-        (it.id.clone(), model::Role { description: it.description.clone(), permissions })
+    let role = |entry: &acl::Role| {
+        let permissions = entry.permissions.iter().map(permission).collect();
+        (entry.id.clone(), model::Role { description: entry.description.clone(), permissions })
     };
     let members = |all: &[acl::Member]| -> IndexMap<String, Vec<String>> {
-        sorted(all, |it| &it.id).map(|it| (it.id.clone(), it.roles.clone())).collect()
+        sorted(all, |entry| &entry.id).map(|entry| (entry.id.clone(), entry.roles.clone())).collect()
     };
     model::Acls {
-        roles: sorted(&all.roles, |it| &it.id).map(role).collect(),
+        roles: sorted(&all.roles, |entry| &entry.id).map(role).collect(),
         users: members(&all.users),
         groups: members(&all.groups),
     }

@@ -7,7 +7,8 @@ use crate::plan::resources::CHECK_LEVEL;
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
-/// Each element with its attributes besides `id`, and its children.
+/// The elements that a file can express. Each row has space-separated lists of element names, of their attributes
+/// besides `id`, and of their children.
 const KNOWN: &[(&str, &str, &str)] = &[
     (
         "configuration",
@@ -79,51 +80,57 @@ const KNOWN: &[(&str, &str, &str)] = &[
 
 const SETS: &str = "cluster_property_set meta_attributes instance_attributes utilization";
 
-fn has(words: &str, word: &str) -> bool {
+fn contains_word(words: &str, word: &str) -> bool {
     words.split(' ').any(|known| known == word)
 }
 
-/// Each part in words, such as `template 'web' in resources`.
+/// Describes each part that a file cannot express, such as `template 'web' in resources`.
 pub fn missing(cib: &Cib) -> Vec<String> {
-    let mut found = Vec::new();
+    let mut parts = Vec::new();
     if let Some(configuration) = cib.child(cib.root(), "configuration") {
-        check(cib, configuration, &mut found);
+        collect_missing(cib, configuration, &mut parts);
     }
-    found
+    parts
 }
 
-fn named(cib: &Cib, element: Element) -> String {
+fn describe(cib: &Cib, element: Element) -> String {
     match cib.attr(element, "uname").or(cib.attr(element, "id")) {
         Some(id) => format!("{} '{id}'", cib.name(element)),
         None => cib.name(element).to_owned(),
     }
 }
 
-fn check(cib: &Cib, element: Element, found: &mut Vec<String>) {
+fn collect_missing(cib: &Cib, element: Element, parts: &mut Vec<String>) {
     let name = cib.name(element);
     let owner = cib.parent(element).map_or("", |owner| cib.name(owner));
     let (attributes, children) = match owner {
         "rsc_defaults" | "op_defaults" => ("score", "nvpair rule"),
-        _ => KNOWN.iter().find(|(names, ..)| has(names, name)).map_or(("", ""), |row| (row.1, row.2)),
+        _ => {
+            KNOWN.iter().find(|(names, ..)| contains_word(names, name)).map_or(("", ""), |row| (row.1, row.2))
+        }
     };
-    for (attribute, _) in cib.attrs(element).filter(|(it, _)| *it != "id" && !has(attributes, it)) {
-        found.push(format!("the attribute '{attribute}' of {}", named(cib, element)));
+    for (attribute, _) in
+        cib.attrs(element).filter(|(key, _)| *key != "id" && !contains_word(attributes, key))
+    {
+        parts.push(format!("the attribute '{attribute}' of {}", describe(cib, element)));
     }
     let mut seen = Vec::new();
     for child in cib.children(element) {
         let (kind, id) = (cib.name(child), cib.attr(child, "id").unwrap_or_default());
-        let is_empty_set =
-            has(SETS, kind) && cib.children(child).next().is_none() && !cib.has_attr(child, "id-ref");
+        let is_empty_set = contains_word(SETS, kind)
+            && cib.children(child).next().is_none()
+            && !cib.has_attr(child, "id-ref");
         let is_state = (kind == "rsc_location" && operator::is_temporary_constraint(id))
             || (kind == "cluster_property_set" && operator::is_agents_property_set(id));
         if is_state || is_empty_set {
             continue;
         }
         let pair = cib.attr(child, "name").filter(|_| kind == "nvpair");
-        let is_single = pair.is_some() || (has(SETS, kind) && !name.ends_with("_defaults"));
+        let is_single = pair.is_some() || (contains_word(SETS, kind) && !name.ends_with("_defaults"));
         let key = pair.unwrap_or(kind);
-        let problem = match pair {
-            _ if !has(children, kind) => Some(""),
+        // `Some` marks a child that cannot be expressed, and holds the words that precede its name in the message.
+        let prefix = match pair {
+            _ if !contains_word(children, kind) => Some(""),
             _ if is_single && seen.contains(&key) => Some("the further "),
             Some(pair) if owner == "op" && pair != CHECK_LEVEL => Some(""),
             // Only `resource create` writes an empty value; to other commands it means removal.
@@ -133,9 +140,11 @@ fn check(cib: &Cib, element: Element, found: &mut Vec<String>) {
             _ => None,
         };
         seen.extend(is_single.then_some(key));
-        match problem {
-            Some(problem) => found.push(format!("{problem}{} in {}", named(cib, child), named(cib, element))),
-            None => check(cib, child, found),
+        match prefix {
+            Some(prefix) => {
+                parts.push(format!("{prefix}{} in {}", describe(cib, child), describe(cib, element)))
+            }
+            None => collect_missing(cib, child, parts),
         }
     }
 }

@@ -165,11 +165,12 @@ pub struct Bundle {
     pub meta: Settings,
 }
 
+/// Deserializes a response type, but refuses the unknown fields that such a type would ignore.
 fn strictly<'de, D: Deserializer<'de>, T: Serialize + DeserializeOwned>(from: D) -> Result<T, D::Error> {
     json::strictly(&Deserialize::deserialize(from)?, "").map_err(Error::custom)
 }
 
-/// Has one of `node`, `node_pattern` and `node_attribute`.
+/// A fencing level. It has one of `node`, `node_pattern` and `node_attribute`.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Level {
@@ -280,7 +281,7 @@ pub struct Recipient {
     pub meta: Settings,
 }
 
-/// They take effect with the property `enable-acl`.
+/// Access control lists. They take effect with the property `enable-acl`.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Acls {
@@ -298,7 +299,7 @@ pub struct Role {
     pub permissions: Vec<Permission>,
 }
 
-/// Has one of `id` and `xpath`.
+/// A permission of an ACL role. It has one of `id` and `xpath`.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Permission {

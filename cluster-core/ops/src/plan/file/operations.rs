@@ -22,6 +22,7 @@ pub struct Implied {
     pub provides_unfencing: bool,
 }
 
+/// A cache of the implied settings of each agent.
 pub struct Agents<'a> {
     env: &'a Env<'a>,
     known: HashMap<String, Rc<Implied>>,
@@ -50,7 +51,8 @@ impl<'a> Agents<'a> {
             Rc::new(Implied {
                 is_known: metadata.is_some(),
                 operations: defaults.into_iter().map(op).collect(),
-                provides_unfencing: name.is_stonith() && metadata.is_some_and(|it| it.provides_unfencing()),
+                provides_unfencing: name.is_stonith()
+                    && metadata.is_some_and(|metadata| metadata.provides_unfencing()),
             })
         };
         self.known.entry(agent.to_string()).or_insert_with(read).clone()
@@ -69,38 +71,46 @@ fn check_level(level: Option<String>) -> Vec<Nvset> {
 /// The `listed` operations, and the `defaults` of the other actions.
 pub fn complete(listed: &[Operation], defaults: &[Op]) -> Vec<Op> {
     let text = |text: &Option<Text>| text.clone().map(|text| text.0);
-    let op = |it: &Operation| Op {
-        id: it.id.clone().unwrap_or_default(),
-        name: it.name.clone(),
-        interval: text(&it.interval).unwrap_or_else(|| default_interval(&it.name)),
-        description: it.description.clone(),
-        start_delay: text(&it.start_delay),
-        interval_origin: text(&it.interval_origin),
-        timeout: text(&it.timeout),
-        enabled: it.enabled.map(|flag| flag.0),
-        record_pending: it.record_pending.map(|flag| flag.0),
-        role: it.role.as_deref().map(current_role),
-        on_fail: it.on_fail.clone(),
+    let op = |operation: &Operation| Op {
+        id: operation.id.clone().unwrap_or_default(),
+        name: operation.name.clone(),
+        interval: text(&operation.interval).unwrap_or_else(|| default_interval(&operation.name)),
+        description: operation.description.clone(),
+        start_delay: text(&operation.start_delay),
+        interval_origin: text(&operation.interval_origin),
+        timeout: text(&operation.timeout),
+        enabled: operation.enabled.map(|flag| flag.0),
+        record_pending: operation.record_pending.map(|flag| flag.0),
+        role: operation.role.as_deref().map(current_role),
+        on_fail: operation.on_fail.clone(),
         meta_attributes: Vec::new(),
-        instance_attributes: check_level(text(&it.check_level)),
+        instance_attributes: check_level(text(&operation.check_level)),
     };
-    let others = defaults.iter().filter(|default| !listed.iter().any(|it| it.name == default.name));
+    let others =
+        defaults.iter().filter(|default| !listed.iter().any(|operation| operation.name == default.name));
     listed.iter().map(op).chain(others.cloned()).collect()
 }
 
 /// The operations to list, and whether the other actions have their defaults.
 pub fn listed(primitive: &Primitive, implied: &Implied) -> (Vec<Operation>, bool) {
-    let (all, defaults) = (&primitive.operations, &implied.operations);
-    let has_defaults =
-        implied.is_known && defaults.iter().all(|default| all.iter().any(|op| op.name == default.name));
-    let covers = |one: &[Op], other: &[Op], name: &str| {
-        other.iter().filter(|op| op.name == name).all(|op| one.iter().any(|it| same_operation(op, it)))
+    let (configured, defaults) = (&primitive.operations, &implied.operations);
+    let has_defaults = implied.is_known
+        && defaults.iter().all(|default| configured.iter().any(|op| op.name == default.name));
+    let covers = |superset: &[Op], subset: &[Op], name: &str| {
+        subset
+            .iter()
+            .filter(|op| op.name == name)
+            .all(|op| superset.iter().any(|candidate| same_operation(op, candidate)))
     };
+    // An id that does not have the generated form `RESOURCE-ACTION-...` was chosen by the user.
     let chosen_id =
         |op: &Op| given(&op.id).filter(|id| !id.starts_with(&format!("{}-{}-", primitive.id, op.name)));
     let is_default = |name: &str| {
-        let has_chosen_id = all.iter().any(|op| op.name == name && chosen_id(op).is_some());
-        has_defaults && !has_chosen_id && covers(all, defaults, name) && covers(defaults, all, name)
+        let has_chosen_id = configured.iter().any(|op| op.name == name && chosen_id(op).is_some());
+        has_defaults
+            && !has_chosen_id
+            && covers(configured, defaults, name)
+            && covers(defaults, configured, name)
     };
     let operation = |op: &Op| Operation {
         name: op.name.clone(),
@@ -116,11 +126,11 @@ pub fn listed(primitive: &Primitive, implied: &Implied) -> (Vec<Operation>, bool
             .instance_attributes
             .iter()
             .find_map(|set| set.get(CHECK_LEVEL))
-            .map(|it| Text(it.to_owned())),
+            .map(|level| Text(level.to_owned())),
         description: op.description.clone(),
         id: chosen_id(op),
     };
-    let mut listed: Vec<&Op> = all.iter().filter(|op| !is_default(&op.name)).collect();
+    let mut listed: Vec<&Op> = configured.iter().filter(|op| !is_default(&op.name)).collect();
     listed.sort_by_key(|op| (&op.name, values::interval_ms(&op.interval)));
     (listed.into_iter().map(operation).collect(), has_defaults)
 }

@@ -28,11 +28,13 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 /// The place in the file of each subject of a step.
 pub type Origins = HashMap<(Section, String), Path>;
 
+/// The configuration that a file describes.
 #[derive(Default)]
 pub struct Resolved {
     pub configuration: Configuration,
     pub origins: Origins,
     pub reports: Vec<Report>,
+    /// The values of secret references whose option names do not mark them as secrets.
     pub unmarked_secrets: BTreeSet<String>,
 }
 
@@ -51,11 +53,12 @@ impl Source {
         ];
         sections
             .into_iter()
-            .filter(|(_, is_there)| !is_there && !file.complete)
+            .filter(|(_, is_present)| !is_present && !file.complete)
             .map(|(name, _)| name)
             .collect()
     }
 
+    /// Resolves the file against the cluster's `current` configuration, from which ids and unset secrets are taken.
     pub fn resolve(
         &self,
         current: &Configuration,
@@ -80,8 +83,10 @@ impl Source {
     }
 }
 
+/// The sections whose attributes may have empty values.
 const MAY_HAVE_EMPTY: &[&str] = &["resources", "fence_devices", "clones", "bundles", "alerts"];
 
+/// A result whose error is the path of the faulty field, with a description of the problem.
 type Checked<T> = Result<T, (Path, String)>;
 
 struct Resolver<'a> {
@@ -96,13 +101,13 @@ struct Resolver<'a> {
     unset: BTreeSet<String>,
 }
 
-fn below(at: &[String], keys: &[&str]) -> Path {
+fn child_path(at: &[String], keys: &[&str]) -> Path {
     [at, &path(keys)].concat()
 }
 
 /// The attribute sets of an object that may not exist yet.
-fn sets<'a, T>(old: Option<&'a T>, of: fn(&'a T) -> &'a Vec<Nvset>) -> &'a [Nvset] {
-    old.map_or(&[], |old| of(old))
+fn sets_or_empty<'a, T>(old: Option<&'a T>, get_sets: fn(&'a T) -> &'a Vec<Nvset>) -> &'a [Nvset] {
+    old.map_or(&[], |old| get_sets(old))
 }
 
 fn value_in<'a>(sets: &'a [Nvset], name: &str) -> Option<&'a str> {
@@ -154,13 +159,14 @@ impl<'a> Resolver<'a> {
     }
 
     /// Records where an object is, and returns that path.
-    fn origin(&mut self, section: Section, id: &str, keys: &[&str]) -> Checked<Path> {
+    fn record_origin(&mut self, section: Section, id: &str, keys: &[&str]) -> Checked<Path> {
         match self.resolved.origins.insert((section, id.to_owned()), path(keys)) {
             Some(_) => Err((path(keys), format!("'{id}' is in the file twice"))),
             None => Ok(path(keys)),
         }
     }
 
+    /// Resolves a plain value or a secret reference. If the secret is not set, the cluster's `old` value is kept.
     fn value(
         &mut self,
         at: impl Fn() -> Path,
@@ -187,7 +193,7 @@ impl<'a> Resolver<'a> {
             }
         };
         let unmarked =
-            [Some(&*value), old].into_iter().flatten().filter(|it| hidden::shown(name, it).is_none());
+            [Some(&*value), old].into_iter().flatten().filter(|secret| hidden::shown(name, secret).is_none());
         self.resolved.unmarked_secrets.extend(unmarked.map(str::to_owned));
         Ok(value)
     }
@@ -203,15 +209,16 @@ impl<'a> Resolver<'a> {
     ) -> Checked<Vec<Nvset>> {
         let mut resolved = Vec::new();
         for (name, setting) in given {
-            let at = || if field.is_empty() { below(at, &[name]) } else { below(at, &[field, name]) };
+            let at =
+                || if field.is_empty() { child_path(at, &[name]) } else { child_path(at, &[field, name]) };
             if name.is_empty() || name.contains('=') {
                 return Err((at(), "a name must not be empty or contain '='".to_owned()));
             }
             let value = self.value(at, name, setting, value_in(old, name))?;
-            if let Some(found) = crate::unwritable_character(&value) {
+            if let Some(character) = crate::unwritable_character(&value) {
                 let text = format!(
                     "the value has the character {}, which cannot be stored; for a backslash, use single quotes",
-                    found.escape_debug()
+                    character.escape_debug()
                 );
                 return Err((at(), text));
             }
@@ -228,21 +235,22 @@ impl<'a> Resolver<'a> {
     }
 
     fn properties(&mut self, given: &Settings) -> Checked<Properties> {
-        let at = self.origin(Section::Properties, "", &["properties"])?;
+        let at = self.record_origin(Section::Properties, "", &["properties"])?;
         if let Some(name) = given.keys().find(|name| READONLY.contains(&name.as_str())) {
-            return Err((below(&at, &[name]), "the cluster maintains this property itself".to_owned()));
+            return Err((child_path(&at, &[name]), "the cluster maintains this property itself".to_owned()));
         }
-        let old = sets(self.current.properties.as_ref(), |all| &all.nvsets);
+        let old = sets_or_empty(self.current.properties.as_ref(), |all| &all.nvsets);
         Ok(Properties { nvsets: self.settings(&at, "", given, old)? })
     }
 
+    /// Resolves the resource or operation defaults. `key` is the section's name in the file, and `element` in the CIB.
     fn defaults(
         &mut self,
         (section, key, element): (Section, &str, &str),
         (current, given): (&Option<defaults::Defaults>, &Option<Defaults>),
     ) -> Checked<Option<defaults::Defaults>> {
-        let old = sets(current.as_ref(), |all| &all.meta_attributes);
-        let usual = format!("{element}-meta_attributes");
+        let old = sets_or_empty(current.as_ref(), |all| &all.meta_attributes);
+        let default_id = format!("{element}-meta_attributes");
         let mut meta_attributes = Vec::new();
         match given {
             None if !self.file.complete => return Ok(None),
@@ -250,18 +258,20 @@ impl<'a> Resolver<'a> {
             Some(Defaults::Plain(settings)) => {
                 // A single set keeps its id, whichever tool has made it.
                 let mut filled = old.iter().filter(|set| !set.nvpairs.is_empty());
-                let id =
-                    filled.next().filter(|_| filled.next().is_none()).map_or(usual, |set| set.id.clone());
-                let at = self.origin(section, &id, &[key])?;
+                let id = filled
+                    .next()
+                    .filter(|_| filled.next().is_none())
+                    .map_or(default_id, |set| set.id.clone());
+                let at = self.record_origin(section, &id, &[key])?;
                 meta_attributes
                     .extend(self.settings(&at, "", settings, old)?.pop().map(|set| Nvset { id, ..set }));
             }
             Some(Defaults::Sets(all)) => {
                 let mut taken: HashSet<String> = all.iter().filter_map(|set| set.id.clone()).collect();
                 for (index, set) in all.iter().enumerate() {
-                    let id = set.id.clone().unwrap_or_else(|| ids::free_among(&taken, &usual));
+                    let id = set.id.clone().unwrap_or_else(|| ids::free_among(&taken, &default_id));
                     taken.insert(id.clone());
-                    let at = self.origin(section, &id, &[key, &index.to_string()])?;
+                    let at = self.record_origin(section, &id, &[key, &index.to_string()])?;
                     let old =
                         old.iter().find(|old| old.id == id).map(std::slice::from_ref).unwrap_or_default();
                     meta_attributes.push(Nvset {
@@ -298,23 +308,27 @@ impl<'a> Resolver<'a> {
         let current = self.current.nodes.as_ref().map_or(&[][..], |all| &all.nodes);
         let mut nodes = Vec::new();
         for (name, node) in given {
-            let at = self.origin(Section::Nodes, name, &["nodes", name])?;
+            let at = self.record_origin(Section::Nodes, name, &["nodes", name])?;
             let old = current.iter().find(|old| old.uname == *name);
-            let old_attributes = sets(old, |old| &old.instance_attributes);
+            let old_attributes = sets_or_empty(old, |old| &old.instance_attributes);
             let mut instance_attributes =
                 self.settings(&at, "attributes", &node.attributes, old_attributes)?;
             for (name, flag) in [("standby", node.standby), ("maintenance", node.maintenance)] {
                 if node.attributes.contains_key(name) {
                     let text = format!("'{name}' is a field of the node, not one of its attributes");
-                    return Err((below(&at, &["attributes", name]), text));
+                    return Err((child_path(&at, &["attributes", name]), text));
                 }
                 let is_on = value_in(old_attributes, name).is_some_and(boolean::is_true);
                 if let Some(flag) = flag.filter(|flag| flag.0 != is_on) {
                     push_pair(&mut instance_attributes, name, if flag.0 { "on" } else { "off" });
                 }
             }
-            let utilization =
-                self.settings(&at, "utilization", &node.utilization, sets(old, |old| &old.utilization))?;
+            let utilization = self.settings(
+                &at,
+                "utilization",
+                &node.utilization,
+                sets_or_empty(old, |old| &old.utilization),
+            )?;
             nodes.push(Node { uname: name.clone(), instance_attributes, utilization, ..Default::default() });
         }
         let others = current.iter().filter(|old| self.file.complete && !given.contains_key(&old.uname));
@@ -332,19 +346,19 @@ impl<'a> Resolver<'a> {
             (Section::Resources, "resources", &file.resources),
         ] {
             for (id, resource) in given.iter().flatten() {
-                let at = self.origin(section, id, &[key, id])?;
+                let at = self.record_origin(section, id, &[key, id])?;
                 all.primitives.push(self.primitive(&at, section, id, resource, old.get(id).copied())?);
             }
-            let kept =
+            let unlisted =
                 current.primitives.iter().filter(|old| is_device(old) == (section == Section::FenceDevices));
-            all.primitives.extend(kept.filter(|_| given.is_none() && !file.complete).cloned());
+            all.primitives.extend(unlisted.filter(|_| given.is_none() && !file.complete).cloned());
         }
         let old = by_id(&current.groups, |old| &old.id);
         let mut group_of = HashMap::new();
         for (id, group) in file.groups.iter().flatten() {
-            let at = self.origin(Section::Resources, id, &["groups", id])?;
+            let at = self.record_origin(Section::Resources, id, &["groups", id])?;
             if group.members.is_empty() {
-                return Err((below(&at, &["members"]), "a group needs a member".to_owned()));
+                return Err((child_path(&at, &["members"]), "a group needs a member".to_owned()));
             }
             for member in &group.members {
                 let text = match group_of.insert(member, id) {
@@ -352,9 +366,9 @@ impl<'a> Resolver<'a> {
                     Some(first) if first == id => format!("'{member}' is in this group twice"),
                     Some(first) => format!("'{member}' is in two groups, '{first}' and '{id}'"),
                 };
-                return Err((below(&at, &["members"]), text));
+                return Err((child_path(&at, &["members"]), text));
             }
-            let old = sets(old.get(id).copied(), |old| &old.meta_attributes);
+            let old = sets_or_empty(old.get(id).copied(), |old| &old.meta_attributes);
             all.groups.push(dto::Group {
                 id: id.clone(),
                 description: group.description.clone(),
@@ -365,8 +379,8 @@ impl<'a> Resolver<'a> {
         }
         let old = by_id(&current.clones, |old| &old.id);
         for (id, clone) in file.clones.iter().flatten() {
-            let at = self.origin(Section::Resources, id, &["clones", id])?;
-            let old = sets(old.get(id).copied(), |old| &old.meta_attributes);
+            let at = self.record_origin(Section::Resources, id, &["clones", id])?;
+            let old = sets_or_empty(old.get(id).copied(), |old| &old.meta_attributes);
             all.clones.push(dto::Clone {
                 id: id.clone(),
                 description: clone.description.clone(),
@@ -376,13 +390,14 @@ impl<'a> Resolver<'a> {
             });
         }
         for (id, bundle) in file.bundles.iter().flatten() {
-            let at = self.origin(Section::Resources, id, &["bundles", id])?;
+            let at = self.record_origin(Section::Resources, id, &["bundles", id])?;
             if let Some(member) = &bundle.resource
-                && !all.primitives.iter().any(|it| it.id == *member)
+                && !all.primitives.iter().any(|primitive| primitive.id == *member)
             {
-                return Err((below(&at, &["resource"]), format!("there is no resource '{member}'")));
+                return Err((child_path(&at, &["resource"]), format!("there is no resource '{member}'")));
             }
-            let old = sets(current.bundles.iter().find(|old| old.id == *id), |old| &old.meta_attributes);
+            let old =
+                sets_or_empty(current.bundles.iter().find(|old| old.id == *id), |old| &old.meta_attributes);
             all.bundles.push(dto::Bundle {
                 id: id.clone(),
                 description: bundle.description.clone(),
@@ -410,12 +425,12 @@ impl<'a> Resolver<'a> {
         given: &model::Resource,
         old: Option<&Primitive>,
     ) -> Checked<Primitive> {
-        let wrong_agent = |text: String| (below(at, &["agent"]), text);
+        let wrong_agent = |text: String| (child_path(at, &["agent"]), text);
         let name = match section {
             Section::FenceDevices => AgentName::stonith(&given.agent),
             _ => {
                 AgentName::find(&given.agent, || self.env.agents.installed())
-                    .map_err(|it| wrong_agent(it.message))?
+                    .map_err(|error| wrong_agent(error.message))?
                     .0
             }
         };
@@ -424,16 +439,16 @@ impl<'a> Resolver<'a> {
         }
         let agent_name = Agent { standard: name.standard, provider: name.provider, kind: name.kind };
         let implied = self.agents.implied(&agent_name);
-        let kept = old.filter(|old| old.agent_name == agent_name);
-        let defaults = match kept {
+        let same_agent = old.filter(|old| old.agent_name == agent_name);
+        let defaults = match same_agent {
             _ if given.default_operations.is_some_and(|flag| !flag.0) => &[][..],
             // Without the agent, default operations cannot be distinguished from the others, so all are kept.
             Some(old) if !implied.is_known => &old.operations,
             _ => &implied.operations,
         };
         let mut meta_attributes =
-            self.settings(at, "meta", &given.meta, sets(old, |old| &old.meta_attributes))?;
-        let provides = match kept {
+            self.settings(at, "meta", &given.meta, sets_or_empty(old, |old| &old.meta_attributes))?;
+        let provides = match same_agent {
             Some(old) if is_device(old) && (implied.provides_unfencing || !implied.is_known) => {
                 value_in(&old.meta_attributes, "provides")
             }
@@ -442,7 +457,7 @@ impl<'a> Resolver<'a> {
         if let Some(provides) = provides.filter(|_| !given.meta.contains_key("provides")) {
             push_pair(&mut meta_attributes, "provides", provides);
         }
-        let old_parameters = sets(old, |old| &old.instance_attributes);
+        let old_parameters = sets_or_empty(old, |old| &old.instance_attributes);
         Ok(Primitive {
             id: id.to_owned(),
             agent_name,
@@ -454,7 +469,7 @@ impl<'a> Resolver<'a> {
                 at,
                 "utilization",
                 &given.utilization,
-                sets(old, |old| &old.utilization),
+                sets_or_empty(old, |old| &old.utilization),
             )?,
         })
     }
@@ -475,7 +490,7 @@ impl<'a> Resolver<'a> {
                     return Err((path(&keys), text.to_owned()));
                 }
             };
-            self.origin(
+            self.record_origin(
                 Section::FencingLevels,
                 &level_name(&level.level.to_string(), &target, &level.devices),
                 &keys,
@@ -503,7 +518,7 @@ impl<'a> Resolver<'a> {
     fn tags(&mut self, given: &IndexMap<String, Vec<String>>) -> Checked<tag::Tags> {
         let mut tags = Vec::new();
         for (id, members) in given {
-            self.origin(Section::Tags, id, &["tags", id])?;
+            self.record_origin(Section::Tags, id, &["tags", id])?;
             tags.push(tag::Tag { id: id.clone(), idref_list: members.clone() });
         }
         Ok(tag::Tags { tags })
@@ -514,7 +529,14 @@ impl<'a> Resolver<'a> {
             constraints::check(constraint).map_err(|(field, text)| {
                 let at = path(&["constraints", &index.to_string()]);
                 let is_option = serde_json::json!(constraint.options).get(&field).is_some();
-                (if is_option { below(&at, &["options", &field]) } else { below(&at, &[&field]) }, text)
+                (
+                    if is_option {
+                        child_path(&at, &["options", &field])
+                    } else {
+                        child_path(&at, &[&field])
+                    },
+                    text,
+                )
             })?;
         }
         let mut taken = ids::taken(self.cib);
@@ -523,7 +545,7 @@ impl<'a> Resolver<'a> {
         let ids = constraints::choose_ids(given, self.current.constraints.as_ref().unwrap_or(&none), taken);
         let mut all = Constraints::default();
         for (index, (constraint, id)) in given.iter().zip(ids).enumerate() {
-            self.origin(Section::Constraints, &id, &["constraints", &index.to_string()])?;
+            self.record_origin(Section::Constraints, &id, &["constraints", &index.to_string()])?;
             constraints::add(&mut all, constraint, id);
         }
         Ok(all)
@@ -532,23 +554,25 @@ impl<'a> Resolver<'a> {
     fn alerts(&mut self, given: &IndexMap<String, model::Alert>) -> Checked<alert::Alerts> {
         let mut alerts = Vec::new();
         for (id, alert) in given {
-            let at = self.origin(Section::Alerts, id, &["alerts", id])?;
+            let at = self.record_origin(Section::Alerts, id, &["alerts", id])?;
             let old = self.current.alerts.iter().flat_map(|all| &all.alerts).find(|old| old.id == *id);
             let mut recipients = Vec::new();
             for (index, recipient) in alert.recipients.iter().enumerate() {
-                let at = below(&at, &["recipients", &index.to_string()]);
+                let at = child_path(&at, &["recipients", &index.to_string()]);
                 let old = old.iter().flat_map(|old| &old.recipients).find(|old| {
                     match (&recipient.id, &recipient.value) {
                         (Some(id), _) => old.id == *id,
                         (None, value) => matches!(value, Setting::Plain(text) if text.0 == old.value),
                     }
                 });
-                let (meta, parameters) =
-                    (sets(old, |it| &it.meta_attributes), sets(old, |it| &it.instance_attributes));
+                let (meta, parameters) = (
+                    sets_or_empty(old, |old| &old.meta_attributes),
+                    sets_or_empty(old, |old| &old.instance_attributes),
+                );
                 recipients.push(alert::Recipient {
                     id: recipient.id.clone().unwrap_or_default(),
                     value: self.value(
-                        || below(&at, &["value"]),
+                        || child_path(&at, &["value"]),
                         "",
                         &recipient.value,
                         old.map(|old| &*old.value),
@@ -563,8 +587,10 @@ impl<'a> Resolver<'a> {
                     )?,
                 });
             }
-            let (meta, parameters) =
-                (sets(old, |it| &it.meta_attributes), sets(old, |it| &it.instance_attributes));
+            let (meta, parameters) = (
+                sets_or_empty(old, |old| &old.meta_attributes),
+                sets_or_empty(old, |old| &old.instance_attributes),
+            );
             alerts.push(alert::Alert {
                 id: id.clone(),
                 path: alert.path.clone(),
@@ -581,14 +607,14 @@ impl<'a> Resolver<'a> {
     fn acls(&mut self, given: &model::Acls) -> Checked<acl::Acls> {
         let mut all = acl::Acls::default();
         for (id, role) in &given.roles {
-            let at = self.origin(Section::Acls, id, &["acls", "roles", id])?;
+            let at = self.record_origin(Section::Acls, id, &["acls", "roles", id])?;
             let mut permissions = Vec::new();
             for (index, permission) in role.permissions.iter().enumerate() {
                 let scope = match (&permission.id, &permission.xpath) {
                     (Some(id), None) => ("id".to_owned(), id.clone()),
                     (None, Some(xpath)) => ("xpath".to_owned(), xpath.clone()),
                     _ => {
-                        let at = below(&at, &["permissions", &index.to_string()]);
+                        let at = child_path(&at, &["permissions", &index.to_string()]);
                         return Err((at, "a permission needs either id or xpath".to_owned()));
                     }
                 };
@@ -615,7 +641,8 @@ impl<'a> Resolver<'a> {
 
 /// Adds the groups, clones and bundles of sections that the file does not have, without the members that it removes.
 fn keep_unlisted(file: &ClusterFile, current: &Resources, all: &mut Resources) {
-    let mut remaining: HashSet<String> = all.primitives.iter().map(|it| it.id.clone()).collect();
+    let mut remaining: HashSet<String> =
+        all.primitives.iter().map(|primitive| primitive.id.clone()).collect();
     if file.groups.is_none() {
         all.groups = current.groups.clone();
         all.groups.iter_mut().for_each(|group| group.member_ids.retain(|id| remaining.contains(id)));

@@ -16,6 +16,7 @@ pub fn path(keys: &[&str]) -> Path {
     keys.iter().map(|key| (*key).to_owned()).collect()
 }
 
+/// A parsed cluster file, with its text for locating errors.
 pub struct Source {
     text: String,
     pub(super) file: ClusterFile,
@@ -28,12 +29,12 @@ impl Source {
         if root.get_ref().is_empty() {
             return Err("it is empty".to_owned());
         }
-        let value = table(text, root.into_inner(), false);
-        let placed = |path: &[String], problem: &str| {
-            place(text, path, &[]).map_or(problem.to_owned(), |place| format!("{place}: {problem}"))
+        let value = table_to_json(text, root.into_inner(), false);
+        let with_place = |path: &[String], problem: &str| {
+            describe_place(text, path, &[]).map_or(problem.to_owned(), |place| format!("{place}: {problem}"))
         };
         if let Some((path, problem)) = syntax::wrong_brackets(&value) {
-            return Err(placed(&path, &problem));
+            return Err(with_place(&path, &problem));
         }
         let file = serde_path_to_error::deserialize(value).map_err(|error| {
             let key = |segment: &Segment| match segment {
@@ -42,7 +43,7 @@ impl Source {
                 _ => None,
             };
             let path: Path = error.path().iter().map_while(key).collect();
-            placed(&path, &printable::line(&syntax::in_toml_terms(&error.inner().to_string())))
+            with_place(&path, &printable::line(&syntax::in_toml_terms(&error.inner().to_string())))
         })?;
         Ok(Source { text: text.to_owned(), file })
     }
@@ -58,29 +59,30 @@ impl Source {
             fields.extend(names.filter_map(Value::as_str));
             fields.extend(payload.contains_key("agent").then_some("agent"));
         }
-        place(&self.text, path, &fields)
+        describe_place(&self.text, path, &fields)
     }
 
     /// The place of a field that is at any depth below `path`.
     pub fn place_of_field(&self, path: &[String], field: &str) -> Option<String> {
-        place(&self.text, path, &[field])
+        describe_place(&self.text, path, &[field])
     }
 }
 
 /// Converts a TOML table to JSON, in the order of the file. `for_agent` marks values that the cluster passes on
 /// without interpreting them.
-fn table(text: &str, table: DeTable<'_>, for_agent: bool) -> Value {
+fn table_to_json(text: &str, table: DeTable<'_>, for_agent: bool) -> Value {
     let mut fields: Vec<_> = table.into_iter().collect();
     fields.sort_by_key(|(key, _)| key.span().start);
     let fields = fields.into_iter().map(|(key, field)| {
         let key = key.into_inner().into_owned();
-        let field = value(text, field, for_agent || key == "parameters" || key == "attributes");
+        let field = value_to_json(text, field, for_agent || key == "parameters" || key == "attributes");
         (key, field)
     });
     Value::Object(fields.collect())
 }
 
-fn value(text: &str, given: Spanned<DeValue<'_>>, for_agent: bool) -> Value {
+/// Converts a TOML value to JSON. Unless it is `for_agent`, `inf` becomes the score `INFINITY`.
+fn value_to_json(text: &str, given: Spanned<DeValue<'_>>, for_agent: bool) -> Value {
     // An agent gets `1.10` and `0x1f` as they are written.
     let written = text.get(given.span()).unwrap_or_default();
     match given.into_inner() {
@@ -93,8 +95,8 @@ fn value(text: &str, given: Spanned<DeValue<'_>>, for_agent: bool) -> Value {
             written.replace("inf", "INFINITY").into()
         }
         DeValue::Integer(_) | DeValue::Float(_) | DeValue::Datetime(_) => written.into(),
-        DeValue::Array(items) => items.into_iter().map(|item| value(text, item, for_agent)).collect(),
-        DeValue::Table(fields) => table(text, fields, for_agent),
+        DeValue::Array(items) => items.into_iter().map(|item| value_to_json(text, item, for_agent)).collect(),
+        DeValue::Table(fields) => table_to_json(text, fields, for_agent),
     }
 }
 
@@ -115,32 +117,35 @@ fn children<'a, 'i>(parent: &'a DeValue<'i>) -> Vec<(String, usize, &'a DeValue<
 }
 
 /// The path from `parent` to a field of this name, if there is exactly one.
-fn search(parent: &DeValue<'_>, name: &str) -> Option<Path> {
-    let mut found = children(parent).into_iter().filter_map(|(key, _, child)| match key == name {
-        true => Some(vec![key]),
-        false => Some([vec![key], search(child, name)?].concat()),
+fn find_unique_field(parent: &DeValue<'_>, name: &str) -> Option<Path> {
+    let mut found = children(parent).into_iter().filter_map(|(key, _, child)| {
+        if key == name {
+            Some(vec![key])
+        } else {
+            Some([vec![key], find_unique_field(child, name)?].concat())
+        }
     });
     found.next().filter(|_| found.next().is_none())
 }
 
 /// Formats a place such as `line 7, resources.vip.agent`. It follows `path` as far as the text has it, and then looks
 /// for the first of `fields` below that.
-fn place(text: &str, path: &[String], fields: &[&str]) -> Option<String> {
+fn describe_place(text: &str, path: &[String], fields: &[&str]) -> Option<String> {
     let root = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
-    let (mut here, mut offset, mut shown) = (&root, None, String::new());
+    let (mut current, mut offset, mut shown) = (&root, None, String::new());
     for key in path {
-        let Some((_, start, child)) = children(here).into_iter().find(|(other, ..)| other == key) else {
+        let Some((_, start, child)) = children(current).into_iter().find(|(other, ..)| other == key) else {
             break;
         };
-        shown += &match here {
+        shown += &match current {
             DeValue::Array(_) => format!("[{key}]"),
             _ if shown.is_empty() => key.clone(),
             _ => format!(".{key}"),
         };
-        (here, offset) = (child, Some(start));
+        (current, offset) = (child, Some(start));
     }
-    if let Some(further) = fields.iter().find_map(|name| search(here, name)) {
-        return place(text, &[path, &further].concat(), &[]);
+    if let Some(further) = fields.iter().find_map(|name| find_unique_field(current, name)) {
+        return describe_place(text, &[path, &further].concat(), &[]);
     }
     Some(format!("line {}, {}", rhapsody_text::position(text.get(..offset?)?).0, printable::line(&shown)))
 }

@@ -4,12 +4,13 @@
 use rhapsody_text::typography;
 use serde_json::Value;
 
-/// A token takes up to a few hundred bytes once it is parsed.
+/// Bounds the memory of a parse, because a parsed token takes up to a few hundred bytes.
 const TOKENS_MAX: usize = 4_000_000;
 /// The sections whose entries are tables with names.
-const NAMED: &[&str] = &["nodes", "fence_devices", "resources", "groups", "clones", "bundles", "alerts"];
-const TABLES: &[&str] = &["properties", "tags", "acls"];
-const LISTS: &[&str] = &["constraints", "fencing_levels"];
+const NAMED_SECTIONS: &[&str] =
+    &["nodes", "fence_devices", "resources", "groups", "clones", "bundles", "alerts"];
+const TABLE_SECTIONS: &[&str] = &["properties", "tags", "acls"];
+const ARRAY_SECTIONS: &[&str] = &["constraints", "fencing_levels"];
 
 pub fn check_size(text: &str) -> Result<(), String> {
     match toml_parser::Source::new(text).lex().nth(TOKENS_MAX) {
@@ -18,6 +19,7 @@ pub fn check_size(text: &str) -> Result<(), String> {
     }
 }
 
+/// Formats a syntax error with its line and column, and with advice for common mistakes.
 pub fn describe(text: &str, error: &toml::de::Error) -> String {
     let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
     let (line, column) = rhapsody_text::position(before);
@@ -55,21 +57,25 @@ fn unquoted_value(text: &str, offset: usize) -> Option<&str> {
 
 /// The path of a header with the wrong number of brackets, and the right header.
 pub fn wrong_brackets(file: &Value) -> Option<(Vec<String>, String)> {
-    let single = |header: &str| format!("double brackets make an array; write [{header}]");
+    let single_brackets_hint = |header: &str| format!("double brackets make an array; write [{header}]");
     file.as_object()?.iter().find_map(|(section, value)| {
-        let is = |kind: &[&str]| kind.contains(&section.as_str());
+        let is_section_in = |kind: &[&str]| kind.contains(&section.as_str());
         match value {
-            Value::Array(_) if is(NAMED) => Some((vec![section.clone()], single(&format!("{section}.NAME")))),
-            Value::Array(_) if is(TABLES) => Some((vec![section.clone()], single(section))),
-            Value::Object(_) if is(LISTS) => Some((
+            Value::Array(_) if is_section_in(NAMED_SECTIONS) => {
+                Some((vec![section.clone()], single_brackets_hint(&format!("{section}.NAME"))))
+            }
+            Value::Array(_) if is_section_in(TABLE_SECTIONS) => {
+                Some((vec![section.clone()], single_brackets_hint(section)))
+            }
+            Value::Object(_) if is_section_in(ARRAY_SECTIONS) => Some((
                 vec![section.clone()],
                 format!("this is an array; begin each entry with [[{section}]]"),
             )),
-            Value::Object(entries) if is(NAMED) => {
+            Value::Object(entries) if is_section_in(NAMED_SECTIONS) => {
                 let (name, _) = entries.iter().find(|(_, entry)| entry.is_array())?;
                 Some((
                     vec![section.clone(), name.clone()],
-                    single(&format!("{section}.{}", name.escape_debug())),
+                    single_brackets_hint(&format!("{section}.{}", name.escape_debug())),
                 ))
             }
             _ => None,

@@ -7,11 +7,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 use std::borrow::Cow;
 
+/// A CIB value, which a file may write as a string, a number or a boolean.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Text(pub String);
 
 impl Text {
-    fn of(value: Value) -> Option<Text> {
+    fn from_scalar(value: Value) -> Option<Text> {
         match value {
             Value::String(text) => Some(Text(text)),
             Value::Number(_) | Value::Bool(_) => Some(Text(value.to_string())),
@@ -21,19 +22,19 @@ impl Text {
 }
 
 impl Serialize for Text {
-    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match (self.0.parse::<bool>(), self.0.parse::<i32>()) {
-            (Ok(truth), _) => out.serialize_bool(truth),
+            (Ok(flag), _) => serializer.serialize_bool(flag),
             // `007` and `+1` would not be read back as they are.
-            (_, Ok(number)) if number.to_string() == self.0 => out.serialize_i32(number),
-            _ => out.serialize_str(&self.0),
+            (_, Ok(number)) if number.to_string() == self.0 => serializer.serialize_i32(number),
+            _ => serializer.serialize_str(&self.0),
         }
     }
 }
 
 impl<'de> Deserialize<'de> for Text {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Text::of(Value::deserialize(from)?)
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Text::from_scalar(Value::deserialize(deserializer)?)
             .ok_or_else(|| Error::custom("expected a string, number or boolean"))
     }
 }
@@ -54,10 +55,10 @@ impl JsonSchema for Text {
 pub struct Flag(pub bool);
 
 impl<'de> Deserialize<'de> for Flag {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let truth =
-            Text::of(Value::deserialize(from)?).and_then(|text| rhapsody_cib::boolean::parse(&text.0));
-        truth.map(Flag).ok_or_else(|| Error::custom("expected true or false"))
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let flag = Text::from_scalar(Value::deserialize(deserializer)?)
+            .and_then(|text| rhapsody_cib::boolean::parse(&text.0));
+        flag.map(Flag).ok_or_else(|| Error::custom("expected true or false"))
     }
 }
 
@@ -71,6 +72,7 @@ pub enum Reference {
     File(String),
 }
 
+/// The value of an attribute, or a reference to a secret.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Setting {
@@ -79,10 +81,10 @@ pub enum Setting {
 }
 
 impl<'de> Deserialize<'de> for Setting {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let setting = match Value::deserialize(from)? {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let setting = match Value::deserialize(deserializer)? {
             table @ Value::Object(_) => serde_json::from_value(table).ok().map(Setting::Secret),
-            value => Text::of(value).map(Setting::Plain),
+            value => Text::from_scalar(value).map(Setting::Plain),
         };
         setting.ok_or_else(|| {
             Error::custom("expected a string, number, boolean, { env = \"NAME\" } or { file = \"PATH\" }")

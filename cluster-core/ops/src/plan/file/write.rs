@@ -8,7 +8,7 @@ use toml_writer::{ToTomlKey, ToTomlValue, TomlStringBuilder};
 const WIDTH: usize = 110;
 
 /// Tables whose entries get headers of their own.
-const OF_OBJECTS: &[&str] = &[
+const TABLES_OF_OBJECTS: &[&str] = &[
     "",
     "nodes",
     "fence_devices",
@@ -30,25 +30,26 @@ pub fn toml(file: &ClusterFile) -> String {
 
 /// Lays out the content of a cluster file, without its empty fields.
 pub fn to_toml(mut root: Value) -> String {
-    prune("", &mut root);
+    remove_empty_fields("", &mut root);
     let mut out = String::new();
-    section(&mut out, "", &root);
+    write_section(&mut out, "", &root);
     out
 }
 
-fn below(path: &str, key: &str) -> String {
+fn child_path(path: &str, key: &str) -> String {
     if path.is_empty() { key.to_toml_key() } else { format!("{path}.{}", key.to_toml_key()) }
 }
 
-fn prune(path: &str, value: &mut Value) {
+fn remove_empty_fields(path: &str, value: &mut Value) {
     match value {
-        Value::Array(items) => items.iter_mut().for_each(|item| prune(path, item)),
+        Value::Array(items) => items.iter_mut().for_each(|item| remove_empty_fields(path, item)),
         Value::Object(fields) => fields.retain(|key, field| {
-            prune(&below(path, key), field);
+            remove_empty_fields(&child_path(path, key), field);
             let is_empty = match field {
                 Value::Array(items) => items.is_empty(),
                 Value::Object(fields) => fields.is_empty(),
                 _ => {
+                    // The ids of a bundle's mappings are generated, so they are left out too.
                     field.is_null()
                         || (key == "id" && path.starts_with("bundles.") && path.ends_with("_mappings"))
                 }
@@ -59,23 +60,23 @@ fn prune(path: &str, value: &mut Value) {
     }
 }
 
-fn section(out: &mut String, path: &str, value: &Value) {
+fn write_section(out: &mut String, path: &str, value: &Value) {
     match value {
-        Value::Object(entries) if OF_OBJECTS.contains(&path) => {
-            entries.iter().for_each(|(key, entry)| section(out, &below(path, key), entry));
+        Value::Object(entries) if TABLES_OF_OBJECTS.contains(&path) => {
+            entries.iter().for_each(|(key, entry)| write_section(out, &child_path(path, key), entry));
         }
-        Value::Object(fields) => object(out, &format!("[{path}]"), fields),
+        Value::Object(fields) => write_object(out, &format!("[{path}]"), fields),
         Value::Array(items) => {
             items
                 .iter()
                 .filter_map(Value::as_object)
-                .for_each(|fields| object(out, &format!("[[{path}]]"), fields));
+                .for_each(|fields| write_object(out, &format!("[[{path}]]"), fields));
         }
         _ => *out += &format!("{path} = {}\n", inline(value)),
     }
 }
 
-fn object(out: &mut String, header: &str, fields: &Map<String, Value>) {
+fn write_object(out: &mut String, header: &str, fields: &Map<String, Value>) {
     *out += &format!("\n{header}\n");
     for (key, value) in fields {
         let line = format!("{} = {}\n", key.to_toml_key(), inline(value));
@@ -83,7 +84,9 @@ fn object(out: &mut String, header: &str, fields: &Map<String, Value>) {
             Value::Object(parts) if line.len() > WIDTH => {
                 let key = key.to_toml_key();
                 out.extend(
-                    parts.iter().map(|(name, part)| format!("{} = {}\n", below(&key, name), inline(part))),
+                    parts
+                        .iter()
+                        .map(|(name, part)| format!("{} = {}\n", child_path(&key, name), inline(part))),
                 );
             }
             Value::Array(items) if line.len() > WIDTH => {
@@ -96,6 +99,7 @@ fn object(out: &mut String, header: &str, fields: &Map<String, Value>) {
     }
 }
 
+/// Formats a value on one line.
 fn inline(value: &Value) -> String {
     match value {
         Value::String(text) => TomlStringBuilder::new(text).as_basic().to_toml_value(),

@@ -10,12 +10,15 @@ use crate::resource::{bundle, bundle_config, clone, create, group};
 use crate::stonith;
 use std::collections::HashSet;
 
+/// Adds the steps that create the `new` resources: fence devices, bundles, other primitives, groups, and then clones.
 pub fn all(steps: &mut Difference, new: Resources) {
     steps.impossible.extend(omissions::of_resources(&new).into_iter().map(|text| (None, text)));
-    let (devices, others): (Vec<&Primitive>, Vec<_>) = new.primitives.iter().partition(|it| is_device(it));
+    let (devices, others): (Vec<&Primitive>, Vec<_>) =
+        new.primitives.iter().partition(|resource| is_device(resource));
     devices.iter().for_each(|device| primitive(steps, device, None));
     let devices: HashSet<&String> = devices.into_iter().map(|device| &device.id).collect();
-    let wrapper = |steps: &mut Difference, id: &str, members: &[String]| {
+    // Returns the subject of a new group, clone or bundle, and refuses a fence device as its member.
+    let container_subject = |steps: &mut Difference, id: &str, members: &[String]| {
         let subject = Section::Resources.created(id);
         if let Some(device) = members.iter().find(|member| devices.contains(member)) {
             steps.refuse(&subject, &format!("the fence device '{device}' as a member"));
@@ -23,17 +26,20 @@ pub fn all(steps: &mut Difference, new: Resources) {
         subject
     };
     for bundle in &new.bundles {
-        let subject = wrapper(steps, &bundle.id, bundle.member_id.as_slice());
+        let subject = container_subject(steps, &bundle.id, bundle.member_id.as_slice());
         steps.push(&subject, Request::CreateBundle(bundle_request(bundle)));
         describe(steps, &subject, &None, &bundle.description);
-        if let Some(member) = others.iter().find(|it| bundle.member_id.as_ref() == Some(&it.id)) {
+        if let Some(member) = others.iter().find(|resource| bundle.member_id.as_ref() == Some(&resource.id)) {
             primitive(steps, member, Some(&bundle.id));
         }
     }
     let in_bundles: HashSet<&String> = new.bundles.iter().flat_map(|bundle| &bundle.member_id).collect();
-    others.iter().filter(|it| !in_bundles.contains(&it.id)).for_each(|it| primitive(steps, it, None));
+    others
+        .iter()
+        .filter(|resource| !in_bundles.contains(&resource.id))
+        .for_each(|resource| primitive(steps, resource, None));
     for group in &new.groups {
-        let subject = wrapper(steps, &group.id, &group.member_ids);
+        let subject = container_subject(steps, &group.id, &group.member_ids);
         let request = group::AddRequest {
             group_id: group.id.clone(),
             resource_id_list: group.member_ids.clone(),
@@ -45,7 +51,7 @@ pub fn all(steps: &mut Difference, new: Resources) {
         describe(steps, &subject, &None, &group.description);
     }
     for clone in &new.clones {
-        let subject = wrapper(steps, &clone.id, std::slice::from_ref(&clone.member_id));
+        let subject = container_subject(steps, &clone.id, std::slice::from_ref(&clone.member_id));
         let request = clone::Request {
             resource_id: clone.member_id.clone(),
             clone_id: Some(clone.id.clone()),
@@ -57,6 +63,7 @@ pub fn all(steps: &mut Difference, new: Resources) {
     }
 }
 
+/// Adds the steps that create one primitive, in `bundle` if that is given.
 pub fn primitive(steps: &mut Difference, new: &Primitive, bundle: Option<&str>) {
     let subject = section_of(new).created(&new.id);
     let primitive = create::Request {
@@ -92,35 +99,39 @@ pub fn primitive(steps: &mut Difference, new: &Primitive, bundle: Option<&str>) 
 
 fn bundle_request(bundle: &Bundle) -> bundle_config::Request {
     let number = |number: Option<i64>| number.map(|number| number.to_string());
-    let container = bundle.container_options.clone().map(|it| {
+    let container = bundle.container_options.clone().map(|settings| {
         options([
-            ("image", Some(it.image)),
-            ("replicas", number(it.replicas)),
-            ("replicas-per-host", number(it.replicas_per_host)),
-            ("promoted-max", number(it.promoted_max)),
-            ("run-command", it.run_command),
-            ("network", it.network),
-            ("options", it.options),
+            ("image", Some(settings.image)),
+            ("replicas", number(settings.replicas)),
+            ("replicas-per-host", number(settings.replicas_per_host)),
+            ("promoted-max", number(settings.promoted_max)),
+            ("run-command", settings.run_command),
+            ("network", settings.network),
+            ("options", settings.options),
         ])
     });
-    let network = bundle.network.clone().map(|it| {
+    let network = bundle.network.clone().map(|settings| {
         options([
-            ("ip-range-start", it.ip_range_start),
-            ("control-port", number(it.control_port)),
-            ("host-interface", it.host_interface),
-            ("host-netmask", number(it.host_netmask)),
-            ("add-host", digit(it.add_host)),
+            ("ip-range-start", settings.ip_range_start),
+            ("control-port", number(settings.control_port)),
+            ("host-interface", settings.host_interface),
+            ("host-netmask", number(settings.host_netmask)),
+            ("add-host", digit(settings.add_host)),
         ])
     });
-    let ports = bundle.port_mappings.iter().cloned().map(|it| {
-        options([("port", number(it.port)), ("internal-port", number(it.internal_port)), ("range", it.range)])
-    });
-    let storage = bundle.storage_mappings.iter().cloned().map(|it| {
+    let ports = bundle.port_mappings.iter().cloned().map(|settings| {
         options([
-            ("source-dir", it.source_dir),
-            ("source-dir-root", it.source_dir_root),
-            ("target-dir", Some(it.target_dir)),
-            ("options", it.options),
+            ("port", number(settings.port)),
+            ("internal-port", number(settings.internal_port)),
+            ("range", settings.range),
+        ])
+    });
+    let storage = bundle.storage_mappings.iter().cloned().map(|settings| {
+        options([
+            ("source-dir", settings.source_dir),
+            ("source-dir-root", settings.source_dir_root),
+            ("target-dir", Some(settings.target_dir)),
+            ("options", settings.options),
         ])
     });
     bundle_config::Request {

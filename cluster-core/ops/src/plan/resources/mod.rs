@@ -22,12 +22,12 @@ pub fn by_id<T>(all: &[T], id: fn(&T) -> &String) -> HashMap<&String, &T> {
 }
 
 pub fn ids(all: &Resources) -> impl Iterator<Item = &String> {
-    let primitives = all.primitives.iter().map(|it| &it.id);
-    let groups = all.groups.iter().map(|it| &it.id);
+    let primitives = all.primitives.iter().map(|resource| &resource.id);
+    let groups = all.groups.iter().map(|resource| &resource.id);
     primitives
         .chain(groups)
-        .chain(all.clones.iter().map(|it| &it.id))
-        .chain(all.bundles.iter().map(|it| &it.id))
+        .chain(all.clones.iter().map(|resource| &resource.id))
+        .chain(all.bundles.iter().map(|resource| &resource.id))
 }
 
 pub fn is_device(primitive: &Primitive) -> bool {
@@ -38,19 +38,25 @@ fn section_of(primitive: &Primitive) -> Section {
     if is_device(primitive) { Section::FenceDevices } else { Section::Resources }
 }
 
-pub fn between(first: &mut Difference, last: &mut Difference, current: &Resources, wanted: &Resources) {
+/// Adds the removals and updates to `changes`, and the steps that create resources to `creations`.
+pub fn between(
+    changes: &mut Difference,
+    creations: &mut Difference,
+    current: &Resources,
+    wanted: &Resources,
+) {
     let removed = removed(current, wanted);
-    remove(first, current, wanted, &removed);
+    remove(changes, current, wanted, &removed);
     let mut new = Resources::default();
     let mut primitives = by_id(&current.primitives, |old| &old.id);
     primitives.retain(|id, _| !removed.contains(id));
     for primitive in &wanted.primitives {
         match primitives.get(&primitive.id) {
-            Some(old) => change_primitive(first, old, primitive),
+            Some(old) => change_primitive(changes, old, primitive),
             None => new.primitives.push(primitive.clone()),
         }
     }
-    let described = by_id(&wanted.primitives, |new| &new.id);
+    let wanted_primitives = by_id(&wanted.primitives, |new| &new.id);
     // Groups, clones and bundles are changed or created in the same way.
     macro_rules! change_or_create {
         ($kind:ident, $change:expr) => {
@@ -61,32 +67,33 @@ pub fn between(first: &mut Difference, last: &mut Difference, current: &Resource
                     continue;
                 };
                 let subject = Section::Resources.existing(&object.id);
-                $change(&mut *first, *old, object);
-                change_meta(first, &subject, (&old.meta_attributes, &object.meta_attributes));
-                describe(first, &subject, &old.description, &object.description);
+                $change(&mut *changes, *old, object);
+                change_meta(changes, &subject, (&old.meta_attributes, &object.meta_attributes));
+                describe(changes, &subject, &old.description, &object.description);
                 if !same(&old.instance_attributes, &object.instance_attributes) {
-                    first.refuse(&subject, "the instance attributes");
+                    changes.refuse(&subject, "the instance attributes");
                 }
             }
         };
     }
     for group in &wanted.groups {
         let subject = Section::Resources.existing(&group.id);
-        for member in group.member_ids.iter().filter(|member| !described.contains_key(member)) {
+        for member in group.member_ids.iter().filter(|member| !wanted_primitives.contains_key(member)) {
             let text =
                 format!("group '{}' has the member '{member}', which is no primitive of the file", group.id);
-            first.impossible.push((Some(subject.clone()), text));
+            changes.impossible.push((Some(subject.clone()), text));
         }
     }
     change_or_create!(groups, |steps, old, group| change_members(steps, old, group, &primitives));
     change_or_create!(clones, |_, _, _| ());
     change_or_create!(bundles, |_, _, _| ());
     for bundle in wanted.bundles.iter().filter(|bundle| !new.bundles.iter().any(|new| new.id == bundle.id)) {
-        if let Some(at) = new.primitives.iter().position(|new| bundle.member_id.as_ref() == Some(&new.id)) {
-            create::primitive(first, &new.primitives.remove(at), Some(&bundle.id));
+        if let Some(index) = new.primitives.iter().position(|new| bundle.member_id.as_ref() == Some(&new.id))
+        {
+            create::primitive(changes, &new.primitives.remove(index), Some(&bundle.id));
         }
     }
-    create::all(last, new);
+    create::all(creations, new);
 }
 
 /// Ids of the resources that are deleted and created again.
@@ -142,45 +149,61 @@ fn bundle_of<'a>(all: &'a Resources, id: &str) -> Option<&'a str> {
     found.map(|bundle| bundle.id.as_str())
 }
 
+/// Adds the steps that delete the `removed` resources. A clone or group is only dissolved if a member stays.
 fn remove(steps: &mut Difference, current: &Resources, wanted: &Resources, removed: &HashSet<&String>) {
     let is_removed = |id: &String| removed.contains(id);
     let groups = by_id(&current.groups, |group| &group.id);
-    let mut whole: Vec<&String> = Vec::new();
+    let mut to_delete: Vec<&String> = Vec::new();
     for clone in current.clones.iter().filter(|old| is_removed(&old.id)) {
         let members = groups.get(&clone.member_id).map(|group| &group.member_ids);
         if is_removed(&clone.member_id) && members.is_none_or(|members| members.iter().all(is_removed)) {
-            whole.push(&clone.id);
+            to_delete.push(&clone.id);
         } else {
             let request = unclone::Request { resource_id: clone.id.clone() };
             steps.push(&Section::Resources.existing(&clone.id), Request::Unclone(request));
         }
     }
     for group in current.groups.iter().filter(|old| is_removed(&old.id)) {
-        match group.member_ids.iter().all(is_removed) {
-            true => whole.push(&group.id),
-            false => ungroup(steps, group, Vec::new()),
+        if group.member_ids.iter().all(is_removed) {
+            to_delete.push(&group.id);
+        } else {
+            ungroup(steps, group, Vec::new());
         }
     }
-    whole.extend(current.bundles.iter().map(|old| &old.id).filter(|id| is_removed(id)));
+    to_delete.extend(current.bundles.iter().map(|old| &old.id).filter(|id| is_removed(id)));
     // Removing a clone, group or bundle also removes its members.
-    let outer: HashSet<&String> = whole.iter().copied().collect();
-    let clones = current.clones.iter().filter(|clone| outer.contains(&clone.id));
-    let mut inner: HashSet<&String> = clones.map(|clone| &clone.member_id).collect();
+    let deleted_containers: HashSet<&String> = to_delete.iter().copied().collect();
+    let clones = current.clones.iter().filter(|clone| deleted_containers.contains(&clone.id));
+    let mut deleted_with_container: HashSet<&String> = clones.map(|clone| &clone.member_id).collect();
     for group in &current.groups {
-        if outer.contains(&group.id) || inner.contains(&group.id) {
-            inner.extend(&group.member_ids);
+        if deleted_containers.contains(&group.id) || deleted_with_container.contains(&group.id) {
+            deleted_with_container.extend(&group.member_ids);
         }
     }
-    inner.extend(current.bundles.iter().filter(|it| outer.contains(&it.id)).flat_map(|it| &it.member_id));
-    whole.retain(|id| !inner.contains(id));
+    deleted_with_container.extend(
+        current
+            .bundles
+            .iter()
+            .filter(|resource| deleted_containers.contains(&resource.id))
+            .flat_map(|resource| &resource.member_id),
+    );
+    to_delete.retain(|id| !deleted_with_container.contains(id));
     let mut devices = Vec::new();
-    for old in current.primitives.iter().filter(|old| is_removed(&old.id) && !inner.contains(&old.id)) {
-        if is_device(old) { &mut devices } else { &mut whole }.push(&old.id);
+    for old in current
+        .primitives
+        .iter()
+        .filter(|old| is_removed(&old.id) && !deleted_with_container.contains(&old.id))
+    {
+        if is_device(old) {
+            devices.push(&old.id);
+        } else {
+            to_delete.push(&old.id);
+        }
     }
     // Removing the last fence device is refused, which must not prevent its replacement.
     let has_device = wanted.primitives.iter().any(is_device);
     for (section, ids, force) in
-        [(Section::Resources, whole, false), (Section::FenceDevices, devices, has_device)]
+        [(Section::Resources, to_delete, false), (Section::FenceDevices, devices, has_device)]
     {
         let Some(subject) = ids.first().map(|id| section.existing(id)) else { continue };
         let request = cib_elements::Request { ids: ids.into_iter().cloned().collect(), ..Default::default() };
@@ -222,7 +245,7 @@ fn change_primitive(steps: &mut Difference, old: &Primitive, new: &Primitive) {
 /// Whether two operations are equal, ignoring their ids.
 pub fn same_operation(left: &Op, right: &Op) -> bool {
     // Compared without JSON where possible, because a large configuration is mostly operations.
-    let plain = |op: &Op| Op {
+    let comparable = |op: &Op| Op {
         id: String::new(),
         role: op
             .role
@@ -236,11 +259,12 @@ pub fn same_operation(left: &Op, right: &Op) -> bool {
     };
     let same_sets = |left: &Vec<Nvset>, right: &Vec<Nvset>| left == right || same(left, right);
     left.name == right.name
-        && plain(left) == plain(right)
+        && comparable(left) == comparable(right)
         && same_sets(&left.meta_attributes, &right.meta_attributes)
         && same_sets(&left.instance_attributes, &right.instance_attributes)
 }
 
+/// Converts an operation to the options that commands take.
 fn operation(op: &Op) -> OperationOptions {
     let level = op.instance_attributes.iter().find_map(|set| set.get(CHECK_LEVEL));
     options([
@@ -259,26 +283,27 @@ fn operation(op: &Op) -> OperationOptions {
     ])
 }
 
-/// `kept` has the primitives that exist throughout this round; new ones join their group in the next.
+/// Adds the steps that give a group its new members and order. `kept` has the primitives that exist throughout this
+/// round; new ones join their group in the next.
 fn change_members(steps: &mut Difference, old: &Group, new: &Group, kept: &HashMap<&String, &Primitive>) {
     let [mut members, wanted] = [old, new]
         .map(|group| group.member_ids.iter().filter(|id| kept.contains_key(id)).collect::<Vec<_>>());
     let leaving: Vec<String> =
         members.iter().filter(|id| !wanted.contains(id)).map(|id| (*id).clone()).collect();
-    for (at, member) in wanted.iter().enumerate() {
-        if members.get(at) == Some(member) {
+    for (index, member) in wanted.iter().enumerate() {
+        if members.get(index) == Some(member) {
             continue;
         }
-        let adjacent = at.checked_sub(1).map_or(members.first(), |before| wanted.get(before));
+        let adjacent = index.checked_sub(1).map_or(members.first(), |before| wanted.get(before));
         let request = group::AddRequest {
             group_id: new.id.clone(),
             resource_id_list: vec![(*member).clone()],
             adjacent_resource_id: adjacent.map(|id| (*id).clone()),
-            put_after_adjacent: Some(at > 0 || adjacent.is_none()),
+            put_after_adjacent: Some(index > 0 || adjacent.is_none()),
         };
         steps.push(&Section::Resources.existing(&new.id), Request::AddToGroup(request));
         members.retain(|other| other != member);
-        members.insert(at.min(members.len()), member);
+        members.insert(index.min(members.len()), member);
     }
     // A group that loses all its members is removed, so they leave after the new ones have joined.
     if !leaving.is_empty() && !wanted.is_empty() {
@@ -302,6 +327,7 @@ fn change_utilization(steps: &mut Difference, subject: &Subject, sets: (&[Nvset]
     });
 }
 
+/// Adds the step that sets the description, if it differs.
 fn describe(steps: &mut Difference, subject: &Subject, old: &Option<String>, new: &Option<String>) {
     let description = new.clone().unwrap_or_default();
     if old.as_deref().unwrap_or_default() != description {
