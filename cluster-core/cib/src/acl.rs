@@ -17,6 +17,7 @@ pub struct Who<'a> {
     pub groups: &'a [String],
 }
 
+/// A change that the ACLs forbid, with the XPath of the element.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("Permission denied: the ACLs do not let user '{user}' change {path}")]
 pub struct Denied {
@@ -64,25 +65,27 @@ pub fn visible(cib: &Cib, who: Who) -> Option<Document> {
 
 /// As [`visible`], but with the ACLs of the CIB `acls`. This applies the current ACLs to an earlier CIB.
 pub fn visible_by(acls: &Cib, cib: &Cib, who: Who) -> Option<Document> {
-    let marks = Marks::of(cib, &permissions(acls, who));
+    let marks = Marks::new(cib, &permissions(acls, who));
     let mut doc = cib.document().clone();
     let root = doc.root();
     retain_visible(&mut doc, root, &marks.marked, None).then_some(doc)
 }
 
+/// Removes what the user may not read below `e`. Returns whether `e` itself stays.
 fn retain_visible(
     doc: &mut Document,
     e: Element,
     marked: &FxHashMap<Element, Mark>,
-    above: Option<Mark>,
+    inherited: Option<Mark>,
 ) -> bool {
-    let mark = marked.get(&e).copied().or(above);
+    let mark = marked.get(&e).copied().or(inherited);
     let children: Vec<Element> = doc.children(e).collect();
     let mut has_visible_child = false;
     for child in children {
-        match retain_visible(doc, child, marked, mark) {
-            true => has_visible_child = true,
-            false => doc.remove(child),
+        if retain_visible(doc, child, marked, mark) {
+            has_visible_child = true;
+        } else {
+            doc.remove(child);
         }
     }
     if matches!(mark, Some(Mark::Read | Mark::Write)) {
@@ -107,15 +110,15 @@ fn retain_visible(
 pub fn check(old: &Cib, new: &Cib, who: Who) -> Result<(), Denied> {
     let permissions = permissions(old, who);
     let checker = ChangeChecker {
-        old: Marks::of(old, &permissions),
-        new: Marks::of(new, &permissions),
+        old: Marks::new(old, &permissions),
+        new: Marks::new(new, &permissions),
         user: who.user,
     };
-    let at_root = |doc| -> Vec<(&str, &str)> {
+    let root_attributes = |doc| -> Vec<(&str, &str)> {
         let all = attributes(doc, doc.root());
         all.into_iter().filter(|(name, _)| !CLUSTER_MANAGED_ATTRIBUTES.contains(name)).collect()
     };
-    let mut changed = at_root(old.document()) != at_root(new.document());
+    let mut changed = root_attributes(old.document()) != root_attributes(new.document());
     if changed {
         checker.may_write(&checker.new, new.root())?;
     }
@@ -129,7 +132,7 @@ pub fn check(old: &Cib, new: &Cib, who: Who) -> Result<(), Denied> {
 
 /// Whether a user may change the section that a path names (`/cib/status`).
 pub fn may_write(cib: &Cib, who: Who, path: &str) -> Result<(), Denied> {
-    let marks = Marks::of(cib, &permissions(cib, who));
+    let marks = Marks::new(cib, &permissions(cib, who));
     let found = Xpath::parse(path).map(|path| path.select(cib)).unwrap_or_default();
     let allowed = !found.is_empty() && found.iter().all(|e| marks.at(*e) == Some(Mark::Write));
     if allowed { Ok(()) } else { Err(Denied { user: who.user.to_owned(), path: path.to_owned() }) }
@@ -159,8 +162,8 @@ fn permissions(cib: &Cib, who: Who) -> Vec<(Mark, String)> {
                 Some("write") => Mark::Write,
                 _ => Mark::Deny,
             };
-            let of = |name: &str| cib.attr(permission, name);
-            let path = match (of("xpath"), of("reference"), of("object-type"), of("attribute")) {
+            let get = |name: &str| cib.attr(permission, name);
+            let path = match (get("xpath"), get("reference"), get("object-type"), get("attribute")) {
                 (Some(path), ..) => path.to_owned(),
                 (_, Some(id), ..) => format!("//*[@id='{id}']"),
                 (_, _, Some(name), Some(attribute)) => format!("//{name}[@{attribute}]"),
@@ -180,7 +183,7 @@ struct Marks<'a> {
 }
 
 impl<'a> Marks<'a> {
-    fn of(doc: &'a Document, permissions: &[(Mark, String)]) -> Marks<'a> {
+    fn new(doc: &'a Document, permissions: &[(Mark, String)]) -> Marks<'a> {
         let mut marked = FxHashMap::default();
         for (mark, path) in permissions {
             let found = match Xpath::parse(path) {
@@ -197,6 +200,7 @@ impl<'a> Marks<'a> {
         Marks { doc, marked }
     }
 
+    /// The mark of the element, or of its nearest marked ancestor.
     fn at(&self, e: Element) -> Option<Mark> {
         let mut here = Some(e);
         while let Some(e) = here {
@@ -227,36 +231,36 @@ impl ChangeChecker<'_> {
     fn compare(&self, before: Element, after: Element) -> Result<bool, Denied> {
         let (old, new) = (self.old.doc, self.new.doc);
         let text = |doc: &Document, e| if doc.has_text(e) { doc.text(e) } else { String::new() };
-        let mut own_change =
+        let mut element_changed =
             attributes(old, before) != attributes(new, after) || text(old, before) != text(new, after);
-        let mut below = false;
+        let mut descendant_changed = false;
         let mut old_children: FxHashMap<Key, (usize, Element)> =
             keyed(old, before).enumerate().map(|(at, (key, e))| (key, (at, e))).collect();
-        let mut last = 0;
+        let mut last_position = 0;
         for (key, e) in keyed(new, after) {
             match old_children.remove(&key) {
-                Some((at, was)) => {
+                Some((at, old_child)) => {
                     // The order of children can be significant, so a reordering is a change of the parent.
-                    own_change |= at < last;
-                    last = last.max(at);
-                    below |= self.compare(was, e)?;
+                    element_changed |= at < last_position;
+                    last_position = last_position.max(at);
+                    descendant_changed |= self.compare(old_child, e)?;
                 }
                 None => {
                     self.may_create(e)?;
-                    below = true;
+                    descendant_changed = true;
                 }
             }
         }
-        let mut gone: Vec<Element> = old_children.into_values().map(|(_, e)| e).collect();
-        gone.sort();
-        for e in gone {
+        let mut removed: Vec<Element> = old_children.into_values().map(|(_, e)| e).collect();
+        removed.sort();
+        for e in removed {
             self.may_write(&self.old, e)?;
-            below = true;
+            descendant_changed = true;
         }
-        if own_change {
+        if element_changed {
             self.may_write(&self.new, after)?;
         }
-        Ok(own_change || below)
+        Ok(element_changed || descendant_changed)
     }
 
     /// Checks the creation of an element. One that has children and no attribute but an id is only a container, and
@@ -268,8 +272,8 @@ impl ChangeChecker<'_> {
             self.may_create(child)?;
             has_children = true;
         }
-        let bare = doc.attrs(e).all(|(name, _)| name == "id");
-        if has_children && bare { Ok(()) } else { self.may_write(&self.new, e) }
+        let has_only_id = doc.attrs(e).all(|(name, _)| name == "id");
+        if has_children && has_only_id { Ok(()) } else { self.may_write(&self.new, e) }
     }
 }
 

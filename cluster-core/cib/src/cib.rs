@@ -37,6 +37,8 @@ impl DerefMut for Cib {
 
 /// The sections a configuration always has.
 const SECTIONS: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
+/// An error shows at most this much of an unexpected root element's name.
+const ROOT_NAME_CHARS_MAX: usize = 60;
 
 impl Cib {
     /// Checks only the XML syntax, the root element and the presence of `<configuration>`.
@@ -79,6 +81,7 @@ impl Cib {
         self.doc
     }
 
+    /// The version in the root element. A missing or invalid number counts as 0.
     pub fn version(&self) -> Version {
         let number = |name| self.attr(self.root(), name).and_then(|v| v.trim().parse().ok()).unwrap_or(0);
         Version {
@@ -264,7 +267,7 @@ impl TryFrom<Document> for Cib {
     fn try_from(doc: Document) -> Result<Cib, CibError> {
         let root = doc.root();
         if doc.name(root) != "cib" {
-            return Err(CibError::NotACib(doc.name(root).chars().take(60).collect()));
+            return Err(CibError::NotACib(doc.name(root).chars().take(ROOT_NAME_CHARS_MAX).collect()));
         }
         if doc.child(root, "configuration").is_none() {
             return Err(CibError::NoConfiguration);

@@ -9,6 +9,7 @@ use std::borrow::Cow;
 pub fn op_digest<'a>(params: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
     let mut params: Vec<(&str, &str)> = params.into_iter().collect();
     params.sort_unstable();
+    // The leading space and the final line break are part of Pacemaker's input to MD5.
     let mut text = String::from(" <parameters");
     for (name, value) in params {
         push_attr(&mut text, name, value);
@@ -32,7 +33,7 @@ pub fn in_op_digest(name: &str, recurring: bool) -> bool {
 pub fn cib_file_digest(doc: &Document) -> String {
     let mut text = String::with_capacity(doc.memory() / 2);
     text.push(' ');
-    dump(doc, &mut text, |_| true);
+    write_for_digest(doc, &mut text, |_| true);
     text.push('\n');
     md5_hex(text.as_bytes())
 }
@@ -43,10 +44,11 @@ pub fn cib_digest(doc: &Document) -> String {
     const SKIPPED: [&str; 5] =
         ["cib-last-written", "update-origin", "update-client", "update-user", "crm-debug-origin"];
     let mut text = String::with_capacity(doc.memory() / 2);
-    dump(doc, &mut text, |name| !SKIPPED.contains(&name));
+    write_for_digest(doc, &mut text, |name| !SKIPPED.contains(&name));
     md5_hex(text.as_bytes())
 }
 
+/// The MD5 digest in lower-case hexadecimal.
 pub fn md5_hex(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(32);
     for byte in Md5::digest(bytes) {
@@ -57,7 +59,9 @@ pub fn md5_hex(bytes: &[u8]) -> String {
     out
 }
 
-fn dump(doc: &Document, out: &mut String, keep: impl Fn(&str) -> bool) {
+/// Serializes the document as Pacemaker does for a digest: without white space or text, and with only the attributes
+/// that `keep` accepts.
+fn write_for_digest(doc: &Document, out: &mut String, keep: impl Fn(&str) -> bool) {
     enum Step {
         Open(Element),
         Close(Element),

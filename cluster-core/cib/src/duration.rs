@@ -13,16 +13,16 @@ const UNITS: [(u64, &[&str]); 5] = [
 /// duration (`PT10S`). Plain numbers are seconds. A fraction is dropped, and only the beginning of the unit counts.
 /// Too large ones are clamped. A month counts 30 days, a year 365.
 pub fn parse_ms(text: &str) -> Option<u64> {
-    read(text).map(|(ms, _)| ms)
+    parse_with_exactness(text).map(|(ms, _)| ms)
 }
 
 /// As [`parse_ms`], but `None` if a part of the text would be dropped. Use it for user input.
 pub fn parse_exact_ms(text: &str) -> Option<u64> {
-    read(text).filter(|(_, is_exact)| *is_exact).map(|(ms, _)| ms)
+    parse_with_exactness(text).filter(|(_, is_exact)| *is_exact).map(|(ms, _)| ms)
 }
 
 /// Returns the milliseconds, and whether no part of the text was dropped.
-fn read(text: &str) -> Option<(u64, bool)> {
+fn parse_with_exactness(text: &str) -> Option<(u64, bool)> {
     let text = text.trim();
     if text.starts_with('P') {
         return Some((u64::try_from(iso(text)?.approximate_seconds().saturating_mul(1000)).ok()?, true));
@@ -56,6 +56,7 @@ pub struct Duration {
 }
 
 impl Duration {
+    /// The length in seconds, with 30 days for a month and 365 for a year.
     pub fn approximate_seconds(self) -> i64 {
         let days = self.years.saturating_mul(365).saturating_add(self.months.saturating_mul(30));
         days.saturating_add(self.days).saturating_mul(86400).saturating_add(self.seconds)
@@ -64,8 +65,13 @@ impl Duration {
     /// The negated duration.
     pub fn reversed(self) -> Duration {
         let Duration { years, months, days, seconds } = self;
-        let back = i64::saturating_neg;
-        Duration { years: back(years), months: back(months), days: back(days), seconds: back(seconds) }
+        let negate = i64::saturating_neg;
+        Duration {
+            years: negate(years),
+            months: negate(months),
+            days: negate(days),
+            seconds: negate(seconds),
+        }
     }
 }
 
@@ -75,7 +81,7 @@ pub fn iso(text: &str) -> Option<Duration> {
     let mut rest = text.trim().strip_prefix('P')?;
     let mut duration = Duration::default();
     let mut in_time = false;
-    let mut any = false;
+    let mut has_part = false;
     while !rest.is_empty() {
         if let Some(time) = rest.strip_prefix('T') {
             in_time = true;
@@ -86,7 +92,7 @@ pub fn iso(text: &str) -> Option<Duration> {
         let unit = rest[number.len()..].chars().next()?;
         rest = &rest[number.len() + unit.len_utf8()..];
         let number = i64::from(number.parse::<i32>().ok()?);
-        let (part, size) = match unit {
+        let (part, multiplier) = match unit {
             'Y' => (&mut duration.years, 1),
             'M' if !in_time => (&mut duration.months, 1),
             'W' => (&mut duration.days, 7),
@@ -96,10 +102,10 @@ pub fn iso(text: &str) -> Option<Duration> {
             'S' => (&mut duration.seconds, 1),
             _ => return None,
         };
-        *part = part.checked_add(number * size)?;
-        any = true;
+        *part = part.checked_add(number * multiplier)?;
+        has_part = true;
     }
-    any.then_some(duration)
+    has_part.then_some(duration)
 }
 
 #[cfg(test)]

@@ -47,6 +47,7 @@ pub fn free(doc: &Document, base: &str) -> String {
     (1..).map(|n| format!("{base}-{n}")).find(|id| find(doc, id).is_none()).unwrap_or_else(|| base.to_owned())
 }
 
+/// As [`free`], but avoids the ids in `taken` instead of those of a document.
 pub fn free_among(taken: &HashSet<String>, base: &str) -> String {
     if !taken.contains(base) {
         return base.to_owned();

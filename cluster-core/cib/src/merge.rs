@@ -11,23 +11,24 @@ use rustc_hash::{FxHashMap, FxHashSet};
 /// At most this many conflicts are reported.
 const MAX_CONFLICTS: usize = 10;
 /// Sets of nvpairs. If both sides create the same set, its pairs are merged individually.
-const LISTS: [&str; 4] = ["instance_attributes", "meta_attributes", "utilization", "cluster_property_set"];
+const NVPAIR_SETS: [&str; 4] =
+    ["instance_attributes", "meta_attributes", "utilization", "cluster_property_set"];
 
 /// Applies the changes from `base` to `mine` to a copy of `theirs`. On failure, returns one sentence for each
 /// conflict, which describes the other side's change.
 pub fn merge(base: &Cib, mine: &Cib, theirs: &Cib) -> Result<Cib, Vec<String>> {
     let mut merger = Merger { base, mine, merged: theirs.clone(), conflicts: Vec::new() };
-    merger.element(Some(base.root()), mine.root(), theirs.root());
+    merger.merge_element(Some(base.root()), mine.root(), theirs.root());
     if merger.conflicts.is_empty() {
         merger.check_moved_and_deleted(theirs);
     }
     if merger.conflicts.is_empty() {
         // The combination can be invalid: one side may constrain a resource that the other deleted, or both may use
         // one id for different elements.
-        let known: FxHashSet<String> =
+        let existing_problems: FxHashSet<String> =
             [mine, theirs].iter().flat_map(|cib| cib.problems()).map(|problem| problem.to_string()).collect();
         let found = merger.merged.problems().into_iter().map(|problem| problem.to_string());
-        merger.conflicts.extend(found.filter(|problem| !known.contains(problem)));
+        merger.conflicts.extend(found.filter(|problem| !existing_problems.contains(problem)));
     }
     merger.conflicts.truncate(MAX_CONFLICTS);
     if merger.conflicts.is_empty() { Ok(merger.merged) } else { Err(merger.conflicts) }
@@ -60,13 +61,14 @@ fn keyed(doc: &Document, parent: Element) -> Vec<(Key, Element)> {
     children.collect()
 }
 
-fn same(one: &Document, a: Element, other: &Document, b: Element) -> bool {
+/// Whether two elements have the same name, attributes in any order, and equal children.
+fn is_equal(one: &Document, a: Element, other: &Document, b: Element) -> bool {
     let attributes = |doc: &Document, e: Element| doc.attrs(e).count();
     one.name(a) == other.name(b)
         && attributes(one, a) == attributes(other, b)
         && one.attrs(a).all(|(name, value)| other.attr(b, name) == Some(value))
         && one.children(a).count() == other.children(b).count()
-        && one.children(a).zip(other.children(b)).all(|(a, b)| same(one, a, other, b))
+        && one.children(a).zip(other.children(b)).all(|(a, b)| is_equal(one, a, other, b))
 }
 
 /// Describes an element for a message, such as `primitive web`. An nvpair is described with its owner.
@@ -74,9 +76,10 @@ fn describe(doc: &Document, e: Element) -> String {
     let id = |e: Element| doc.attr(e, "uname").or_else(|| doc.attr(e, "id")).unwrap_or_default();
     match (doc.name(e), doc.attr(e, "name")) {
         ("nvpair", Some(name)) => {
-            let is_list = |e: &Element| LISTS[..3].contains(&doc.name(*e));
+            let is_attribute_set =
+                |e: &Element| NVPAIR_SETS.contains(&doc.name(*e)) && doc.name(*e) != "cluster_property_set";
             let list = doc.parent(e);
-            let owner = list.filter(is_list).and_then(|list| doc.parent(list)).or(list);
+            let owner = list.filter(is_attribute_set).and_then(|list| doc.parent(list)).or(list);
             format!("{name} of {}", owner.map(id).unwrap_or_default())
         }
         (tag, _) => format!("{tag} {}", id(e)).trim_end().to_owned(),
@@ -91,18 +94,19 @@ impl Merger<'_> {
     }
 
     /// Merges the versions of one element. `base` is `None` if both sides created it.
-    fn element(&mut self, base: Option<Element>, mine: Element, theirs: Element) {
-        if base.is_some_and(|base| same(self.base, base, self.mine, mine)) {
+    fn merge_element(&mut self, base: Option<Element>, mine: Element, theirs: Element) {
+        if base.is_some_and(|base| is_equal(self.base, base, self.mine, mine)) {
             return;
         }
-        self.attributes(base, mine, theirs);
-        self.children(base, mine, theirs);
+        self.merge_attributes(base, mine, theirs);
+        self.merge_children(base, mine, theirs);
     }
 
-    fn attributes(&mut self, base: Option<Element>, mine: Element, theirs: Element) {
+    fn merge_attributes(&mut self, base: Option<Element>, mine: Element, theirs: Element) {
         let old = |name: &str| base.and_then(|base| self.base.attr(base, name));
-        let was = base.into_iter().flat_map(|base| self.base.attrs(base));
-        let mut names: Vec<&str> = self.mine.attrs(mine).chain(was).map(|(name, _)| name).collect();
+        let base_attributes = base.into_iter().flat_map(|base| self.base.attrs(base));
+        let mut names: Vec<&str> =
+            self.mine.attrs(mine).chain(base_attributes).map(|(name, _)| name).collect();
         names.sort_unstable();
         names.dedup();
         if mine == self.mine.root() {
@@ -117,10 +121,10 @@ impl Merger<'_> {
             }
             if current != before {
                 let what = describe(self.mine, mine);
-                let part =
+                let attribute_suffix =
                     if self.mine.name(mine) == "nvpair" { String::new() } else { format!(" ({name})") };
                 let value = current.map_or("removed".to_owned(), |current| format!("now {current}"));
-                self.conflict(format!("{what}{part} was changed, too: {value}"));
+                self.conflict(format!("{what}{attribute_suffix} was changed, too: {value}"));
                 continue;
             }
             match wanted {
@@ -130,24 +134,26 @@ impl Merger<'_> {
         }
     }
 
-    fn children(&mut self, base: Option<Element>, mine: Element, theirs: Element) {
+    /// Merges the children of one element: first those that `mine` has, then its deletions, then its order.
+    fn merge_children(&mut self, base: Option<Element>, mine: Element, theirs: Element) {
         let old = base.map(|base| keyed(self.base, base)).unwrap_or_default();
         let new = keyed(self.mine, mine);
         let mut current: FxHashMap<Key, Element> = keyed(&self.merged, theirs).into_iter().collect();
-        let was: FxHashMap<&Key, Element> = old.iter().map(|(key, e)| (key, *e)).collect();
-        let reordered = self.reordered(&old, &new, &current);
+        let base_children: FxHashMap<&Key, Element> = old.iter().map(|(key, e)| (key, *e)).collect();
+        let reordered = self.check_reordering(&old, &new, &current);
         let mut previous = None;
         for (i, (key, e)) in new.iter().enumerate() {
-            match (was.get(key).copied(), current.get(key).copied()) {
-                (Some(before), Some(counterpart)) => self.element(Some(before), *e, counterpart),
-                (Some(before), None) if same(self.base, before, self.mine, *e) => {}
+            match (base_children.get(key).copied(), current.get(key).copied()) {
+                (Some(before), Some(counterpart)) => self.merge_element(Some(before), *e, counterpart),
+                (Some(before), None) if is_equal(self.base, before, self.mine, *e) => {}
                 (Some(_), None) => {
                     let what = describe(self.mine, *e);
                     self.conflict(format!("{what} was deleted"));
                 }
-                (None, Some(counterpart)) if same(self.mine, *e, &self.merged, counterpart) => {}
-                (None, Some(counterpart)) if key.1.is_empty() || LISTS.contains(&key.0.as_str()) => {
-                    self.element(None, *e, counterpart);
+                (None, Some(counterpart)) if is_equal(self.mine, *e, &self.merged, counterpart) => {}
+                // Both sides created it. A section, which has no id, or a set of nvpairs can still be merged.
+                (None, Some(counterpart)) if key.1.is_empty() || NVPAIR_SETS.contains(&key.0.as_str()) => {
+                    self.merge_element(None, *e, counterpart);
                 }
                 (None, Some(counterpart)) => {
                     let what = describe(&self.merged, counterpart);
@@ -158,8 +164,8 @@ impl Merger<'_> {
                         Some(previous) => self.merged.next_sibling(previous),
                         None => new[i..].iter().find_map(|(key, _)| current.get(key).copied()),
                     };
-                    let made = self.merged.copy_before(theirs, next, self.mine, *e);
-                    current.insert(key.clone(), made);
+                    let copy = self.merged.copy_before(theirs, next, self.mine, *e);
+                    current.insert(key.clone(), copy);
                 }
             }
             previous = current.get(key).copied().or(previous);
@@ -167,7 +173,7 @@ impl Merger<'_> {
         let kept: FxHashSet<&Key> = new.iter().map(|(key, _)| key).collect();
         for (key, before) in old.iter().filter(|(key, _)| !kept.contains(key)) {
             let Some(counterpart) = current.get(key).copied() else { continue };
-            if same(self.base, *before, &self.merged, counterpart) {
+            if is_equal(self.base, *before, &self.merged, counterpart) {
                 self.merged.remove(counterpart);
             } else {
                 let what = describe(self.base, *before);
@@ -185,7 +191,7 @@ impl Merger<'_> {
 
     /// Whether `mine` reordered the children that all three versions have. Records a conflict if `theirs` reordered
     /// them differently.
-    fn reordered(
+    fn check_reordering(
         &mut self,
         old: &[(Key, Element)],
         new: &[(Key, Element)],

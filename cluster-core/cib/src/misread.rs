@@ -9,8 +9,11 @@ use std::fmt;
 
 /// A longer value is cut in a message.
 const SHOWN_CHARS_MAX: usize = 40;
-const META: &[&[Setting]] = &[PRIMITIVE_META, CLONE_META, OTHER_META];
+/// A shorter name is too common a word to be taken for a known name without its first word.
+const SUFFIX_CHARS_MIN: usize = 7;
+const META_TABLES: &[&[Setting]] = &[PRIMITIVE_META, CLONE_META, OTHER_META];
 
+/// A setting that the cluster would ignore, or read differently than its author meant.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Misread {
@@ -32,17 +35,17 @@ pub fn all(cib: &Cib) -> Vec<Misread> {
     let mut search = Search { cib, found: Vec::new() };
     for (section, sets, place, tables) in [
         ("crm_config", "cluster_property_set", "the cluster properties", &[PROPERTIES][..]),
-        ("rsc_defaults", "meta_attributes", "the resource defaults", META),
+        ("rsc_defaults", "meta_attributes", "the resource defaults", META_TABLES),
         ("op_defaults", "meta_attributes", "the operation defaults", &[OPERATION][..]),
     ] {
         if let Some(element) = cib.section(section) {
-            search.sets(element, sets, &Owner { id: section, place: &|| place.to_owned(), tables });
+            search.check_sets(element, sets, &Owner { id: section, place: &|| place.to_owned(), tables });
         }
     }
-    cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes)).for_each(|node| search.node(node));
+    cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes)).for_each(|node| search.check_node(node));
     for element in cib.resources().into_iter().flat_map(|section| cib.descendants(section)) {
         if matches!(cib.name(element), "primitive" | "template" | "group" | "clone" | "master" | "bundle") {
-            search.resource(element);
+            search.check_resource(element);
         }
     }
     search.found
@@ -58,6 +61,7 @@ pub fn since(old: &Cib, new: &Cib) -> Vec<Misread> {
     found
 }
 
+/// The object whose settings are checked, with the tables of the names that it may have.
 struct Owner<'a> {
     id: &'a str,
     /// Describes the owner for a message.
@@ -71,16 +75,16 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    fn resource(&mut self, resource: Element) {
+    fn check_resource(&mut self, resource: Element) {
         let cib = self.cib;
         let id = cib.attr(resource, "id").unwrap_or_default();
         let place = || format!("'{}'", id.escape_debug());
-        self.sets(resource, "meta_attributes", &Owner { id, place: &place, tables: META });
+        self.check_sets(resource, "meta_attributes", &Owner { id, place: &place, tables: META_TABLES });
         if cib.attr(resource, "class") == Some("stonith") {
             let owner = Owner { id, place: &place, tables: &[FENCING] };
             // Misspelt `pcmk_*` names are found by `unsupported`.
-            self.pairs(resource, "instance_attributes", |search, name, value| {
-                _ = search.value(&owner, name, value)
+            self.visit_pairs(resource, "instance_attributes", |search, name, value| {
+                _ = search.check_value(&owner, name, value)
             });
         }
         for op in cib.children_named(resource, "operations").flat_map(|all| cib.children_named(all, "op")) {
@@ -92,36 +96,36 @@ impl Search<'_> {
                 )
             };
             let owner = Owner { id, place: &place, tables: &[OPERATION] };
-            cib.attrs(op).for_each(|(name, value)| _ = self.value(&owner, name, value));
-            self.sets(op, "meta_attributes", &owner);
+            cib.attrs(op).for_each(|(name, value)| _ = self.check_value(&owner, name, value));
+            self.check_sets(op, "meta_attributes", &owner);
         }
     }
 
-    fn node(&mut self, node: Element) {
+    fn check_node(&mut self, node: Element) {
         let id = self.cib.attr(node, "uname").unwrap_or_default();
         let owner = Owner { id, place: &|| format!("node '{}'", id.escape_debug()), tables: &[] };
-        self.pairs(node, "instance_attributes", |search, name, value| {
+        self.visit_pairs(node, "instance_attributes", |search, name, value| {
             if matches!(name, "standby" | "maintenance") {
-                search.typed(&owner, "boolean", name, value);
+                search.check_type(&owner, "boolean", name, value);
             }
         });
     }
 
-    fn pairs(&mut self, parent: Element, kind: &str, mut visit: impl FnMut(&mut Self, &str, &str)) {
+    fn visit_pairs(&mut self, parent: Element, kind: &str, mut visit: impl FnMut(&mut Self, &str, &str)) {
         let cib = self.cib;
         for set in cib.children_named(parent, kind) {
             nvpair::values_of(cib, set, &mut |name, value| visit(self, name, value));
         }
     }
 
-    fn sets(&mut self, parent: Element, kind: &str, owner: &Owner<'_>) {
-        self.pairs(parent, kind, |search, name, value| {
-            if !search.value(owner, name, value)
-                && let Some(meant) = nearest(name, owner.tables)
+    fn check_sets(&mut self, parent: Element, kind: &str, owner: &Owner<'_>) {
+        self.visit_pairs(parent, kind, |search, name, value| {
+            if !search.check_value(owner, name, value)
+                && let Some(meant) = nearest_known_name(name, owner.tables)
             {
                 let text = format!(
                     "'{}' in {} has no effect; did you mean '{meant}'?",
-                    shown(name),
+                    shorten_and_quote(name),
                     (owner.place)()
                 );
                 search.found.push(Misread { owner: owner.id.to_owned(), name: name.to_owned(), text });
@@ -130,21 +134,21 @@ impl Search<'_> {
     }
 
     /// Checks a value, and returns whether its name is known.
-    fn value(&mut self, owner: &Owner<'_>, name: &str, value: &str) -> bool {
+    fn check_value(&mut self, owner: &Owner<'_>, name: &str, value: &str) -> bool {
         let setting =
             owner.tables.iter().copied().flatten().find(|row| row.names().any(|known| known == name));
-        setting.inspect(|setting| self.typed(owner, setting.kind, name, value)).is_some()
+        setting.inspect(|setting| self.check_type(owner, setting.kind, name, value)).is_some()
     }
 
-    fn typed(&mut self, owner: &Owner<'_>, kind: &str, name: &str, value: &str) {
+    fn check_type(&mut self, owner: &Owner<'_>, kind: &str, name: &str, value: &str) {
         if let Some(problem) = problem(kind, name, value) {
-            let text = format!("{name}={} in {} {problem}", shown(value), (owner.place)());
+            let text = format!("{name}={} in {} {problem}", shorten_and_quote(value), (owner.place)());
             self.found.push(Misread { owner: owner.id.to_owned(), name: name.to_owned(), text });
         }
     }
 }
 
-fn shown(text: &str) -> String {
+fn shorten_and_quote(text: &str) -> String {
     let cut: String = text.chars().take(SHOWN_CHARS_MAX).collect();
     let shown = format!("{}{}", cut.escape_debug(), if cut.len() < text.len() { "..." } else { "" });
     if shown.is_empty() || shown.contains(' ') { format!("\"{shown}\"") } else { shown }
@@ -210,7 +214,9 @@ fn score_problem(value: &str) -> Option<String> {
 
 fn time_problem(value: &str) -> Option<String> {
     const ADVICE: &str = "use a whole number with ms, s, min or h";
-    if let Some(calendar) = duration::iso(value).filter(|it| (it.years, it.months, it.days) != (0, 0, 0)) {
+    if let Some(calendar) =
+        duration::iso(value).filter(|parts| (parts.years, parts.months, parts.days) != (0, 0, 0))
+    {
         let seconds = calendar.approximate_seconds();
         return Some(match calendar.months {
             0 => format!("is {seconds}s, but not for Pacemaker, which drops a day; {ADVICE}"),
@@ -226,7 +232,7 @@ fn time_problem(value: &str) -> Option<String> {
 }
 
 /// The known name that differs only by case, by `_` for `-`, by up to two typos, or by a missing first word.
-fn nearest(name: &str, tables: &[&[Setting]]) -> Option<&'static str> {
+fn nearest_known_name(name: &str, tables: &[&[Setting]]) -> Option<&'static str> {
     let name = name.trim().to_ascii_lowercase().replace('_', "-");
     let typos_max = match name.len() {
         0..5 => 0,
@@ -236,8 +242,9 @@ fn nearest(name: &str, tables: &[&[Setting]]) -> Option<&'static str> {
     let known = || tables.iter().copied().flatten().flat_map(Setting::names);
     let similar = known().filter(|known| known.len().abs_diff(name.len()) <= typos_max);
     let closest = similar.map(|known| (strsim::osa_distance(&name, known), known)).min();
-    let has_name_as_suffix =
-        |known: &&str| name.len() >= 7 && known.split_once('-').is_some_and(|(_, end)| end == name);
+    let has_name_as_suffix = |known: &&str| {
+        name.len() >= SUFFIX_CHARS_MIN && known.split_once('-').is_some_and(|(_, end)| end == name)
+    };
     closest
         .filter(|(typos, _)| *typos <= typos_max)
         .map(|(_, known)| known)
@@ -289,7 +296,7 @@ mod tests {
         ] {
             assert_eq!(all(&with_meta(name, value)), []);
         }
-        for setting in [PROPERTIES, FENCING, OPERATION].iter().chain(META).copied().flatten() {
+        for setting in [PROPERTIES, FENCING, OPERATION].iter().chain(META_TABLES).copied().flatten() {
             let default = setting.default.and_then(|default| problem(setting.kind, setting.name, default));
             assert_eq!(default, None, "{}", setting.name);
         }

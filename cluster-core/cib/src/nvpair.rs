@@ -83,10 +83,12 @@ pub(crate) fn values_of<'a>(doc: &'a Document, block: Element, visit: &mut impl 
 
 // Access to the pairs of one block, by name.
 
+/// The first `nvpair` of this name in the block. References are not followed.
 pub fn find(doc: &Document, block: Element, name: &str) -> Option<Element> {
     doc.children_named(block, "nvpair").find(|p| doc.attr(*p, "name") == Some(name))
 }
 
+/// The value of the first pair of this name in the block.
 pub fn get<'a>(doc: &'a Document, block: Element, name: &str) -> Option<&'a str> {
     doc.attr(find(doc, block, name)?, "value")
 }

@@ -10,6 +10,7 @@ use std::cell::Cell;
 
 const BOOTSTRAP: &str = "cib-bootstrap-options";
 
+/// The values of the property `no-quorum-policy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NoQuorumPolicy {
     Stop,
@@ -31,7 +32,7 @@ pub struct ClusterOptions<'a> {
 impl<'a> ClusterOptions<'a> {
     /// `now` is in seconds since 1970.
     pub fn at(cib: &'a Cib, now: i64) -> ClusterOptions<'a> {
-        let mut sets = sets(cib);
+        let mut sets = sets_by_precedence(cib);
         let next_change = Cell::new(None);
         // Most clusters have no rules here, and need not look up the time zone.
         if nvpair::have_rules(cib, &sets) {
@@ -51,7 +52,7 @@ impl<'a> ClusterOptions<'a> {
     /// Every value that the property with exactly this name can have at some time, by precedence.
     pub fn possible_values(cib: &'a Cib, name: &str) -> Vec<&'a str> {
         let mut values = Vec::new();
-        for set in sets(cib) {
+        for set in sets_by_precedence(cib) {
             let Some(value) = value_in(cib, set, name) else { continue };
             values.push(value);
             if cib.child(set, "rule").is_none() {
@@ -125,7 +126,7 @@ impl<'a> ClusterOptions<'a> {
     }
 }
 
-fn sets(cib: &Cib) -> Vec<Element> {
+fn sets_by_precedence(cib: &Cib) -> Vec<Element> {
     let all =
         cib.crm_config().into_iter().flat_map(|config| cib.children_named(config, "cluster_property_set"));
     nvpair::by_precedence(cib, &all.collect::<Vec<_>>(), Some(BOOTSTRAP))

@@ -12,14 +12,15 @@ pub const DISKS_ATTRIBUTE: &str = "#sbd-disks";
 pub const ADVICE: &str = "Run 'rhapsody stonith sbd enable' with the same disks, and restart the cluster";
 /// Node attribute that says why the node's watchdog does not fit the cluster's settings.
 pub const MISFIT_ATTRIBUTE: &str = "#watchdog-misfit";
-/// The agent of the device that stands for the wait. It is never asked to fence.
+/// The agent of the pseudo device that represents fencing by `stonith-watchdog-timeout`. It is never run to fence.
 pub const WATCHDOG_AGENT: &str = "fence_watchdog";
-/// The id of that device, if none is configured.
+/// The id of the watchdog pseudo device, if none is configured.
 pub const WATCHDOG_DEVICE: &str = "watchdog";
-const WAIT_PROPERTIES: [&str; 2] = ["fencing-watchdog-timeout", "stonith-watchdog-timeout"];
+const WATCHDOG_TIMEOUT_PROPERTIES: [&str; 2] = ["fencing-watchdog-timeout", "stonith-watchdog-timeout"];
 /// The parameters that name the disks: of `fence_sbd` and of `external/sbd`.
 const DISK_PARAMETERS: [&str; 3] = ["devices", "device", "sbd_device"];
 
+/// A fence device that uses sbd's shared disks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Device {
     pub id: String,
@@ -42,25 +43,27 @@ impl Device {
 
     /// Whether a node with this value of [`DISKS_ATTRIBUTE`] receives the device's messages.
     pub fn is_read_by(&self, attribute: Option<&str>) -> bool {
-        let is_ours = |path: &str| self.disks.is_empty() || self.disks.iter().any(|disk| disk == path);
-        attribute.is_some_and(|paths| paths.split(';').any(is_ours))
+        let is_device_disk = |path: &str| self.disks.is_empty() || self.disks.iter().any(|disk| disk == path);
+        attribute.is_some_and(|paths| paths.split(';').any(is_device_disk))
     }
 }
 
-/// The least wait for a lost node's watchdog: 0 if it is only computed, and `None` if waiting does not fence.
+/// The value of `stonith-watchdog-timeout`: the least time after which a lost node counts as reset by its watchdog. It
+/// is 0 for a negative value, which has the time computed from the watchdog's own timeout, and `None` if watchdog
+/// fencing is off.
 pub fn watchdog_wait_ms(cib: &Cib, now: i64) -> Option<u64> {
-    parse_wait_ms(ClusterOptions::at(cib, now).configured(WAIT_PROPERTIES[0])?)
+    parse_wait_ms(ClusterOptions::at(cib, now).configured(WATCHDOG_TIMEOUT_PROPERTIES[0])?)
 }
 
-/// Every such wait that rules can put in force, with its `name=value`.
+/// As [`watchdog_wait_ms`], for every value that rules can put into effect, each with its `name=value`.
 pub fn watchdog_waits(cib: &Cib) -> Vec<(String, u64)> {
-    let of = |name: &'static str| {
+    let waits_of_property = |name: &'static str| {
         let values = ClusterOptions::possible_values(cib, name).into_iter();
         values.filter_map(move |value| {
             Some((format!("{name}={}", value.escape_debug()), parse_wait_ms(value)?))
         })
     };
-    WAIT_PROPERTIES.into_iter().flat_map(of).collect()
+    WATCHDOG_TIMEOUT_PROPERTIES.into_iter().flat_map(waits_of_property).collect()
 }
 
 fn parse_wait_ms(value: &str) -> Option<u64> {
@@ -69,6 +72,7 @@ fn parse_wait_ms(value: &str) -> Option<u64> {
     Some(if negative.is_some() { 0 } else { ms })
 }
 
+/// Whether this fence agent writes to sbd's shared disks.
 pub fn is_sbd(agent: &str) -> bool {
     matches!(agent, "fence_sbd" | "external/sbd")
 }

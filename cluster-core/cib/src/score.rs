@@ -3,6 +3,7 @@
 use std::fmt;
 use std::ops::{Add, AddAssign, Neg};
 
+/// A score. Additions saturate at the infinities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Score(pub i32);
 
@@ -41,6 +42,7 @@ impl Score {
         }
     }
 
+    /// The score nearest to `value`.
     pub fn clamped(value: i64) -> Score {
         // The clamped value fits into an `i32`.
         Score(value.clamp(-1_000_000, 1_000_000) as i32)

@@ -13,7 +13,7 @@ pub const HIDDEN: &str = "****";
 const SECRET_BYTES_MIN: usize = 3;
 
 /// An option whose lower-case name contains one of these holds a secret.
-const SECRET: &[&str] = &[
+const SECRET_NAME_PARTS: &[&str] = &[
     "passw",
     "passphrase",
     "secret",
@@ -46,12 +46,12 @@ const SECRET_WORDS: &[&str] = &["pass", "pw", "pwd", "psk"];
 /// Whether an option of this name holds a secret.
 pub fn is_secret(name: &str) -> bool {
     let name = name.to_lowercase();
-    SECRET.iter().any(|part| name.contains(part))
+    SECRET_NAME_PARTS.iter().any(|part| name.contains(part))
         || name.split(['_', '-']).any(|word| SECRET_WORDS.contains(&word))
 }
 
 /// Returns the value as read-only users see it, and the secret that was hidden. `None` if it has no secret.
-fn hidden(name: &str, value: &str) -> Option<(String, String)> {
+fn split_secret(name: &str, value: &str) -> Option<(String, String)> {
     if value.is_empty() {
         return None;
     }
@@ -74,13 +74,13 @@ fn password_in_address(value: &str) -> Option<Range<usize>> {
 
 /// The range from the first secret to the end of the last in `user=joe,password=x` or `host=db password='x y'`.
 fn secrets_in_options(value: &str) -> Option<Range<usize>> {
-    const BETWEEN: [char; 4] = [',', ' ', ';', '&'];
+    const SEPARATORS: [char; 4] = [',', ' ', ';', '&'];
     let mut found = value.match_indices('=').filter_map(|(at, _)| {
         let name = value[..at].rsplit(|c: char| !(c.is_alphanumeric() || c == '_' || c == '-')).next()?;
         let rest = Some(&value[at + 1..]).filter(|_| is_secret(name))?;
         let length = match rest.chars().next()? {
             quote @ ('\'' | '"') => rest[1..].find(quote).map(|end| end + 2),
-            _ => rest.find(BETWEEN),
+            _ => rest.find(SEPARATORS),
         };
         Some(at + 1..at + 1 + length.unwrap_or(rest.len())).filter(|secret| !secret.is_empty())
     });
@@ -104,26 +104,25 @@ fn holders(doc: &Document) -> impl Iterator<Item = (Element, &str, &str)> {
 /// guessed secret could be verified against them.
 pub fn hide(doc: &mut Document) -> BTreeSet<String> {
     let found = holders(doc).filter_map(|(e, name, value)| {
-        let (shown, secret) = hidden(name, value)?;
+        let (shown, secret) = split_secret(name, value)?;
         (shown != value).then_some((e, shown, secret))
     });
     let mut values = BTreeSet::new();
     let mut owners = BTreeSet::new();
     for (e, shown, secret) in found.collect::<Vec<_>>() {
         values.insert(secret);
-        owners.extend(owner(doc, e));
+        owners.extend(enclosing_primitive_id(doc, e));
         doc.set_attr(e, "value", &shown);
     }
-    let of_owner = |e: Element| {
+    let belongs_to_owner = |e: Element| {
         let resource = doc.parent(e).and_then(|history| doc.attr(history, "id")).unwrap_or_default();
         owners.contains(resource) || resource.rsplit_once(':').is_some_and(|(id, _)| owners.contains(id))
     };
-    let operations: Vec<Element> = match owners.is_empty() {
-        true => Vec::new(),
-        false => {
-            let all = doc.descendants(doc.root()).filter(|e| doc.name(*e) == "lrm_rsc_op");
-            all.filter(|e| of_owner(*e)).collect()
-        }
+    let operations: Vec<Element> = if owners.is_empty() {
+        Vec::new()
+    } else {
+        let all = doc.descendants(doc.root()).filter(|e| doc.name(*e) == "lrm_rsc_op");
+        all.filter(|e| belongs_to_owner(*e)).collect()
     };
     for operation in operations {
         doc.set_attr(operation, "op-digest", HIDDEN);
@@ -154,18 +153,18 @@ pub fn scrub(mut text: String, secrets: &BTreeSet<String>) -> String {
 
 /// Scrubs an agent's output of the secrets among the parameters that the agent was given.
 pub fn scrub_given(text: String, params: &BTreeMap<String, String>) -> String {
-    let secrets = params.iter().filter_map(|(name, value)| Some(hidden(name, value)?.1));
+    let secrets = params.iter().filter_map(|(name, value)| Some(split_secret(name, value)?.1));
     if text.is_empty() { text } else { scrub(text, &secrets.collect()) }
 }
 
 /// Whether `value` has a secret, and `shown` is that value with the secret hidden.
 pub fn is_shown_as(name: &str, value: &str, shown: &str) -> bool {
-    shown != value && hidden(name, value).is_some_and(|(hidden, _)| hidden == shown)
+    shown != value && split_secret(name, value).is_some_and(|(hidden, _)| hidden == shown)
 }
 
 /// Whether the value has the placeholder in place of a secret.
 fn is_hidden(name: &str, value: &str) -> bool {
-    value.contains(HIDDEN) && hidden(name, value).is_some_and(|(_, secret)| secret == HIDDEN)
+    value.contains(HIDDEN) && split_secret(name, value).is_some_and(|(_, secret)| secret == HIDDEN)
 }
 
 /// Whether secrets of this CIB are hidden.
@@ -178,8 +177,8 @@ pub fn of_nodes(cib: &Cib) -> bool {
     let blocks = cib.nodes().into_iter().chain(cib.status()).flat_map(|section| cib.children(section));
     let mut pairs = blocks.flat_map(|node| cib.descendants(node)).filter(|e| cib.name(*e) == "nvpair");
     pairs.any(|e| {
-        let of = |name| cib.attr(e, name).unwrap_or_default();
-        hidden(of("name"), of("value")).is_some()
+        let attribute = |name| cib.attr(e, name).unwrap_or_default();
+        split_secret(attribute("name"), attribute("value")).is_some()
     })
 }
 
@@ -195,21 +194,21 @@ pub struct Lost {
 /// Prepares `new` to replace `old` by restoring each hidden secret from the element of `old` with the same id. Fails
 /// if `old` has no matching secret.
 pub fn put_back(old: &Document, new: &mut Document) -> Result<(), Lost> {
-    let masks: Vec<(Element, String, String)> = holders(new)
+    let placeholders: Vec<(Element, String, String)> = holders(new)
         .filter(|(_, name, value)| is_hidden(name, value))
         .map(|(e, name, value)| (e, name.to_owned(), value.to_owned()))
         .collect();
-    if masks.is_empty() {
+    if placeholders.is_empty() {
         return Ok(());
     }
-    let known: HashMap<&str, (&str, &str)> =
+    let old_values: HashMap<&str, (&str, &str)> =
         holders(old).filter_map(|(e, name, value)| Some((old.attr(e, "id")?, (name, value)))).collect();
-    for (e, name, value) in masks {
-        let previous = new.attr(e, "id").and_then(|id| known.get(id));
+    for (e, name, value) in placeholders {
+        let previous = new.attr(e, "id").and_then(|id| old_values.get(id));
         match previous {
             // The old CIB has the same placeholder.
             Some((_, previous)) if *previous == value => {}
-            Some((same, previous)) if *same == name && is_shown_as(&name, previous, &value) => {
+            Some((old_name, previous)) if *old_name == name && is_shown_as(&name, previous, &value) => {
                 new.set_attr(e, "value", previous);
             }
             _ => return Err(Lost { name, owner: enclosing_id(new, e) }),
@@ -229,7 +228,7 @@ fn enclosing_id(doc: &Document, e: Element) -> String {
     at.map_or("", |owner| doc.attr(owner, "id").unwrap_or(doc.name(owner))).to_owned()
 }
 
-fn owner(doc: &Document, e: Element) -> Option<String> {
+fn enclosing_primitive_id(doc: &Document, e: Element) -> Option<String> {
     let mut at = doc.parent(e);
     while let Some(here) = at {
         if doc.name(here) == "primitive" {
@@ -268,7 +267,7 @@ mod tests {
 
     #[test]
     fn a_password_in_an_address_is_hidden() {
-        let shown = |value: &str| hidden("", value).map(|(shown, _)| shown);
+        let shown = |value: &str| split_secret("", value).map(|(shown, _)| shown);
         assert_eq!(shown("https://joe:a:b@c@hook/x?y=@").as_deref(), Some("https://joe:****@hook/x?y=@"));
         for plain in
             ["https://hook/a:b@c", "https://joe@hook/", "https://joe:@hook", "joe:pw@hook", "", "://"]
@@ -286,7 +285,7 @@ mod tests {
             ("https://hook/?token=t&to=me", Some("https://hook/?token=****&to=me")),
             ("bypass=1,password=,x", None),
         ] {
-            assert_eq!(hidden("options", value).map(|(shown, _)| shown).as_deref(), want);
+            assert_eq!(split_secret("options", value).map(|(shown, _)| shown).as_deref(), want);
             assert!(want.is_none_or(|shown| is_hidden("options", shown)));
         }
     }

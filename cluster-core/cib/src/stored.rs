@@ -21,15 +21,18 @@ pub struct Stored {
     pub origin: String,
 }
 
-/// The [`Stored::meta`] of a backup that was restored on one node, whose disk may have held later changes.
+/// The [`Stored::meta`] of a backup that was restored on one node, whose disk may have held later changes. `beside` is
+/// the serialized name of the node's persistent state.
 pub const RESTORED_META: &[u8] = br#"{"beside":{"lost":true}}"#;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StoredError {
+    /// The header line is missing or malformed.
     #[error("the header line is missing")]
     Head,
     #[error("the checksum is wrong")]
     Checksum,
+    /// The file has this format version, which is newer than this program reads.
     #[error(
         "it has format {0}, and this program reads formats up to {FORMAT}; install the newer version of Rhapsody again"
     )]
@@ -43,6 +46,7 @@ struct Marker {
     format_version: u32,
 }
 
+/// The JSON in the header line.
 #[derive(Serialize, Deserialize)]
 struct Head {
     #[serde(default)]
@@ -57,6 +61,7 @@ struct Head {
 }
 
 impl Stored {
+    /// The text of the file, with a new checksum.
     pub fn render(&self) -> String {
         let head = Head {
             format_version: FORMAT,

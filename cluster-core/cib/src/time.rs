@@ -17,8 +17,8 @@ pub fn civil(seconds: i64, utc_offset_s: i32) -> Option<DateTime> {
 }
 
 /// The timestamp of a civil date and time at this UTC offset.
-fn timestamp(shown: DateTime, utc_offset_s: i32) -> Option<i64> {
-    Some(Offset::from_seconds(utc_offset_s).ok()?.to_timestamp(shown).ok()?.as_second())
+fn timestamp(local_time: DateTime, utc_offset_s: i32) -> Option<i64> {
+    Some(Offset::from_seconds(utc_offset_s).ok()?.to_timestamp(local_time).ok()?.as_second())
 }
 
 /// `2026-11-20 09:30:00Z`, as crm_simulate and crm_mon print times.

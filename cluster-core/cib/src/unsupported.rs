@@ -5,11 +5,14 @@ use rhapsody_options::{PROPERTIES, Setting, Support};
 use rhapsody_xml::Element;
 use std::fmt;
 
+/// A configured setting that the embedded engine does not implement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unsupported {
     /// Names the setting and where it is.
     pub subject: String,
+    /// The explanation from the table of options.
     pub note: &'static str,
+    /// Ignoring the setting is unsafe, so a change that adds it is refused.
     pub affects_safety: bool,
 }
 
@@ -21,10 +24,10 @@ impl fmt::Display for Unsupported {
 
 /// All unsupported settings, including those that a rule applies only at times.
 pub fn all(cib: &Cib) -> Vec<Unsupported> {
-    let mut found = properties(cib);
+    let mut found = unsupported_properties(cib);
     let resources = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
     for block in resources.filter(|e| cib.name(*e) == "instance_attributes") {
-        parameters(cib, block, &mut found);
+        collect_fencing_parameters(cib, block, &mut found);
     }
     found
 }
@@ -32,8 +35,8 @@ pub fn all(cib: &Cib) -> Vec<Unsupported> {
 /// A setting that affects safety and that `next` adds or alters. One that `before` has too is left for its owner
 /// to remove, and does not block other changes.
 pub fn unsafe_since(next: &Cib, before: &Cib) -> Option<Unsupported> {
-    let mut found = properties(next).into_iter().filter(|found| found.affects_safety);
-    found.find(|found| !properties(before).contains(found))
+    let mut found = unsupported_properties(next).into_iter().filter(|found| found.affects_safety);
+    found.find(|found| !unsupported_properties(before).contains(found))
 }
 
 /// Whether this value of a cluster property asks for something that is not supported.
@@ -41,6 +44,7 @@ pub fn is_ignored_property(name: &str, value: &str) -> bool {
     rhapsody_options::property(name).is_some_and(|setting| is_ignored(setting, value))
 }
 
+/// Whether the setting is unsupported, and the value is not one of the neutral ones that ask for nothing.
 fn is_ignored(setting: &Setting, value: &str) -> bool {
     let equals = |neutral: &&str| match boolean::parse(neutral) {
         Some(flag) if matches!(setting.kind, "boolean" | "") => boolean::is_true(value) == flag,
@@ -54,7 +58,7 @@ fn is_ignored(setting: &Setting, value: &str) -> bool {
         && !setting.neutral.iter().any(equals)
 }
 
-fn properties(cib: &Cib) -> Vec<Unsupported> {
+fn unsupported_properties(cib: &Cib) -> Vec<Unsupported> {
     let mut found = Vec::new();
     for setting in
         PROPERTIES.iter().filter(|row| matches!(row.support, Support::Unsupported | Support::Unsafe))
@@ -71,7 +75,7 @@ fn properties(cib: &Cib) -> Vec<Unsupported> {
     found
 }
 
-fn parameters(cib: &Cib, block: Element, found: &mut Vec<Unsupported>) {
+fn collect_fencing_parameters(cib: &Cib, block: Element, found: &mut Vec<Unsupported>) {
     let Some(owner) = cib.parent(block) else { return };
     nvpair::values_of(cib, block, &mut |name, value| {
         if !name.starts_with("pcmk_")

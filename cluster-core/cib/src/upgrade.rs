@@ -25,16 +25,16 @@ impl Cib {
     /// Upgrades this CIB in place.
     pub fn upgrade(&mut self) {
         if self.schema_number().is_some_and(|v| v < (3, 0)) {
-            to_3(self);
+            upgrade_to_3(self);
         }
-        masters(self);
-        locations(self);
+        convert_masters(self);
+        split_locations(self);
         for constraint in with_dropped_lifetime(self) {
             while let Some(lifetime) = self.child(constraint, "lifetime") {
                 self.remove(lifetime);
             }
         }
-        ping_nodes(self);
+        convert_ping_nodes(self);
         remove_obsolete_meta_attributes(self);
         let root = self.root();
         self.set_attr(root, "validate-with", NEWEST_SCHEMA);
@@ -90,7 +90,7 @@ fn select(doc: &Document, path: &str) -> Vec<Element> {
 // ---- 2.x to 3.0
 
 /// Old names of cluster options with their new names. An option with an empty new name is dropped.
-const OPTIONS: [(&str, &str); 23] = [
+const RENAMED_OPTIONS: [(&str, &str); 23] = [
     ("cluster_recheck_interval", "cluster-recheck-interval"),
     ("cluster_delay", "cluster-delay"),
     ("transition_idle_timeout", "cluster-delay"),
@@ -116,13 +116,13 @@ const OPTIONS: [(&str, &str); 23] = [
     ("default_resource_stickiness", "default-resource-stickiness"),
 ];
 
-fn to_3(cib: &mut Cib) {
+fn upgrade_to_3(cib: &mut Cib) {
     for node in select(cib, "/cib/configuration/nodes/node[@type='normal']") {
         cib.set_attr(node, "type", "member");
     }
-    options(cib);
+    convert_options(cib);
     for op in select(cib, "//operations/op") {
-        requires(cib, op);
+        move_requires(cib, op);
     }
     for pair in select(cib, "//meta_attributes/nvpair[@name='isolation']") {
         cib.remove(pair);
@@ -130,10 +130,10 @@ fn to_3(cib: &mut Cib) {
 }
 
 /// Renames cluster options, and moves those that are resource or operation defaults to their sections.
-fn options(cib: &mut Cib) {
+fn convert_options(cib: &mut Cib) {
     for pair in select(cib, "/cib/configuration/crm_config/cluster_property_set/nvpair") {
         let Some(name) = cib.attr(pair, "name").map(str::to_owned) else { continue };
-        let new = OPTIONS.iter().find(|(old, _)| *old == name).map_or(name.as_str(), |(_, new)| new);
+        let new = RENAMED_OPTIONS.iter().find(|(old, _)| *old == name).map_or(name.as_str(), |(_, new)| new);
         let default = match new {
             "" => {
                 cib.remove(pair);
@@ -159,7 +159,7 @@ fn options(cib: &mut Cib) {
 }
 
 /// Moves `requires` from a start or promote operation to its resource, and drops it from other operations.
-fn requires(cib: &mut Cib, op: Element) {
+fn move_requires(cib: &mut Cib, op: Element) {
     let mut value = cib.attr(op, "requires").map(str::to_owned);
     cib.remove_attr(op, "requires");
     let blocks: Vec<Element> = cib.children_named(op, "meta_attributes").collect();
@@ -181,7 +181,7 @@ fn requires(cib: &mut Cib, op: Element) {
 
 /// Turns each `<master>` into a clone with `promotable=true`. The new block comes first and has the score INFINITY,
 /// so that it overrides the other blocks.
-fn masters(cib: &mut Cib) {
+fn convert_masters(cib: &mut Cib) {
     for master in select(cib, "/cib/configuration/resources//master") {
         cib.rename(master, "clone");
         let id = cib.attr(master, "id").unwrap_or("master");
@@ -194,7 +194,7 @@ fn masters(cib: &mut Cib) {
 }
 
 /// Splits a location with several rules into one constraint for each rule, and merges its lifetime into the rule.
-fn locations(cib: &mut Cib) {
+fn split_locations(cib: &mut Cib) {
     for location in select(cib, "/cib/configuration/constraints/rsc_location") {
         let rules: Vec<Element> = cib.children_named(location, "rule").collect();
         let lifetimes: Vec<Element> = cib.children_named(location, "lifetime").collect();
@@ -204,58 +204,58 @@ fn locations(cib: &mut Cib) {
                 None => break,
             };
             // Insert behind the earlier copies, so that the constraints keep the order of the rules.
-            let made = rules.iter().position(|r| r == rule).unwrap_or(1);
-            let position = cib.position(location) + made;
+            let rule_index = rules.iter().position(|r| r == rule).unwrap_or(1);
+            let position = cib.position(location) + rule_index;
             let copy = cib.insert(parent, position, "rsc_location");
             let attrs: Vec<(String, String)> =
                 cib.attrs(location).map(|(n, v)| (n.to_owned(), v.to_owned())).collect();
             for (name, value) in attrs {
                 cib.set_attr(copy, &name, &value);
             }
-            let base = format!("{}-{}", cib.attr(location, "id").unwrap_or("location"), made + 1);
+            let base = format!("{}-{}", cib.attr(location, "id").unwrap_or("location"), rule_index + 1);
             let id = ids::free(cib, &base);
             cib.set_attr(copy, "id", &id);
             cib.move_to(*rule, copy, 0);
             for lifetime in &lifetimes {
                 cib.duplicate(*lifetime, copy, usize::MAX);
-                and_lifetime(cib, copy);
+                merge_lifetime(cib, copy);
             }
         }
         for _ in &lifetimes {
-            and_lifetime(cib, location);
+            merge_lifetime(cib, location);
         }
     }
 }
 
 /// Replaces the lifetime with a rule that requires both the location's rule (or node) and the lifetime's rules.
-fn and_lifetime(cib: &mut Cib, location: Element) {
+fn merge_lifetime(cib: &mut Cib, location: Element) {
     let Some(lifetime) = cib.child(location, "lifetime") else { return };
     let id = cib.attr(location, "id").unwrap_or("location").to_owned();
-    let both_id = ids::free(cib, &format!("{id}-lifetime"));
-    let both = cib.insert(location, 0, "rule");
-    cib.set_attr(both, "id", &both_id);
-    cib.set_attr(both, "boolean-op", "and");
-    let rule = cib.children_named(location, "rule").find(|r| *r != both);
+    let combined_id = ids::free(cib, &format!("{id}-lifetime"));
+    let combined = cib.insert(location, 0, "rule");
+    cib.set_attr(combined, "id", &combined_id);
+    cib.set_attr(combined, "boolean-op", "and");
+    let rule = cib.children_named(location, "rule").find(|r| *r != combined);
     if let Some(rule) = rule {
         for name in ["score", "score-attribute", "role"] {
             if let Some(value) = cib.attr(rule, name).map(str::to_owned) {
-                cib.set_attr(both, name, &value);
+                cib.set_attr(combined, name, &value);
                 cib.remove_attr(rule, name);
             }
         }
-        cib.move_to(rule, both, 0);
+        cib.move_to(rule, combined, 0);
     } else {
         for name in ["score", "role"] {
             if let Some(value) = cib.attr(location, name).map(str::to_owned) {
-                cib.set_attr(both, name, &value);
+                cib.set_attr(combined, name, &value);
                 cib.remove_attr(location, name);
             }
         }
         if let Some(node) = cib.attr(location, "node").map(str::to_owned) {
             cib.remove_attr(location, "node");
-            let expression = cib.append(both, "expression");
+            let expression = cib.append(combined, "expression");
             for (name, value) in [
-                ("id", format!("{both_id}-expr").as_str()),
+                ("id", format!("{combined_id}-expr").as_str()),
                 ("attribute", "#uname"),
                 ("operation", "eq"),
                 ("value", &node),
@@ -266,7 +266,7 @@ fn and_lifetime(cib: &mut Cib, location: Element) {
     }
     let inner: Vec<Element> = cib.children_named(lifetime, "rule").collect();
     for rule in inner {
-        cib.move_to(rule, both, usize::MAX);
+        cib.move_to(rule, combined, usize::MAX);
     }
     cib.remove(lifetime);
 }
@@ -282,7 +282,7 @@ fn with_dropped_lifetime(cib: &Cib) -> Vec<Element> {
 }
 
 /// Turns `ping` nodes into members that run no resources and are not probed.
-fn ping_nodes(cib: &mut Cib) {
+fn convert_ping_nodes(cib: &mut Cib) {
     for node in select(cib, "/cib/configuration/nodes/node[@type='ping']") {
         cib.set_attr(node, "type", "member");
         let Some(uname) = cib.attr(node, "uname").map(str::to_owned) else { continue };

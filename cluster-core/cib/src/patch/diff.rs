@@ -17,7 +17,7 @@ pub fn diff(old: &Document, new: &Document) -> Option<String> {
     }
     let path = format!("/{}", new.name(new.root()));
     let mut differ = Differ { old, new, out, path, changes: Vec::new(), deletions: 0 };
-    differ.element(old.root(), new.root());
+    differ.compare_elements(old.root(), new.root());
     let Differ { out, deletions, changes, .. } = differ;
     (deletions + changes.len() > 0).then(|| {
         let mut out = out;
@@ -114,20 +114,20 @@ fn nodes(doc: &Document, e: Element) -> Vec<Element> {
 
 impl<'a> Differ<'a> {
     /// Compares two elements that have the same key.
-    fn element(&mut self, a: Element, b: Element) {
-        self.attributes(a, b);
-        self.children(a, b);
+    fn compare_elements(&mut self, a: Element, b: Element) {
+        self.compare_attributes(a, b);
+        self.compare_children(a, b);
     }
 
     /// Compares two child elements, with their step appended to the path.
-    fn child(&mut self, a: Element, b: Element) {
+    fn compare_child(&mut self, a: Element, b: Element) {
         let length = self.path.len();
         push_step(&mut self.path, key(self.new, b));
-        self.element(a, b);
+        self.compare_elements(a, b);
         self.path.truncate(length);
     }
 
-    fn attributes(&mut self, a: Element, b: Element) {
+    fn compare_attributes(&mut self, a: Element, b: Element) {
         if self.old.attrs(a).eq(self.new.attrs(b)) {
             return;
         }
@@ -146,7 +146,7 @@ impl<'a> Differ<'a> {
         self.changes.push(Change::Modify { path: self.path.clone(), set, unset, e: b });
     }
 
-    fn children(&mut self, a: Element, b: Element) {
+    fn compare_children(&mut self, a: Element, b: Element) {
         let (before, after) = (nodes(self.old, a), nodes(self.new, b));
         if before.is_empty() && after.is_empty() {
             return;
@@ -154,20 +154,20 @@ impl<'a> Differ<'a> {
         if self.same_children(&before, &after) {
             for (&old, &new) in before.iter().zip(&after) {
                 if self.new.is_element(new) {
-                    self.child(old, new);
+                    self.compare_child(old, new);
                 }
             }
             return;
         }
-        let pairs = self.pairs(&before, &after);
+        let pairs = self.match_nodes(&before, &after);
         let kept: FxHashSet<Element> = pairs.iter().map(|p| p.old).collect();
-        self.deletions(&before, &kept);
+        self.write_deletions(&before, &kept);
         let mut pairs = pairs.into_iter().peekable();
         for (position, &e) in after.iter().enumerate() {
             match pairs.next_if(|p| p.new == e) {
                 None => self.changes.push(Change::Create { path: self.path.clone(), position, e }),
                 Some(pair) if self.new.comment(e).is_none() => {
-                    self.child(pair.old, pair.new);
+                    self.compare_child(pair.old, pair.new);
                     if pair.moved {
                         let mut path = self.path.clone();
                         push_step(&mut path, key(self.new, e));
@@ -185,7 +185,7 @@ impl<'a> Differ<'a> {
             return false;
         }
         let mut keys: FxHashSet<Key> = FxHashSet::default();
-        let mut nameless = 0;
+        let mut without_id = 0;
         for (&old, &new) in before.iter().zip(after) {
             let key = key(self.old, old);
             if key != self::key(self.new, new) || !(key.0.is_empty() || before.len() == 1 || keys.insert(key))
@@ -195,10 +195,10 @@ impl<'a> Differ<'a> {
             if self.old.has_text(old) || self.new.has_text(new) {
                 return false;
             }
-            nameless += usize::from(!key.0.is_empty() && key.1.is_empty());
+            without_id += usize::from(!key.0.is_empty() && key.1.is_empty());
         }
         // An element without an id must be the only one with its name, as sections are.
-        if nameless == 0 {
+        if without_id == 0 {
             return true;
         }
         let mut names: FxHashSet<&str> = FxHashSet::default();
@@ -208,21 +208,21 @@ impl<'a> Differ<'a> {
 
     /// Writes the deletions. Comments come first; they are addressed by position, not counting those already deleted.
     /// Elements without an id come last, when no sibling with the same name is left.
-    fn deletions(&mut self, before: &[Element], kept: &FxHashSet<Element>) {
-        let mut gone_comments = 0;
-        let mut named = Vec::new();
-        let mut nameless = Vec::new();
+    fn write_deletions(&mut self, before: &[Element], kept: &FxHashSet<Element>) {
+        let mut deleted_comments = 0;
+        let mut with_id = Vec::new();
+        let mut without_id = Vec::new();
         for (index, &e) in before.iter().enumerate().filter(|(_, e)| !kept.contains(e)) {
             match key(self.old, e) {
                 ("", _) => {
-                    self.delete(("comment", ""), Some(index - gone_comments));
-                    gone_comments += 1;
+                    self.delete(("comment", ""), Some(index - deleted_comments));
+                    deleted_comments += 1;
                 }
-                (_, "") => nameless.push(e),
-                _ => named.push(e),
+                (_, "") => without_id.push(e),
+                _ => with_id.push(e),
             }
         }
-        for e in named.into_iter().chain(nameless) {
+        for e in with_id.into_iter().chain(without_id) {
             self.delete(key(self.old, e), None);
         }
     }
@@ -241,27 +241,28 @@ impl<'a> Differ<'a> {
     }
 
     /// Matches the nodes that stay, and returns them in their new order.
-    fn pairs(&self, before: &[Element], after: &[Element]) -> Vec<Pair> {
+    fn match_nodes(&self, before: &[Element], after: &[Element]) -> Vec<Pair> {
         // A path without an id selects the first element of that name. So if one of several same-named siblings has
         // no id, they all form one group.
-        let mut names: FxHashMap<&str, (usize, usize, bool)> = FxHashMap::default();
+        let mut names: FxHashMap<&str, NameCount> = FxHashMap::default();
         for (doc, list, is_new) in [(self.old, before, false), (self.new, after, true)] {
             for e in list.iter().filter(|e| doc.comment(**e).is_none()) {
                 let count = names.entry(doc.name(*e)).or_default();
-                *(if is_new { &mut count.1 } else { &mut count.0 }) += 1;
-                count.2 |= key(doc, *e).1.is_empty();
+                if is_new {
+                    count.new += 1;
+                } else {
+                    count.old += 1;
+                }
+                count.any_without_id |= key(doc, *e).1.is_empty();
             }
         }
         let group = |doc: &'a Document, e: Element| -> Key<'a> {
             match key(doc, e) {
-                (name, _)
-                    if names.get(name).is_some_and(|(a, b, nameless)| *nameless && (*a > 1 || *b > 1)) =>
-                {
-                    (name, "")
-                }
+                (name, _) if names.get(name).is_some_and(NameCount::is_ambiguous) => (name, ""),
                 key => key,
             }
         };
+        // For each key, the indices of its old nodes and of its new nodes.
         let mut groups: FxHashMap<Key, (Vec<usize>, Vec<usize>)> = FxHashMap::default();
         for (i, e) in before.iter().enumerate() {
             groups.entry(group(self.old, *e)).or_default().0.push(i);
@@ -310,10 +311,10 @@ impl<'a> Differ<'a> {
                 pairs[i].moved = false;
             }
             // A moved comment is deleted and created again, and so is a moved element that no path can select.
-            let unnamed = |p: &Pair| p.moved && groups[&group(self.new, p.new)].0.len() > 1;
+            let is_unselectable_move = |p: &Pair| p.moved && groups[&group(self.new, p.new)].0.len() > 1;
             let to_rebuild: Vec<Key> = pairs
                 .iter()
-                .filter(|p| self.new.comment(p.new).is_none() && unnamed(p))
+                .filter(|p| self.new.comment(p.new).is_none() && is_unselectable_move(p))
                 .map(|p| group(self.new, p.new))
                 .collect();
             if to_rebuild.is_empty() {
@@ -331,6 +332,22 @@ impl<'a> Differ<'a> {
     }
 }
 
+/// The number of siblings with one name, in the old and in the new document.
+#[derive(Default)]
+struct NameCount {
+    old: usize,
+    new: usize,
+    any_without_id: bool,
+}
+
+impl NameCount {
+    /// Whether a path without an id could select the wrong one of these siblings.
+    fn is_ambiguous(&self) -> bool {
+        self.any_without_id && (self.old > 1 || self.new > 1)
+    }
+}
+
+/// A node that both documents have.
 struct Pair {
     old: Element,
     /// The index of `old` among its siblings.

@@ -12,6 +12,10 @@ use thiserror::Error;
 
 pub use diff::diff;
 
+// Errors quote only the start of an unexpected name or value, which may have any length.
+const SHOWN_NAME_CHARS_MAX: usize = 60;
+const SHOWN_VALUE_CHARS_MAX: usize = 20;
+
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PatchError {
     #[error("the patch is not well-formed XML: {0}")]
@@ -35,13 +39,13 @@ impl Patch {
         let doc = Document::parse(text)?;
         let root = doc.root();
         if doc.name(root) != "diff" {
-            let name: String = doc.name(root).chars().take(60).collect();
+            let name: String = doc.name(root).chars().take(SHOWN_NAME_CHARS_MAX).collect();
             return Err(PatchError::Format(format!("the root element is `{name}`")));
         }
         match doc.attr(root, "format") {
             Some("2") => Ok(Patch { doc }),
             Some(other) => {
-                let other: String = other.chars().take(20).collect();
+                let other: String = other.chars().take(SHOWN_VALUE_CHARS_MAX).collect();
                 Err(PatchError::Format(format!("format `{other}` is not known")))
             }
             None => Err(PatchError::Format("it has no format".into())),

@@ -20,19 +20,20 @@ pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
 /// Evaluates a `date_expression`. Returns `None` if it is malformed.
 pub(super) fn locate_now(doc: &Document, e: Element, ctx: &RuleContext) -> Option<Now> {
     let e = referenced(doc, e)?;
-    let at = |name| match doc.attr(e, name) {
+    // Gives `None` for a malformed time, and `Some(None)` for an absent one.
+    let time_attribute = |name| match doc.attr(e, name) {
         Some(text) => time::parse(text, ctx.now, ctx.utc_offset_s).map(Some),
         None => Some(None),
     };
     let operation = doc.attr(e, "operation").unwrap_or("in_range").to_ascii_lowercase();
     let (from, until) = match operation.as_str() {
         // The bounds of `gt` and `lt` are exclusive.
-        "gt" => (Some(at("start")??.saturating_add(1)), None),
-        "lt" => (None, Some(at("end")??.saturating_sub(1))),
+        "gt" => (Some(time_attribute("start")??.saturating_add(1)), None),
+        "lt" => (None, Some(time_attribute("end")??.saturating_sub(1))),
         "in_range" => {
-            let (start, mut end) = (at("start")?, at("end")?);
-            if let (Some(start), None, Some(lasts)) = (start, end, doc.child(e, "duration")) {
-                end = Some(time::add(start, duration(doc, referenced(doc, lasts)?)?, ctx.utc_offset_s)?);
+            let (start, mut end) = (time_attribute("start")?, time_attribute("end")?);
+            if let (Some(start), None, Some(length)) = (start, end, doc.child(e, "duration")) {
+                end = Some(time::add(start, duration(doc, referenced(doc, length)?)?, ctx.utc_offset_s)?);
             }
             (start, end)
         }
@@ -56,6 +57,7 @@ pub(super) fn locate_now(doc: &Document, e: Element, ctx: &RuleContext) -> Optio
     }
 }
 
+/// Reads a `duration` element. Returns `None` if a part is malformed.
 fn duration(doc: &Document, e: Element) -> Option<Duration> {
     let part = |name| match doc.attr(e, name) {
         Some(text) => i32::try_from(number::integer(text)?).ok().map(i64::from),
@@ -90,10 +92,10 @@ fn evaluate_spec(doc: &Document, spec: Element, ctx: &RuleContext) -> Option<Now
     ];
     let local_now = ctx.now + i64::from(ctx.utc_offset_s);
     let mut verdict = Now::Within;
-    for (name, value, lasts) in fields {
+    for (name, value, unit_s) in fields {
         let Some(range) = doc.attr(spec, name) else { continue };
         let (low, high) = range_of(range)?;
-        ctx.changes_at(ctx.now + lasts - local_now.rem_euclid(lasts));
+        ctx.changes_at(ctx.now + unit_s - local_now.rem_euclid(unit_s));
         if verdict == Now::Within && value < low {
             verdict = Now::Before;
         } else if verdict == Now::Within && value > high {
@@ -110,7 +112,7 @@ fn range_of(text: &str) -> Option<(i64, i64)> {
         number => number.parse::<u32>().ok().map(i64::from),
     };
     match text.split_once('-') {
-        None => text.trim().parse::<u32>().ok().map(|one| (one.into(), one.into())),
+        None => text.trim().parse::<u32>().ok().map(|value| (value.into(), value.into())),
         Some(("", "")) => None,
         Some((low, high)) => Some((bound(low, i64::MIN)?, bound(high, i64::MAX)?)),
     }

@@ -4,6 +4,7 @@ use super::date::{self, Now};
 use super::{RuleContext, referenced};
 use rhapsody_xml::{Document, Element};
 
+/// The state of a rule's date expression at a given time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
     NotYet,
@@ -33,14 +34,14 @@ pub fn effect(doc: &Document, rule: Element, ctx: &RuleContext) -> Result<Effect
         (Some(date), None) => date,
         _ => return Err(Unclear::SeveralDates),
     };
-    let is_specified = doc.attr(date, "operation") == Some("date_spec");
+    let is_date_spec = doc.attr(date, "operation") == Some("date_spec");
     let has_years = |spec| referenced(doc, spec).is_some_and(|spec| doc.has_attr(spec, "years"));
-    if is_specified && !doc.child(date, "date_spec").is_some_and(has_years) {
+    if is_date_spec && !doc.child(date, "date_spec").is_some_and(has_years) {
         return Err(Unclear::NoYears);
     }
     match date::locate_now(doc, date, ctx).ok_or(Unclear::Invalid)? {
         Now::Before => Ok(Effect::NotYet),
-        Now::Within if is_specified => Ok(Effect::Satisfied),
+        Now::Within if is_date_spec => Ok(Effect::Satisfied),
         Now::Within => Ok(Effect::InEffect),
         Now::After => Ok(Effect::Expired),
     }

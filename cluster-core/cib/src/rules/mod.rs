@@ -38,6 +38,7 @@ impl<'a> RuleContext<'a> {
         RuleContext { now, utc_offset_s: time::local_offset_s(now), ..RuleContext::default() }
     }
 
+    /// Records that a result may change at `time`, if that is the earliest such time in the future.
     fn changes_at(&self, time: i64) {
         if let Some(next) = self.next_change
             && time > self.now
@@ -65,13 +66,13 @@ pub fn any_passes(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
 /// The element that the `id-ref` of `e` refers to, or `e` itself if it has none.
 pub fn referenced(doc: &Document, e: Element) -> Option<Element> {
     let Some(id) = doc.attr(e, "id-ref") else { return Some(e) };
-    let same = |other: &Element| doc.attr(*other, "id") == Some(id) && doc.name(*other) == doc.name(e);
-    doc.descendants(doc.root()).find(same).filter(|target| !doc.has_attr(*target, "id-ref"))
+    let is_target = |other: &Element| doc.attr(*other, "id") == Some(id) && doc.name(*other) == doc.name(e);
+    doc.descendants(doc.root()).find(is_target).filter(|target| !doc.has_attr(*target, "id-ref"))
 }
 
 fn passes(doc: &Document, rule: Element, ctx: &RuleContext, depth: usize) -> bool {
     let Some(rule) = referenced(doc, rule).filter(|_| depth <= MAX_DEPTH) else { return false };
-    let any = match doc.attr(rule, "boolean-op").map(str::to_ascii_lowercase).as_deref() {
+    let is_or = match doc.attr(rule, "boolean-op").map(str::to_ascii_lowercase).as_deref() {
         None | Some("and") => false,
         Some("or") => true,
         Some(_) => return false,
@@ -84,21 +85,23 @@ fn passes(doc: &Document, rule: Element, ctx: &RuleContext, depth: usize) -> boo
         "rule" => passes(doc, condition, ctx, depth + 1),
         "date_expression" => date::evaluate(doc, condition, ctx),
         "expression" => attribute::evaluate(doc, condition, ctx).unwrap_or(false),
-        "rsc_expression" => resource(doc, condition, ctx),
-        "op_expression" => operation(doc, condition, ctx),
+        "rsc_expression" => matches_agent(doc, condition, ctx),
+        "op_expression" => matches_operation(doc, condition, ctx),
         _ => false,
     });
-    if any { passes.any(|yes| yes) } else { passes.all(|yes| yes) }
+    if is_or { passes.any(|passed| passed) } else { passes.all(|passed| passed) }
 }
 
-fn resource(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
-    let same = |name, have: &str| doc.attr(e, name).is_none_or(|want| have == want);
+fn matches_agent(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
+    let attribute_matches = |name, actual: &str| doc.attr(e, name).is_none_or(|expected| actual == expected);
     ctx.agent.is_some_and(|(class, provider, agent)| {
-        same("class", class) && same("provider", provider) && same("type", agent)
+        attribute_matches("class", class)
+            && attribute_matches("provider", provider)
+            && attribute_matches("type", agent)
     })
 }
 
-fn operation(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
+fn matches_operation(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
     let Some((name, interval_ms)) = ctx.operation else { return false };
     doc.attr(e, "name") == Some(name)
         && doc.attr(e, "interval").is_none_or(|text| duration::parse_ms(text) == Some(interval_ms))

@@ -40,6 +40,7 @@ pub fn parse_with_offset(text: &str, now: i64, utc_offset_s: i32) -> Option<(i64
 struct Rest<'a>(&'a str);
 
 impl Rest<'_> {
+    /// Consumes `c` if it is next, and returns whether it was.
     fn skip(&mut self, c: char) -> bool {
         let rest = self.0.strip_prefix(c);
         self.0 = rest.unwrap_or(self.0);
@@ -54,24 +55,25 @@ impl Rest<'_> {
         digits.parse().ok()
     }
 
+    /// Consumes a calendar, ordinal or week date.
     fn date(&mut self) -> Option<Date> {
         if self.0.bytes().take_while(u8::is_ascii_digit).count() < 4 {
             return None;
         }
         let year = self.number(4)?;
-        let small = |number: i16| i8::try_from(number).ok();
+        let to_i8 = |number: i16| i8::try_from(number).ok();
         if !self.skip('-') {
-            return Date::new(year, small(self.number(2)?)?, small(self.number(2)?)?).ok();
+            return Date::new(year, to_i8(self.number(2)?)?, to_i8(self.number(2)?)?).ok();
         }
         if self.skip('W') {
-            let week = small(self.number(2)?)?;
+            let week = to_i8(self.number(2)?)?;
             let day = self.skip('-').then(|| self.number(1)).flatten()?;
-            let day = Weekday::from_monday_one_offset(small(day)?).ok()?;
+            let day = Weekday::from_monday_one_offset(to_i8(day)?).ok()?;
             return Some(ISOWeekDate::new(year, week, day).ok()?.date());
         }
         let number = self.number(3)?;
         if self.skip('-') {
-            return Date::new(year, small(number)?, small(self.number(2)?)?).ok();
+            return Date::new(year, to_i8(number)?, to_i8(self.number(2)?)?).ok();
         }
         Date::new(year, 1, 1).ok()?.with().day_of_year(number).build().ok()
     }
@@ -90,7 +92,8 @@ impl Rest<'_> {
         is_valid.then(|| i64::from(hour) * 3600 + i64::from(minute) * 60 + i64::from(second))
     }
 
-    fn offset(&mut self, otherwise: i32) -> Option<i32> {
+    /// Consumes `Z` or `+HH[:MM]`, and returns the offset in seconds. Without either, returns the default.
+    fn offset(&mut self, default_offset_s: i32) -> Option<i32> {
         self.0 = self.0.trim_start();
         let sign = match self.0.chars().next() {
             Some('Z' | 'z') => {
@@ -99,7 +102,7 @@ impl Rest<'_> {
             }
             Some('+') => 1,
             Some('-') => -1,
-            _ => return Some(otherwise),
+            _ => return Some(default_offset_s),
         };
         self.0 = &self.0[1..];
         let hours = self.number(2)?;

@@ -20,6 +20,7 @@ pub enum Severity {
     Error,
 }
 
+/// A fault of one element.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     pub severity: Severity,
@@ -42,8 +43,8 @@ impl Cib {
     pub fn problems(&self) -> Vec<Problem> {
         let by_schema = self.schema() != Some("none");
         let mut checker = Checker { cib: self, by_schema, problems: Vec::new(), ids: FxHashMap::default() };
-        checker.schema_name();
-        checker.element(self.root());
+        checker.check_schema_name();
+        checker.check_tree(self.root());
         references::check(&mut checker);
         checker.problems
     }
@@ -68,6 +69,7 @@ impl Cib {
 
 struct Checker<'a> {
     cib: &'a Cib,
+    /// False with `validate-with="none"`.
     by_schema: bool,
     problems: Vec<Problem>,
     /// The first element that defines each id.
@@ -91,12 +93,12 @@ impl<'a> Checker<'a> {
 
     fn add(&mut self, severity: Severity, e: Element, message: String) {
         if self.problems.len() < MAX_PROBLEMS {
-            let place = self.place(e);
+            let place = self.describe(e);
             self.problems.push(Problem { severity, place, message });
         }
     }
 
-    fn place(&self, e: Element) -> String {
+    fn describe(&self, e: Element) -> String {
         let cib = self.cib;
         let name = short(cib.name(e));
         match cib.attr(e, "id") {
@@ -108,7 +110,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn schema_name(&mut self) {
+    fn check_schema_name(&mut self) {
         let root = self.cib.root();
         match self.cib.schema() {
             None => self.warn(root, "it does not say by which schema it is valid (`validate-with`)"),
@@ -127,7 +129,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks an element and its descendants, with an explicit stack instead of recursion.
-    fn element(&mut self, top: Element) {
+    fn check_tree(&mut self, top: Element) {
         let (cib, by_schema) = (self.cib, self.by_schema);
         let mut todo = vec![top];
         while let Some(e) = todo.pop() {
@@ -137,15 +139,15 @@ impl<'a> Checker<'a> {
             }
             let definition = vocabulary::find(name);
             if by_schema && let Some(definition) = definition {
-                self.attributes(e, definition);
-                self.children(e, definition);
-                self.choices(e, definition);
+                self.check_attributes(e, definition);
+                self.check_children(e, definition);
+                self.check_combinations(e, definition);
                 if !cib.text(e).trim().is_empty() {
                     let text = cib.text(e);
                     self.error(e, format!("the text `{}` has no place here", short(text.trim())));
                 }
             }
-            self.id(e, definition);
+            self.check_id(e, definition);
             let from = todo.len();
             // An unknown element is reported with its parent, and its descendants cannot be checked.
             todo.extend(cib.children(e).filter(|c| !by_schema || vocabulary::find(cib.name(*c)).is_some()));
@@ -153,7 +155,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn id(&mut self, e: Element, definition: Option<&ElementRule>) {
+    fn check_id(&mut self, e: Element, definition: Option<&ElementRule>) {
         let is_id = match definition {
             Some(definition) => definition.attr("id").is_some_and(|rule| rule.kind == Kind::Id),
             None => false,
@@ -168,7 +170,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn attributes(&mut self, e: Element, definition: &ElementRule) {
+    fn check_attributes(&mut self, e: Element, definition: &ElementRule) {
         let cib = self.cib;
         for rule in definition.attrs.iter().filter(|r| r.required) {
             if !cib.has_attr(e, rule.name) {
@@ -187,7 +189,7 @@ impl<'a> Checker<'a> {
                 }
                 continue;
             };
-            let fits = match rule.kind {
+            let is_valid = match rule.kind {
                 Kind::Text => continue,
                 Kind::Id | Kind::Ref => is_name(value),
                 Kind::Bool => matches!(value.trim(), "true" | "false" | "1" | "0"),
@@ -201,10 +203,10 @@ impl<'a> Checker<'a> {
                 }
                 Kind::OneOf(words) => words.split('|').any(|w| w == value),
             };
-            if fits {
+            if is_valid {
                 continue;
             }
-            let wanted = match rule.kind {
+            let expected = match rule.kind {
                 Kind::Id | Kind::Ref => "an id (letters, digits, `.`, `-`, `_`; no digit first)".to_owned(),
                 Kind::Bool => "`true` or `false`".to_owned(),
                 Kind::Int => "a whole number".to_owned(),
@@ -212,11 +214,11 @@ impl<'a> Checker<'a> {
                 Kind::OneOf(words) => format!("one of {}", words.replace('|', ", ")),
                 Kind::Text => continue,
             };
-            self.error(e, format!("`{name}` is `{}`, it must be {wanted}", short(value)));
+            self.error(e, format!("`{name}` is `{}`, it must be {expected}", short(value)));
         }
     }
 
-    fn children(&mut self, e: Element, definition: &ElementRule) {
+    fn check_children(&mut self, e: Element, definition: &ElementRule) {
         let cib = self.cib;
         let mut counts: FxHashMap<&str, usize> = FxHashMap::default();
         for child in cib.children(e) {
@@ -245,7 +247,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks the rules that the vocabulary table cannot express, such as mutually exclusive attributes.
-    fn choices(&mut self, e: Element, definition: &ElementRule) {
+    fn check_combinations(&mut self, e: Element, definition: &ElementRule) {
         let cib = self.cib;
         let has = |name| cib.has_attr(e, name);
         let count = |names: &[&str]| cib.children(e).filter(|c| names.contains(&cib.name(*c))).count();
@@ -254,7 +256,7 @@ impl<'a> Checker<'a> {
             "primitive" if has("template") && has("class") => {
                 self.error(e, "it has both a template and an agent");
             }
-            "primitive" | "template" => self.agent(e),
+            "primitive" | "template" => self.check_agent(e),
             "clone" | "master" if count(&["primitive", "group"]) != 1 => {
                 self.error(e, "it must have exactly one primitive or group in it");
             }
@@ -268,7 +270,8 @@ impl<'a> Checker<'a> {
                 self.error(e, "it must have either `source-dir` or `source-dir-root`");
             }
             "rsc_location" => {
-                let selectors = [has("rsc"), has("rsc-pattern"), sets()].iter().filter(|x| **x).count();
+                let selectors =
+                    [has("rsc"), has("rsc-pattern"), sets()].iter().filter(|is_given| **is_given).count();
                 if selectors != 1 {
                     self.error(e, "it must have one of `rsc`, `rsc-pattern` and resource sets");
                 }
@@ -279,8 +282,8 @@ impl<'a> Checker<'a> {
                     self.error(e, "the attribute `score` is missing");
                 }
             }
-            "rsc_colocation" => self.pair_or_sets(e, "rsc", "with-rsc", sets()),
-            "rsc_order" => self.pair_or_sets(e, "first", "then", sets()),
+            "rsc_colocation" => self.check_pair_or_sets(e, "rsc", "with-rsc", sets()),
+            "rsc_order" => self.check_pair_or_sets(e, "first", "then", sets()),
             "rsc_ticket" if has("rsc") == sets() => {
                 self.error(e, "it must have either `rsc` or resource sets");
             }
@@ -290,14 +293,14 @@ impl<'a> Checker<'a> {
             "rule" if !has("id-ref") && cib.children(e).next().is_none() => {
                 self.error(e, "there is no condition in it");
             }
-            "date_expression" => self.date(e),
+            "date_expression" => self.check_date(e),
             "nvpair" if !has("id-ref") && !has("name") => {
                 self.error(e, "the attribute `name` is missing");
             }
             "fencing-level" => {
                 let by_attribute = has("target-attribute") && has("target-value");
-                let ways = [has("target"), has("target-pattern"), by_attribute];
-                if ways.iter().filter(|x| **x).count() != 1 {
+                let selectors_given = [has("target"), has("target-pattern"), by_attribute];
+                if selectors_given.iter().filter(|is_given| **is_given).count() != 1 {
                     let known = "`target`, `target-pattern`, or `target-attribute` with `target-value`";
                     self.error(e, format!("it must have one of {known}"));
                 }
@@ -306,8 +309,8 @@ impl<'a> Checker<'a> {
                 }
             }
             "acl_permission" => {
-                let ways = [has("xpath"), has("reference"), has("object-type")];
-                if ways.iter().filter(|x| **x).count() != 1 {
+                let selectors_given = [has("xpath"), has("reference"), has("object-type")];
+                if selectors_given.iter().filter(|is_given| **is_given).count() != 1 {
                     self.error(e, "it must have one of `xpath`, `reference` and `object-type`");
                 }
             }
@@ -322,7 +325,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn agent(&mut self, e: Element) {
+    fn check_agent(&mut self, e: Element) {
         let cib = self.cib;
         if cib.has_attr(e, "template") {
             return;
@@ -347,14 +350,14 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn pair_or_sets(&mut self, e: Element, one: &str, other: &str, sets: bool) {
-        let (a, b) = (self.cib.has_attr(e, one), self.cib.has_attr(e, other));
-        if a != b || a == sets {
+    fn check_pair_or_sets(&mut self, e: Element, one: &str, other: &str, sets: bool) {
+        let (has_one, has_other) = (self.cib.has_attr(e, one), self.cib.has_attr(e, other));
+        if has_one != has_other || has_one == sets {
             self.error(e, format!("it must have either `{one}` and `{other}`, or resource sets"));
         }
     }
 
-    fn date(&mut self, e: Element) {
+    fn check_date(&mut self, e: Element) {
         let cib = self.cib;
         let (start, end) = (cib.has_attr(e, "start"), cib.has_attr(e, "end"));
         let message = match cib.attr(e, "operation").unwrap_or("in_range") {
@@ -372,6 +375,7 @@ impl<'a> Checker<'a> {
 fn is_name(text: &str) -> bool {
     let mut chars = text.trim().chars();
     chars.next().is_some_and(|c| c.is_alphabetic() || c == '_')
+        // XML also allows combining and extender characters, the first of which is U+00B7.
         && chars.all(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_') || (c as u32) >= 0xb7)
 }
 

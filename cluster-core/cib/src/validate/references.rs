@@ -7,12 +7,13 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 const RESOURCES: [&str; 6] = ["primitive", "group", "clone", "master", "bundle", "template"];
 
+/// Reports dangling references. The checker must already have collected the ids.
 pub(super) fn check(checker: &mut Checker) {
     let cib = checker.cib;
     let Some(configuration) = cib.configuration() else { return };
     // Everything that a constraint may name: resources, templates and tags.
     let mut targets: FxHashSet<&str> = FxHashSet::default();
-    let mut named: FxHashMap<(&str, &str), Element> = FxHashMap::default();
+    let mut by_name_and_id: FxHashMap<(&str, &str), Element> = FxHashMap::default();
     let mut nodes: FxHashSet<&str> = FxHashSet::default();
     let mut primitives: FxHashMap<&str, Element> = FxHashMap::default();
     for e in cib.descendants(configuration) {
@@ -24,7 +25,7 @@ pub(super) fn check(checker: &mut Checker) {
             if name == "primitive" {
                 primitives.insert(id, e);
             }
-            named.insert((name, id), e);
+            by_name_and_id.insert((name, id), e);
         }
         if name == "node"
             && let Some(uname) = cib.attr(e, "uname")
@@ -35,6 +36,7 @@ pub(super) fn check(checker: &mut Checker) {
     let mut known_ids = ids::taken(cib);
     known_ids.extend(guests(cib).map(str::to_owned));
     for e in cib.descendants(configuration) {
+        // The attributes that hold a reference, each with the kind of element that it must name.
         let references: &[(&str, &str)] = match cib.name(e) {
             "rsc_location" | "rsc_ticket" => &[("rsc", "resource")],
             "rsc_colocation" => &[("rsc", "resource"), ("with-rsc", "resource")],
@@ -47,22 +49,22 @@ pub(super) fn check(checker: &mut Checker) {
         };
         for (attr, kind) in references {
             let Some(id) = cib.attr(e, attr) else { continue };
-            let fits = match *kind {
+            let exists = match *kind {
                 "resource" => targets.contains(id),
                 "element" => checker.ids.contains_key(id),
-                kind => named.contains_key(&(kind, id)),
+                kind => by_name_and_id.contains_key(&(kind, id)),
             };
-            if fits {
+            if exists {
                 continue;
             }
             // The id of these elements is the reference itself, so report the problem at their parent.
-            let nameless = matches!(cib.name(e), "resource_ref" | "role" | "role_ref");
-            let place = if nameless { cib.parent(e).unwrap_or(e) } else { e };
+            let id_is_reference = matches!(cib.name(e), "resource_ref" | "role" | "role_ref");
+            let reported_at = if id_is_reference { cib.parent(e).unwrap_or(e) } else { e };
             match checker.ids.get(id) {
-                None => checker.dangling(place, format!("there is no {kind} `{}`", short(id))),
+                None => checker.dangling(reported_at, format!("there is no {kind} `{}`", short(id))),
                 Some(other) => {
                     let other = cib.name(*other);
-                    checker.warn(place, format!("`{}` is a {other}, not a {kind}", short(id)));
+                    checker.warn(reported_at, format!("`{}` is a {other}, not a {kind}", short(id)));
                 }
             }
         }
@@ -94,7 +96,7 @@ pub(super) fn check(checker: &mut Checker) {
             _ => {}
         }
         if let Some(id) = cib.attr(e, "id-ref") {
-            match named.get(&(cib.name(e), id)) {
+            match by_name_and_id.get(&(cib.name(e), id)) {
                 None => {
                     checker.dangling(e, format!("there is no {} `{}` to refer to", cib.name(e), short(id)));
                 }

@@ -20,11 +20,11 @@ const fn element(name: &'static str, attrs: &'static str, children: &'static str
     Row { name, attrs, children }
 }
 
-const NVSET: &str = "id:id id-ref:ref score:score";
-const PAIRS: &str = "nvpair* rule?";
-const CONTAINER: &str =
+const NVSET_ATTRS: &str = "id:id id-ref:ref score:score";
+const NVSET_CHILDREN: &str = "nvpair* rule?";
+const CONTAINER_ATTRS: &str =
     "image! replicas:int replicas-per-host:int masters:int promoted-max:int run-command network options";
-const EXTRA: &str = "meta_attributes* instance_attributes*";
+const ATTRIBUTE_SETS: &str = "meta_attributes* instance_attributes*";
 
 const TABLE: &[Row] = &[
     element(
@@ -42,10 +42,10 @@ const TABLE: &[Row] = &[
     element("crm_config", "", "cluster_property_set*"),
     element("rsc_defaults", "", "meta_attributes*"),
     element("op_defaults", "", "meta_attributes*"),
-    element("cluster_property_set", NVSET, PAIRS),
-    element("meta_attributes", NVSET, PAIRS),
-    element("instance_attributes", NVSET, PAIRS),
-    element("utilization", NVSET, PAIRS),
+    element("cluster_property_set", NVSET_ATTRS, NVSET_CHILDREN),
+    element("meta_attributes", NVSET_ATTRS, NVSET_CHILDREN),
+    element("instance_attributes", NVSET_ATTRS, NVSET_CHILDREN),
+    element("utilization", NVSET_ATTRS, NVSET_CHILDREN),
     element("nvpair", "id:id id-ref:ref name value", ""),
     // nodes
     element("nodes", "", "node*"),
@@ -74,9 +74,9 @@ const TABLE: &[Row] = &[
         "id!:id description",
         "meta_attributes* instance_attributes* docker? rkt? podman? network? storage? primitive?",
     ),
-    element("docker", CONTAINER, ""),
-    element("rkt", CONTAINER, ""),
-    element("podman", CONTAINER, ""),
+    element("docker", CONTAINER_ATTRS, ""),
+    element("rkt", CONTAINER_ATTRS, ""),
+    element("podman", CONTAINER_ATTRS, ""),
     element(
         "network",
         "ip-range-start control-port:int host-interface host-netmask:int add-host:bool",
@@ -92,7 +92,7 @@ const TABLE: &[Row] = &[
          role:Stopped|Started|Promoted|Unpromoted|Slave|Master \
          on-fail:ignore|block|demote|stop|restart|standby|fence|restart-container \
          requires:nothing|quorum|fencing|unfencing",
-        EXTRA,
+        ATTRIBUTE_SETS,
     ),
     // constraints
     element("constraints", "", "rsc_location* rsc_colocation* rsc_order* rsc_ticket*"),
@@ -188,7 +188,7 @@ const TABLE: &[Row] = &[
     element("obj_ref", "id!", ""),
     element("alerts", "", "alert*"),
     element("alert", "id!:id path! description", "meta_attributes* instance_attributes* select? recipient*"),
-    element("recipient", "id!:id value! description", EXTRA),
+    element("recipient", "id!:id value! description", ATTRIBUTE_SETS),
     element("select", "", "select_attributes? select_fencing? select_nodes? select_resources?"),
     element("select_attributes", "", "attribute*"),
     element("select_fencing", "", ""),
@@ -232,6 +232,7 @@ pub(super) struct AttrRule {
     pub kind: Kind,
 }
 
+/// The type of an attribute's value.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Kind {
     Text,
@@ -240,6 +241,7 @@ pub(super) enum Kind {
     Bool,
     Int,
     Score,
+    /// The allowed words, separated by `|`.
     OneOf(&'static str),
 }
 
