@@ -16,6 +16,7 @@ pub enum Class {
     NotFound,
     /// The request is valid, but the state of the cluster prevents it.
     Conflict,
+    /// The configuration is not at the version that the request requires.
     PreconditionFailed,
     /// Another node, an agent or a fence device has failed.
     PeerFailed,
@@ -23,7 +24,7 @@ pub enum Class {
     Internal,
     /// The cluster is stopped or has no quorum on this node.
     Unavailable,
-    /// The cluster did not answer.
+    /// The cluster sent no response, so the request may or may not have taken effect.
     OutcomeUnknown,
 }
 

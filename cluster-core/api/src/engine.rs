@@ -37,14 +37,18 @@ impl FromStr for EngineKind {
     }
 }
 
+/// The membership of the cluster, as one node sees it.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Members {
     pub view: u64,
+    /// The name of the designated controller, if there is one.
     pub dc: Option<String>,
+    /// The name of the node that responded.
     pub local: String,
     pub members: Vec<Member>,
 }
 
+/// A stored earlier version of the configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Checkpoint {
     pub number: u64,

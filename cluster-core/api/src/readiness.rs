@@ -68,6 +68,7 @@ pub struct PredictedFailure {
     pub placement: BTreeMap<String, Vec<String>>,
 }
 
+/// A reason why a failure would lose resources.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LossCause {
     /// Absent if the cause applies to all lost resources.
@@ -80,6 +81,7 @@ pub struct LossCause {
     pub fix: Option<String>,
 }
 
+/// An action that would bring a resource back after a failure.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Recovery {
     pub resource: String,
@@ -95,14 +97,15 @@ pub struct Recovery {
 pub struct Finding {
     /// `CODE` or `CODE@SUBJECT`, by which it is acknowledged.
     pub id: String,
-    /// The cluster is not ready because of it. Otherwise it is a warning.
+    /// Whether the finding makes the cluster not ready. Otherwise it is a warning.
     pub error: bool,
     pub text: String,
     pub fix: Option<String>,
-    /// The reason that was given.
+    /// The reason for accepting the finding, if it is acknowledged.
     pub acknowledged: Option<String>,
 }
 
+/// The state of the quorum device.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WitnessState {
     pub host: String,
@@ -115,6 +118,7 @@ pub struct WatchdogState {
     pub node: String,
     /// Absent if the watchdog is not armed.
     pub timeout_s: Option<u32>,
+    /// The number of sbd disks.
     pub disks: usize,
     pub readable_disks: usize,
 }
@@ -137,7 +141,7 @@ pub struct Evidence {
     /// A digest of each probed resource and device. Results do not count once it has changed.
     pub definitions: BTreeMap<String, String>,
     pub nodes: BTreeMap<String, NodeEvidence>,
-    /// The nodes that did not answer.
+    /// The nodes that did not respond.
     pub silent: Vec<String>,
     pub devices: Vec<DeviceEvidence>,
     pub findings: Vec<Finding>,
@@ -178,7 +182,9 @@ pub enum ResourceProblem {
 pub struct DeviceEvidence {
     pub device: String,
     pub target: String,
+    /// The node that ran the query.
     pub from: String,
+    /// Absent if the query succeeded.
     pub problem: Option<String>,
     /// How long fencing is expected to take.
     pub fencing_ms: u64,

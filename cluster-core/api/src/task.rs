@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+/// A command with its parameters.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Command {
     /// pcs's library command (`resource.create`) or ours (`rhapsody.NOUN.VERB`).
@@ -19,6 +20,7 @@ pub struct CommandOptions {
     /// Seconds to wait for another node.
     #[serde(default)]
     pub request_timeout: Option<u64>,
+    /// The user on whose behalf the command runs.
     #[serde(default)]
     pub effective_username: Option<String>,
     #[serde(default)]
@@ -44,8 +46,10 @@ pub enum TaskFinish {
     Kill,
 }
 
+/// The state of a task, with the reports and the result of its command.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TaskResult {
+    /// The id of the task.
     pub task_ident: String,
     pub command: Command,
     pub reports: Vec<Report>,

@@ -70,6 +70,7 @@ pub fn property_without_effect(name: &str) -> Message {
     Message::new(code::PROPERTY_WITHOUT_EFFECT, text).with("property_name", name)
 }
 
+/// `wait_for_all` was turned off in a two-node cluster.
 pub fn pair_without_waiting() -> Message {
     let text = "with wait_for_all=0 a node of a two-node cluster has quorum as soon as it starts: if it \
                 cannot reach its peer, it fences it, and changes made there may be lost";
@@ -158,14 +159,16 @@ pub fn cib_push_error_older(pushed: &str, existing: &str) -> Message {
     Message::new(code::CIB_PUSH_ERROR, text).with("pushed_version", pushed).with("current_version", existing)
 }
 
-/// `now` and `copied` are the times of the last write, as recorded in the live CIB and in the copy.
-pub fn cib_push_error_changed_meanwhile(now: &str, copied: &str) -> Message {
+/// `last_written` and `copy_written` are the times of the last write, as recorded in the live CIB and in the copy.
+pub fn cib_push_error_changed_meanwhile(last_written: &str, copy_written: &str) -> Message {
     let text = format!(
-        "Unable to push the CIB: the cluster's configuration changed ({now}) after this copy was taken \
-         ({copied}), and the push would undo that. Push only your changes with diff-against=ORIGINAL, or \
+        "Unable to push the CIB: the cluster's configuration changed ({last_written}) after this copy was taken \
+         ({copy_written}), and the push would undo that. Push only your changes with diff-against=ORIGINAL, or \
          add --config to overwrite the configuration anyway"
     );
-    Message::new(code::CIB_PUSH_ERROR, text).with("last_written", now).with("last_written_in_copy", copied)
+    Message::new(code::CIB_PUSH_ERROR, text)
+        .with("last_written", last_written)
+        .with("last_written_in_copy", copy_written)
 }
 
 pub fn cib_push_error_invalid(problems: &[impl AsRef<str>]) -> Message {

@@ -7,8 +7,8 @@ use std::fmt::Display;
 
 /// Wraps the text that a node returned for a successful request. `code` is a success code such as
 /// `CLUSTER_ENABLE_SUCCESS`.
-pub fn done_by_node(code: &str, said: &str) -> Message {
-    Message { code: code.to_owned(), message: said.trim().to_owned(), payload: Default::default() }
+pub fn done_by_node(code: &str, output: &str) -> Message {
+    Message { code: code.to_owned(), message: output.trim().to_owned(), payload: Default::default() }
 }
 
 pub fn node_not_found_in_cluster(nodes: &[&str], known: &[String]) -> Message {
@@ -47,14 +47,14 @@ pub fn cluster_start_still_waiting(units: &[String]) -> Message {
 
 /// pcs's clients expect this message for each of two services, although Rhapsody runs only one.
 pub fn cluster_stop_started(service: &str) -> Message {
-    stopping(code::CLUSTER_STOP_STARTED, service)
+    stopping_message(code::CLUSTER_STOP_STARTED, service)
 }
 
 pub fn cluster_stop_success(service: &str) -> Message {
-    stopping(code::CLUSTER_STOP_SUCCESS, service)
+    stopping_message(code::CLUSTER_STOP_SUCCESS, service)
 }
 
-fn stopping(code: Code, service: &str) -> Message {
+fn stopping_message(code: Code, service: &str) -> Message {
     Message::new(code, format!("Stopping Cluster ({service})...")).with("service", service)
 }
 

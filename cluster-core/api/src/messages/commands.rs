@@ -94,10 +94,10 @@ pub fn permissions_not_saved(reason: impl Display) -> Message {
     because(code::PERMISSIONS_NOT_SAVED, "", reason)
 }
 
-/// Sending the permissions to a node failed. `why` is the error of that request.
-pub fn permissions_not_sent(mut why: Message) -> Message {
-    why.message.push_str("; it keeps the old permissions until it receives the new ones");
-    why
+/// Sending the permissions to a node failed. `error` is the error of that request.
+pub fn permissions_not_sent(mut error: Message) -> Message {
+    error.message.push_str("; it keeps the old permissions until it receives the new ones");
+    error
 }
 
 /// `what` is `permission` or `kind of account`.

@@ -81,8 +81,8 @@ pub fn corosync_config_doubtful(line: Option<usize>, reason: &str) -> Message {
 }
 
 fn in_corosync_conf(code: Code, line: Option<usize>, reason: &str) -> Message {
-    let place = line.map(|line| format!(" line {line}")).unwrap_or_default();
-    Message::new(code, format!("corosync.conf{place}: {reason}"))
+    let line_suffix = line.map(|line| format!(" line {line}")).unwrap_or_default();
+    Message::new(code, format!("corosync.conf{line_suffix}: {reason}"))
         .with("line_number", line)
         .with("reason", reason)
 }
@@ -169,8 +169,8 @@ pub fn corosync_link_does_not_exist_cannot_update(number: &str, existing: &[impl
 }
 
 pub fn corosync_cannot_add_remove_links_bad_transport(actual: &str, add: bool) -> Message {
-    let doing = if add { "adding" } else { "removing" };
-    let text = format!("Cluster is using {actual} transport which does not support {doing} links");
+    let verb = if add { "adding" } else { "removing" };
+    let text = format!("Cluster is using {actual} transport which does not support {verb} links");
     Message::new(code::COROSYNC_CANNOT_ADD_REMOVE_LINKS_BAD_TRANSPORT, text)
         .with("actual_transport", actual)
         .with("add_or_not_remove", add)
@@ -188,9 +188,9 @@ pub fn corosync_cannot_add_remove_links_too_many_few_links(
         1 => "1 link".to_owned(),
         count => format!("{count} links"),
     };
-    let (verb, more) = if add { ("add", "more") } else { ("remove", "less") };
+    let (verb, comparison) = if add { ("add", "more") } else { ("remove", "less") };
     let text = format!(
-        "Cannot {verb} {}, there would be {} defined which is {more} than allowed number of {}",
+        "Cannot {verb} {}, there would be {} defined which is {comparison} than allowed number of {}",
         links(change),
         links(new),
         links(limit)
@@ -224,10 +224,8 @@ pub fn corosync_ip_version_mismatch_in_links(links: &[impl AsRef<str>]) -> Messa
 /// `min` and `max` bound the number of addresses of a node.
 pub fn corosync_bad_node_addresses_count(node: &str, actual: usize, min: usize, max: usize) -> Message {
     let addresses = |count| format!("{count} {}", plural(count, "address", "addresses"));
-    let allowed = match min == max {
-        true => addresses(max),
-        false => format!("At least {min} and at most {}", addresses(max)),
-    };
+    let allowed =
+        if min == max { addresses(max) } else { format!("At least {min} and at most {}", addresses(max)) };
     let text =
         format!("{allowed} must be specified for a node, {} specified for node '{node}'", addresses(actual));
     Message::new(code::COROSYNC_BAD_NODE_ADDRESSES_COUNT, text)
@@ -350,10 +348,13 @@ pub fn corosync_config_distribution_failed() -> Message {
     Message::new(code::COROSYNC_CONFIG_DISTRIBUTION_FAILED, text)
 }
 
-/// The nodes that accepted the file were rolled back, except those in `left`. `destroyed` lists the nodes on which
-/// the command had already destroyed the cluster.
-pub fn corosync_config_distribution_failed_given_back(destroyed: &[String], left: &[String]) -> Message {
-    rolled_back(code::COROSYNC_CONFIG_DISTRIBUTION_FAILED, destroyed, left)
+/// The nodes that accepted the file were rolled back, except those in `not_rolled_back`. `destroyed` lists the nodes on
+/// which the command had already destroyed the cluster.
+pub fn corosync_config_distribution_failed_given_back(
+    destroyed: &[String],
+    not_rolled_back: &[String],
+) -> Message {
+    rolled_back(code::COROSYNC_CONFIG_DISTRIBUTION_FAILED, destroyed, not_rolled_back)
 }
 
 pub fn corosync_config_leaves_out_members(nodes: &[impl AsRef<str>]) -> Message {
@@ -391,28 +392,32 @@ pub fn corosync_config_reload_not_possible() -> Message {
 }
 
 /// As [`corosync_config_distribution_failed_given_back`], when the running cluster did not reload the file.
-pub fn corosync_config_reload_not_possible_given_back(destroyed: &[String], left: &[String]) -> Message {
-    rolled_back(code::COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE, destroyed, left)
+pub fn corosync_config_reload_not_possible_given_back(
+    destroyed: &[String],
+    not_rolled_back: &[String],
+) -> Message {
+    rolled_back(code::COROSYNC_CONFIG_RELOAD_NOT_POSSIBLE, destroyed, not_rolled_back)
 }
 
-fn rolled_back(code: Code, destroyed: &[String], left: &[String]) -> Message {
-    let text = if !left.is_empty() {
+fn rolled_back(code: Code, destroyed: &[String], not_rolled_back: &[String]) -> Message {
+    let text = if !not_rolled_back.is_empty() {
         format!(
             "these nodes have the new corosync.conf, all others the old one: {}; \
              repeat the command, or run 'rhapsody cluster sync corosync' where the right one is",
-            left.join(", ")
+            not_rolled_back.join(", ")
         )
     } else {
-        let then = match destroyed.is_empty() {
-            true => "nothing was changed".to_owned(),
-            false => format!(
+        let outcome = if destroyed.is_empty() {
+            "nothing was changed".to_owned()
+        } else {
+            format!(
                 "the cluster was destroyed on {}, but still counts it as a node, repeat the command",
                 destroyed.join(", ")
-            ),
+            )
         };
-        format!("{then}: the nodes that took the new corosync.conf have the old one again")
+        format!("{outcome}: the nodes that took the new corosync.conf have the old one again")
     };
-    Message::new(code, text).with("nodes_destroyed", destroyed).with("nodes_left", left)
+    Message::new(code, text).with("nodes_destroyed", destroyed).with("nodes_left", not_rolled_back)
 }
 
 #[cfg(test)]

@@ -51,10 +51,10 @@ pub fn id_already_exists_for_token(name: &str) -> Message {
     .with("id", name)
 }
 
-/// A node has missed a new or revoked token; `why` is the failure of the request.
-pub fn tokens_not_sent(mut why: Message) -> Message {
-    why.message.push_str("; it receives the change when it can be reached again");
-    why
+/// A node has missed a new or revoked token; `error` is the failure of the request.
+pub fn tokens_not_sent(mut error: Message) -> Message {
+    error.message.push_str("; it receives the change when it can be reached again");
+    error
 }
 
 pub fn token_revocation_failed(name: &str, nodes: &[&str]) -> Message {

@@ -8,7 +8,7 @@ use crate::Message;
 use crate::code;
 
 /// Returns the article and the users' term for an element name.
-fn word(element: &str) -> (&'static str, &str) {
+fn article_and_term(element: &str) -> (&'static str, &str) {
     match element {
         "primitive" => ("a", "resource"),
         "master" => ("a", "clone"),
@@ -22,7 +22,7 @@ fn word(element: &str) -> (&'static str, &str) {
 
 /// Joins the users' terms for these element names, as in "bundle / clone / group / resource".
 pub fn words(types: &[&str]) -> String {
-    let mut words: Vec<&str> = types.iter().map(|element| word(element).1).collect();
+    let mut words: Vec<&str> = types.iter().map(|element| article_and_term(element).1).collect();
     words.sort_unstable();
     words.dedup();
     words.join(" / ")
@@ -36,14 +36,14 @@ pub fn id_not_found(id: &str, types: &[&str]) -> Message {
         .with("expected_types", types)
 }
 
-/// `what` is the name of the element that has the id.
-pub fn id_belongs_to_unexpected_type(id: &str, types: &[&str], what: &str) -> Message {
-    let first = types.iter().map(|element| word(element)).min_by_key(|(_, word)| *word);
+/// `actual_type` is the name of the element that has the id.
+pub fn id_belongs_to_unexpected_type(id: &str, types: &[&str], actual_type: &str) -> Message {
+    let first = types.iter().map(|element| article_and_term(element)).min_by_key(|(_, word)| *word);
     let article = first.map_or("a", |(article, _)| article);
     Message::new(code::ID_BELONGS_TO_UNEXPECTED_TYPE, format!("'{id}' is not {article} {}", words(types)))
         .with("id", id)
         .with("expected_types", types)
-        .with("current_type", what)
+        .with("current_type", actual_type)
 }
 
 pub fn id_already_exists(id: &str) -> Message {
@@ -72,12 +72,12 @@ pub fn node_not_found(node: &str) -> Message {
 }
 
 /// A search that needs exactly one result found several.
-pub fn multiple_results_found(what: &str, of: &str, found: &[impl AsRef<str>]) -> Message {
-    let text = format!("more than one {what} for '{of}' found: {}", quoted(found));
+pub fn multiple_results_found(what: &str, searched: &str, found: &[impl AsRef<str>]) -> Message {
+    let text = format!("more than one {what} for '{searched}' found: {}", quoted(found));
     let found: Vec<&str> = found.iter().map(AsRef::as_ref).collect();
     Message::new(code::MULTIPLE_RESULTS_FOUND, text)
         .with("result_type", what)
-        .with("search_description", of)
+        .with("search_description", searched)
         .with("result_identifier_list", found)
 }
 
@@ -128,20 +128,20 @@ pub fn id_belongs_to_unexpected_section(id: &str, what: &str, section: &str) -> 
         .with("expected_context_type", section)
 }
 
-/// The id does not belong to any of `types`. `what` is its actual type, or `None` if it does not exist.
-pub fn id_is_not_of(id: &str, types: &[&str], what: Option<&str>) -> Message {
-    let message = match what {
+/// The id does not belong to any of `types`. `actual_type` is its type, or `None` if it does not exist.
+pub fn id_is_not_of(id: &str, types: &[&str], actual_type: Option<&str>) -> Message {
+    let message = match actual_type {
         None => id_not_found(id, types),
-        Some(what) => id_belongs_to_unexpected_type(id, types, what),
+        Some(actual_type) => id_belongs_to_unexpected_type(id, types, actual_type),
     };
-    // The function `word` has no term for these types.
+    // `article_and_term` has no term for these types.
     let word = match types {
         ["acl_permission"] => "ACL permission",
         ["meta_attributes"] => "options set",
         ["recipient"] => "alert recipient",
         _ => return message,
     };
-    let text = match what {
+    let text = match actual_type {
         None => format!("{word} '{id}' does not exist"),
         Some(_) => format!("'{id}' is not an {word}"),
     };

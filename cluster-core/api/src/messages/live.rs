@@ -21,7 +21,7 @@ fn resource_message(code: Code, id: &str, text: impl Into<String>) -> Message {
 
 /// `by_role` lists the nodes of the `Promoted`, `Unpromoted` and `Started` instances.
 pub fn resource_running_on_nodes(id: &str, by_role: &[(&str, BTreeSet<String>)]) -> Message {
-    let part = |(role, nodes): &(&str, BTreeSet<String>)| {
+    let describe_role = |(role, nodes): &(&str, BTreeSet<String>)| {
         let role = match *role {
             "Promoted" => "promoted",
             "Unpromoted" => "unpromoted",
@@ -29,7 +29,7 @@ pub fn resource_running_on_nodes(id: &str, by_role: &[(&str, BTreeSet<String>)])
         };
         format!("{role} on {}", on_nodes(nodes))
     };
-    let parts: Vec<String> = by_role.iter().map(part).collect();
+    let parts: Vec<String> = by_role.iter().map(describe_role).collect();
     let by_role: BTreeMap<&str, &BTreeSet<String>> =
         by_role.iter().map(|(role, nodes)| (*role, nodes)).collect();
     resource_message(code::RESOURCE_RUNNING_ON_NODES, id, format!("resource '{id}' is {}", parts.join("; ")))
@@ -44,10 +44,10 @@ pub fn resource_does_not_run(id: &str) -> Message {
     resource_message(code::RESOURCE_DOES_NOT_RUN, id, format!("resource '{id}' is not running on any node"))
 }
 
-/// A wait has failed. `place` is the message that reports where the resource is.
-pub fn with_reason(mut place: Message, reason: &str) -> Message {
-    place.message = format!("{}: {reason}", place.message);
-    place.with("reason", reason)
+/// A wait has failed. `message` reports where the resource is.
+pub fn with_reason(mut message: Message, reason: &str) -> Message {
+    message.message = format!("{}: {reason}", message.message);
+    message.with("reason", reason)
 }
 
 pub fn cib_simulate_error(reason: impl Display) -> Message {
@@ -56,6 +56,7 @@ pub fn cib_simulate_error(reason: impl Display) -> Message {
 
 // Moving.
 
+/// A move has created the temporary constraint that it removes again when the resource has moved.
 pub fn resource_move_constraint_created_for_now(id: &str) -> Message {
     let text = format!("Location constraint to move resource '{id}' has been created");
     resource_message(code::RESOURCE_MOVE_CONSTRAINT_CREATED_FOR_NOW, id, text)
@@ -67,11 +68,11 @@ pub fn resource_move_constraint_removed(id: &str) -> Message {
 }
 
 pub fn resource_move_did_not_succeed(id: &str, nodes: &BTreeSet<String>) -> Message {
-    let place = match nodes.len() {
+    let whereabouts = match nodes.len() {
         0 => "not running".to_owned(),
         _ => format!("running on {}", on_nodes(nodes)),
     };
-    let text = format!("resource '{id}' is {place}; it did not stay where it was to go");
+    let text = format!("resource '{id}' is {whereabouts}; it did not stay where it was to go");
     resource_message(code::RESOURCE_MOVE_DID_NOT_SUCCEED, id, text).with("nodes", nodes)
 }
 
@@ -129,8 +130,8 @@ pub fn resource_restarted(id: &str) -> Message {
 
 /// The resource runs nowhere, or not on the `node` on which it was to be restarted.
 pub fn resource_not_running(id: &str, node: Option<&str>) -> Message {
-    let place = node.map(|node| format!(" on node '{node}'")).unwrap_or_default();
-    let text = format!("resource '{id}' is not running{place} and so cannot be restarted");
+    let whereabouts = node.map(|node| format!(" on node '{node}'")).unwrap_or_default();
+    let text = format!("resource '{id}' is not running{whereabouts} and so cannot be restarted");
     resource_message(code::RESOURCE_NOT_RUNNING, id, text).with("node", node)
 }
 

@@ -66,16 +66,16 @@ pub fn quoted<S: AsRef<str>>(names: impl IntoIterator<Item = S>) -> String {
     names.join(", ")
 }
 
-/// Returns `one` if `count` is 1, otherwise `more`.
-pub fn plural<'a>(count: usize, one: &'a str, more: &'a str) -> &'a str {
-    if count == 1 { one } else { more }
+/// Returns `singular` if `count` is 1, otherwise `plural_form`.
+pub fn plural<'a>(count: usize, singular: &'a str, plural_form: &'a str) -> &'a str {
+    if count == 1 { singular } else { plural_form }
 }
 
-/// Builds a message with the text `what` followed by `reason`, and the field `reason`. `what` may be empty.
-pub(super) fn because(code: Code, what: &str, reason: impl Display) -> Message {
+/// Builds a message with the text `prefix` followed by `reason`, and the field `reason`. `prefix` may be empty.
+pub(super) fn because(code: Code, prefix: &str, reason: impl Display) -> Message {
     // An `anyhow::Error` prints its causes only in the alternate format.
     let reason = format!("{reason:#}");
-    Message::new(code, format!("{what}{reason}")).with("reason", reason)
+    Message::new(code, format!("{prefix}{reason}")).with("reason", reason)
 }
 
 /// Quotes the names and joins them in the given order.

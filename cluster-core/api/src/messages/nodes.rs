@@ -80,11 +80,10 @@ pub fn file_distribution_error_unreadable(path: &str, reason: &str) -> Message {
 
 /// `left` lists the hosts that were partly set up as nodes and could not be rolled back.
 pub fn cluster_node_add_failed(left: &[impl AsRef<str>]) -> Message {
-    let text = match left.is_empty() {
-        true => "no node was added; the same command can be repeated".to_owned(),
-        false => {
-            format!("no node was added, but run 'rhapsody cluster destroy' on: {}", list(left).join(", "))
-        }
+    let text = if left.is_empty() {
+        "no node was added; the same command can be repeated".to_owned()
+    } else {
+        format!("no node was added, but run 'rhapsody cluster destroy' on: {}", list(left).join(", "))
     };
     Message::new(code::CLUSTER_NODE_ADD_FAILED, text).with("nodes_left", list(left))
 }
@@ -200,10 +199,7 @@ pub fn corosync_node_conflict_check_skipped() -> Message {
 
 /// The reason why no files are sent to a node and no services are started there.
 fn skip_reason(live: bool) -> &'static str {
-    match live {
-        true => "only the configuration was changed",
-        false => "the command works on a file",
-    }
+    if live { "only the configuration was changed" } else { "the command works on a file" }
 }
 
 /// `live` is true if the step was skipped on a live cluster, and false if the command works on a file.

@@ -50,14 +50,14 @@ fn kind_prefix(kind: &str) -> String {
 /// The `invalid` options are not among the `allowed` ones.
 pub fn invalid_options(kind: &str, invalid: &[impl AsRef<str>], allowed: &[impl AsRef<str>]) -> Message {
     let names = quoted(invalid);
-    let begin = match invalid.len() {
+    let start = match invalid.len() {
         1 => format!("invalid {}option {names}", kind_prefix(kind)),
         _ => format!("invalid {}options: {names}", kind_prefix(kind)),
     };
     let text = match allowed.len() {
-        0 => format!("{begin}, there are no options allowed"),
-        1 => format!("{begin}, allowed option is {}", quoted(allowed)),
-        _ => format!("{begin}, allowed options are: {}", quoted(allowed)),
+        0 => format!("{start}, there are no options allowed"),
+        1 => format!("{start}, allowed option is {}", quoted(allowed)),
+        _ => format!("{start}, allowed options are: {}", quoted(allowed)),
     };
     Message::new(code::INVALID_OPTIONS, text)
         .with("option_names", list(invalid))
@@ -97,30 +97,30 @@ pub fn invalid_option_value<'a>(name: &str, value: &str, allowed: impl Into<Allo
         Allowed::OneOf(values) => quoted(*values),
         Allowed::Described(text) => text.to_string(),
     };
-    invalid_value_text(name, value, format!("'{value}' is not a valid {name} value, use {hint}"))
+    invalid_value_message(name, value, format!("'{value}' is not a valid {name} value, use {hint}"))
         .with("allowed_values", allowed)
 }
 
 /// The option was given without a value.
 pub fn option_cannot_be_empty(name: &str) -> Message {
-    invalid_value_text(name, "", format!("{name} cannot be empty")).with("cannot_be_empty", true)
+    invalid_value_message(name, "", format!("{name} cannot be empty")).with("cannot_be_empty", true)
 }
 
 /// As [`option_cannot_be_empty`], with a hint at the valid values.
 pub fn option_cannot_be_empty_use(name: &str, hint: &str) -> Message {
-    invalid_value_text(name, "", format!("{name} cannot be empty, use {hint}"))
+    invalid_value_message(name, "", format!("{name} cannot be empty, use {hint}"))
         .with("cannot_be_empty", true)
         .with("allowed_values", hint)
 }
 
 /// The value contains characters that would end a line or a section of a file.
 pub fn option_cannot_contain(name: &str, value: &str, characters: &str) -> Message {
-    invalid_value_text(name, value, format!("{name} cannot contain {characters} characters"))
+    invalid_value_message(name, value, format!("{name} cannot contain {characters} characters"))
         .with("forbidden_characters", characters)
 }
 
 /// Builds an `INVALID_OPTION_VALUE` message with the given text.
-fn invalid_value_text(name: &str, value: &str, text: String) -> Message {
+fn invalid_value_message(name: &str, value: &str, text: String) -> Message {
     Message::new(code::INVALID_OPTION_VALUE, text).with("option_name", name).with("option_value", value)
 }
 
@@ -243,8 +243,16 @@ pub fn prerequisite_option_must_be_enabled_as_well(kind: &str, name: &str, prere
     )
 }
 
-fn prerequisite_option(code: Code, [is, must]: [&str; 2], kind: &str, name: &str, other: &str) -> Message {
-    let text = format!("If {kind} option '{name}' is {is}, {kind} option '{other}' must be {must}");
+/// Builds "If option `name` is STATE, option `other` must be REQUIRED_STATE".
+fn prerequisite_option(
+    code: Code,
+    [state, required_state]: [&str; 2],
+    kind: &str,
+    name: &str,
+    other: &str,
+) -> Message {
+    let text =
+        format!("If {kind} option '{name}' is {state}, {kind} option '{other}' must be {required_state}");
     Message::new(code, text)
         .with("option_name", name)
         .with("prerequisite_name", other)
@@ -285,10 +293,10 @@ pub fn required_options_of_alternatives_missing(kind: &str, names: &[&str]) -> M
 /// `name` cannot be set together with `other`.
 pub fn prerequisite_option_must_not_be_set(kind: &str, name: &str, other: &str) -> Message {
     let text = format!("Cannot set {kind} option '{name}' because {kind} option '{other}' is already set");
-    prerequisite(code::PREREQUISITE_OPTION_MUST_NOT_BE_SET, text, kind, name, other)
+    prerequisite_message(code::PREREQUISITE_OPTION_MUST_NOT_BE_SET, text, kind, name, other)
 }
 
-fn prerequisite(code: Code, text: String, kind: &str, name: &str, prerequisite: &str) -> Message {
+fn prerequisite_message(code: Code, text: String, kind: &str, name: &str, prerequisite: &str) -> Message {
     Message::new(code, text)
         .with("option_name", name)
         .with("option_type", kind)

@@ -110,7 +110,7 @@ pub fn guest_node_name_already_exists(node: &str) -> Message {
 pub type OpAttributes<'a> = BTreeMap<&'a str, &'a str>;
 
 /// Formats one line for each operation: "monitor interval=10s timeout=20s (r-monitor-interval-10s)".
-fn operations(all: &[OpAttributes<'_>]) -> String {
+fn operation_lines(all: &[OpAttributes<'_>]) -> String {
     let lines = all.iter().map(|operation| {
         let get = |name: &str| operation.get(name).copied().unwrap_or_default();
         let others = operation.iter().filter(|(name, _)| !matches!(**name, "id" | "name"));
@@ -121,16 +121,16 @@ fn operations(all: &[OpAttributes<'_>]) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// `same` are the operations of that name that the resource has.
-pub fn operation_already_exists(resource: &str, name: &str, same: &[OpAttributes<'_>]) -> Message {
+/// `existing` are the operations of that name that the resource has.
+pub fn operation_already_exists(resource: &str, name: &str, existing: &[OpAttributes<'_>]) -> Message {
     let text = format!(
         "operation {name} already specified for {resource}, use --force to override:\n{}",
-        operations(same)
+        operation_lines(existing)
     );
     Message::new(code::OPERATION_ALREADY_EXISTS, text)
         .with("resource_id", resource)
         .with("operation_name", name)
-        .with("operations", same)
+        .with("operations", existing)
 }
 
 /// As [`operation_already_exists`], when the interval is the same too. This cannot be forced.
@@ -138,13 +138,13 @@ pub fn operation_already_exists_with_interval(
     resource: &str,
     name: &str,
     seconds: u64,
-    same: &[OpAttributes<'_>],
+    existing: &[OpAttributes<'_>],
 ) -> Message {
     let text = format!(
         "operation {name} with interval {seconds}s already specified for {resource}:\n{}",
-        operations(same)
+        operation_lines(existing)
     );
-    Message { message: text, ..operation_already_exists(resource, name, same) }.with("interval", seconds)
+    Message { message: text, ..operation_already_exists(resource, name, existing) }.with("interval", seconds)
 }
 
 /// `options` are the attributes that were searched for, besides the name.

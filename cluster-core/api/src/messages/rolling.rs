@@ -12,6 +12,7 @@ pub fn node_drain_failed(node: &str, reason: impl Display) -> Message {
     because(code::NODE_DRAIN_FAILED, &format!("cannot drain {node}: "), reason).with("node", node)
 }
 
+/// The drain cannot begin yet. `reason` completes the sentence after "because".
 pub fn node_drain_waits(node: &str, reason: impl Display) -> Message {
     because(code::NODE_IS_OUT, &format!("The drain of {node} waits, because "), reason).with("node", node)
 }

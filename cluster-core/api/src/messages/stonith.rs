@@ -42,7 +42,7 @@ pub fn stonith_resources_do_not_exist(ids: &[String]) -> Message {
 
 /// `target` is the type (`node`, `pattern` or `attribute`) and the value of the level's target.
 pub fn cib_fencing_level_already_exists(level: &str, target: (&str, &str), devices: &[String]) -> Message {
-    fencing_level(
+    fencing_level_message(
         code::CIB_FENCING_LEVEL_ALREADY_EXISTS,
         Some(level),
         Some(target),
@@ -57,15 +57,15 @@ pub fn cib_fencing_level_does_not_exist(
     target: Option<(&str, &str)>,
     devices: &[String],
 ) -> Message {
-    fencing_level(code::CIB_FENCING_LEVEL_DOES_NOT_EXIST, level, target, devices, "does not exist")
+    fencing_level_message(code::CIB_FENCING_LEVEL_DOES_NOT_EXIST, level, target, devices, "does not exist")
 }
 
-fn fencing_level(
+fn fencing_level_message(
     code: Code,
     level: Option<&str>,
     target: Option<(&str, &str)>,
     devices: &[String],
-    end: &str,
+    predicate: &str,
 ) -> Message {
     let mut text = String::from("Fencing level");
     if let Some((_, value)) = target {
@@ -77,7 +77,7 @@ fn fencing_level(
     if !devices.is_empty() {
         text += &format!(" with device(s) {}", listed(devices));
     }
-    Message::new(code, format!("{text} {end}"))
+    Message::new(code, format!("{text} {predicate}"))
         .with("level", level)
         .with("target_type", target.map(|(kind, _)| kind))
         .with("target_value", target.map(|(_, value)| value))
