@@ -34,17 +34,17 @@ impl<A: Agents> Agents for CachedAgents<A> {
     /// Failures are not cached, because the user of an interactive `crm` may install the agent and try again.
     fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
         let key = name.to_string();
-        if let Some(known) = self.metadata.borrow().get(&key) {
-            return Ok(known.clone());
+        if let Some(cached) = self.metadata.borrow().get(&key) {
+            return Ok(cached.clone());
         }
-        let found = self.agents.metadata(name)?;
-        self.metadata.borrow_mut().insert(key, found.clone());
-        Ok(found)
+        let metadata = self.agents.metadata(name)?;
+        self.metadata.borrow_mut().insert(key, metadata.clone());
+        Ok(metadata)
     }
 
     fn validate(&self, name: &AgentName, options: &[(String, String)]) -> Validation {
-        let mut known = self.validations.borrow_mut();
-        let entry = known.entry((name.to_string(), options.to_vec()));
+        let mut validations = self.validations.borrow_mut();
+        let entry = validations.entry((name.to_string(), options.to_vec()));
         entry.or_insert_with(|| self.agents.validate(name, options)).clone()
     }
 }

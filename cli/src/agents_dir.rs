@@ -14,9 +14,12 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+/// One agent of the index. Paths are relative to the directory.
 #[derive(Debug, Default, Deserialize)]
 struct Entry {
+    /// The file with the agent's metadata.
     xml: String,
+    /// The script that validates options.
     #[serde(default)]
     exec: Option<String>,
 }
@@ -26,7 +29,9 @@ struct Entry {
 struct Index {
     agents: BTreeMap<String, Entry>,
     standards: Vec<String>,
+    /// The agent types that are listed for each `standard:provider`.
     listed_agents: BTreeMap<String, Vec<String>>,
+    /// The metadata files of Pacemaker's own options, such as `cluster-options`.
     pacemaker: BTreeMap<String, String>,
 }
 
@@ -36,6 +41,7 @@ pub struct RecordedAgents {
 }
 
 impl RecordedAgents {
+    /// Reads the index. A missing or invalid one counts as empty.
     pub fn open(directory: PathBuf) -> Self {
         let text = fs::read(directory.join("index.json")).unwrap_or_default();
         RecordedAgents { index: serde_json::from_slice(&text).unwrap_or_default(), directory }

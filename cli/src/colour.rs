@@ -46,6 +46,7 @@ pub fn log_line(context: &mut Context, priority: Priority, text: &str) {
     let _ = writeln!(anstream::stdout(), "{style}{}{style:#}", rhapsody_text::printable::line(text));
 }
 
+/// Colours the sections of warnings and failures as a whole, and only the state in all other lines.
 fn coloured(text: &str) -> String {
     let mut out = String::new();
     let mut section = "";
@@ -78,7 +79,7 @@ fn state(line: &str) -> Option<(usize, Style)> {
         item
     };
     let word = state.split([' ', ':', ',']).next()?;
-    let flags = state
+    let is_unmanaged = state
         .split('(')
         .skip(1)
         .any(|flags| ["unmanaged", "maintenance"].iter().any(|flag| flags.starts_with(flag)));
@@ -88,7 +89,7 @@ fn state(line: &str) -> Option<(usize, Style)> {
         _ if state.contains("(UNCLEAN") || state.contains("blocked)") => FAILED,
         "Stopped" | "Stopping" | "Starting" | "Promoting" | "Demoting" | "Migrating" => STOPPED,
         "standby" | "maintenance" | "pending" => STOPPED,
-        "Started" | "Promoted" | "Unpromoted" if flags => STOPPED,
+        "Started" | "Promoted" | "Unpromoted" if is_unmanaged => STOPPED,
         "Started" | "Promoted" | "Unpromoted" | "Online" | "RemoteOnline" | "GuestOnline" | "online"
         | "partition" => HEALTHY,
         _ => return None,

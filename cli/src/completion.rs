@@ -92,10 +92,11 @@ fn live() -> Option<String> {
             return Some(cib);
         }
     }
-    let answer = Live::local().ok()?.run_for(rest::CLUSTER_CIB, &CibOf::default(), TIMEOUT).ok()?;
-    rest::CLUSTER_CIB.answer(answer.result).ok()
+    let response = Live::local().ok()?.run_for(rest::CLUSTER_CIB, &CibOf::default(), TIMEOUT).ok()?;
+    rest::CLUSTER_CIB.answer(response.result).ok()
 }
 
+/// Returns the names of all objects of a kind: one of the plural names below, or an element name of the CIB.
 fn names(cib: &Cib, kind: &str) -> BTreeSet<String> {
     let id = |e| cib.attr(e, "id").map(str::to_owned);
     if kind == "nodes" {
@@ -107,22 +108,23 @@ fn names(cib: &Cib, kind: &str) -> BTreeSet<String> {
         return sections.flat_map(|section| cib.children(section)).filter_map(id).collect();
     }
     if !matches!(kind, "groups" | "stonith" | "resources") {
-        let all = cib.configuration().into_iter().flat_map(|all| cib.descendants(all));
-        return all.filter(|e| cib.name(*e) == kind).filter_map(id).collect();
+        let elements = cib.configuration().into_iter().flat_map(|section| cib.descendants(section));
+        return elements.filter(|e| cib.name(*e) == kind).filter_map(id).collect();
     }
-    let all = cib.resources().into_iter().flat_map(|resources| cib.descendants(resources));
-    all.filter(|e| {
-        let stonith = cib.attr(*e, "class") == Some("stonith");
-        match (kind, cib.name(*e)) {
-            ("groups", name) => name == "group",
-            ("stonith", "primitive") => stonith,
-            ("resources", "primitive") => !stonith,
-            ("resources", "group" | "clone" | "master" | "bundle") => true,
-            _ => false,
-        }
-    })
-    .filter_map(id)
-    .collect()
+    let elements = cib.resources().into_iter().flat_map(|resources| cib.descendants(resources));
+    elements
+        .filter(|e| {
+            let stonith = cib.attr(*e, "class") == Some("stonith");
+            match (kind, cib.name(*e)) {
+                ("groups", name) => name == "group",
+                ("stonith", "primitive") => stonith,
+                ("resources", "primitive") => !stonith,
+                ("resources", "group" | "clone" | "master" | "bundle") => true,
+                _ => false,
+            }
+        })
+        .filter_map(id)
+        .collect()
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use crate::failure::Failure;
 use crate::options::Options;
 use crate::output::reports;
-use crate::target::{Answer, Target};
+use crate::target::{Response, Target};
 use crate::target_live::LiveTarget;
 use rhapsody_api::report::Level;
 use rhapsody_ops::Call;
@@ -72,8 +72,8 @@ impl Context {
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let answer = self.run_raw(call, request)?;
-        call.answer(self.finish(answer)?).map_err(Failure::Message)
+        let response = self.run_raw(call, request)?;
+        call.answer(self.handle_response(response)?).map_err(Failure::Message)
     }
 
     /// Like [`Context::run`], for a copy that the user may save and push back. Reports about withheld parts become
@@ -83,13 +83,13 @@ impl Context {
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let mut answer = self.run_raw(call, request)?;
-        for report in &mut answer.reports {
+        let mut response = self.run_raw(call, request)?;
+        for report in &mut response.reports {
             if INCOMPLETE_CIB_CODES.contains(&report.message.code.as_str()) {
                 report.severity.level = Level::Warning;
             }
         }
-        call.answer(self.finish(answer)?).map_err(Failure::Message)
+        call.answer(self.handle_response(response)?).map_err(Failure::Message)
     }
 
     /// Like [`Context::run`], but always through pcsd, even with `-f`. It is for data that belongs to a node.
@@ -98,8 +98,8 @@ impl Context {
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let answer = LiveTarget::new(&self.options)?.run_raw(call, request)?;
-        call.answer(self.finish(answer)?).map_err(Failure::Message)
+        let response = LiveTarget::new(&self.options)?.run_raw(call, request)?;
+        call.answer(self.handle_response(response)?).map_err(Failure::Message)
     }
 
     /// Runs an operation that changes the configuration, and passes `--wait` on to it.
@@ -108,34 +108,38 @@ impl Context {
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        let answer = self.change_raw(call, request)?;
-        call.answer(self.finish(answer)?).map_err(Failure::Message)
+        let response = self.change_raw(call, request)?;
+        call.answer(self.handle_response(response)?).map_err(Failure::Message)
     }
 
     /// Like [`Context::change`], but leaves the reports to the caller.
-    pub fn change_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+    pub fn change_raw<R: Serialize, T>(
+        &mut self,
+        call: Call<R, T>,
+        request: &R,
+    ) -> Result<Response, Failure> {
         let wait = if self.target()?.is_file() { Wait::No } else { self.wait()? };
         self.send(call.name, with_wait(call.params(request), wait))
     }
 
     /// Runs one operation and leaves the reports to the caller.
-    pub fn run_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+    pub fn run_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Response, Failure> {
         self.send(call.name, call.params(request))
     }
 
     /// Prints the reports, and returns the result if the operation succeeded.
-    pub(crate) fn finish(&self, mut answer: Answer) -> Result<Value, Failure> {
+    pub(crate) fn handle_response(&self, mut response: Response) -> Result<Value, Failure> {
         if self.options.force() {
-            answer.reports.iter_mut().for_each(reports::drop_force_hint);
+            response.reports.iter_mut().for_each(reports::drop_force_hint);
         }
-        reports::print(&answer.reports, self.options.has("--debug"));
-        if answer.done { Ok(answer.result) } else { Err(Failure::Reported) }
+        reports::print(&response.reports, self.options.has("--debug"));
+        if response.succeeded { Ok(response.result) } else { Err(Failure::Reported) }
     }
 
     /// Runs an operation by name. It is not generic, so that it is compiled once instead of once for each command.
-    pub(crate) fn send(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
-        if let Some(answer) = self.forward_to_cluster(name, &params) {
-            return answer;
+    pub(crate) fn send(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
+        if let Some(response) = self.forward_to_cluster(name, &params) {
+            return response;
         }
         self.target()?.run_command(name, params)
     }
@@ -147,7 +151,7 @@ impl Context {
         request: &R,
     ) -> Result<T, Failure> {
         if self.target.is_none() && !self.options.has("--host") && !self.options.has("-f") {
-            self.target = Some(Target::nowhere());
+            self.target = Some(Target::without_cib());
         }
         self.run(operation, request)
     }
@@ -180,15 +184,15 @@ impl Context {
 
     /// Prepares configuration for the output format. For text, control characters in values are escaped, so that each
     /// value stays on its line. The other formats quote values themselves.
-    pub fn for_display<T: Serialize + DeserializeOwned>(&self, found: T) -> T {
+    pub fn for_display<T: Serialize + DeserializeOwned>(&self, config: T) -> T {
         let is_text = self.options.value("--output-format").is_none_or(|format| format == "text");
         let has_controls = |json: String| json.contains(|c| c == '\\' || printable::is_unprintable(c));
-        if !is_text || !serde_json::to_string(&found).is_ok_and(has_controls) {
-            return found;
+        if !is_text || !serde_json::to_string(&config).is_ok_and(has_controls) {
+            return config;
         }
-        let mut value = serde_json::to_value(&found).unwrap_or_default();
+        let mut value = serde_json::to_value(&config).unwrap_or_default();
         make_printable(&mut value);
-        serde_json::from_value(value).unwrap_or(found)
+        serde_json::from_value(value).unwrap_or(config)
     }
 
     /// [`Context::run`], then [`Context::for_display`].
@@ -197,7 +201,7 @@ impl Context {
         call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
-        self.run(call, request).map(|found| self.for_display(found))
+        self.run(call, request).map(|config| self.for_display(config))
     }
 
     /// Runs `print` and returns its lines instead of adding them to stdout.
@@ -206,9 +210,9 @@ impl Context {
         print: impl FnOnce(&mut Context) -> crate::Done,
     ) -> Result<Vec<String>, Failure> {
         let before = std::mem::take(&mut self.out);
-        let done = print(self);
+        let result = print(self);
         let printed = std::mem::replace(&mut self.out, before);
-        done.map(|()| printed.lines().map(str::to_owned).collect())
+        result.map(|()| printed.lines().map(str::to_owned).collect())
     }
 
     /// Adds the commands to stdout. An empty list adds no line.

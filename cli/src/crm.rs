@@ -61,6 +61,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(2 * 60 * 60);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct LocalHost {
+    /// The CIB file that commands act on: a shadow copy, or the file in `live`.
     file: Option<PathBuf>,
     /// The file that replaces the live cluster while no shadow copy is in use. `None` means the real cluster.
     live: Option<PathBuf>,
@@ -168,14 +169,14 @@ impl rhapsody_crm::Host for LocalHost {
         }
         // A failed disk is the usual reason to add or remove one.
         if let Some(header) = sbd.disks.iter().find_map(|path| Disk::open(path).ok()?.header().ok()) {
-            let of = header.timeouts;
-            let all = [
-                ("watchdog", of.watchdog_s),
-                ("allocate", of.allocate_s),
-                ("loop", of.loop_s),
-                ("msgwait", of.msgwait_s),
+            let header_timeouts = header.timeouts;
+            let named = [
+                ("watchdog", header_timeouts.watchdog_s),
+                ("allocate", header_timeouts.allocate_s),
+                ("loop", header_timeouts.loop_s),
+                ("msgwait", header_timeouts.msgwait_s),
             ];
-            sbd.timeouts = all.map(|(name, seconds)| (format!("{name}-timeout"), seconds)).into();
+            sbd.timeouts = named.map(|(name, seconds)| (format!("{name}-timeout"), seconds)).into();
         }
         Ok(sbd)
     }
@@ -196,16 +197,16 @@ impl rhapsody_crm::Host for LocalHost {
         // For a live cluster, `Store::change` itself warns of a risky quorum policy.
         let is_file = self.file.is_some();
         let unused_secrets = std::cell::RefCell::new(Vec::new());
-        let change = |now: &mut Cib| {
+        let change = |cib: &mut Cib| {
             let failed = |text| Problem::new(Exit::Error, text);
-            let after = change(now).map_err(failed)?;
+            let after = change(cib).map_err(failed)?;
             if !is_file {
-                unused_secrets.replace(self.copy_secrets(now, &after).map_err(failed)?);
+                unused_secrets.replace(self.copy_secrets(cib, &after).map_err(failed)?);
             }
-            let before = std::mem::replace(now, after);
-            let policy = now.property("no-quorum-policy");
+            let before = std::mem::replace(cib, after);
+            let policy = cib.property("no-quorum-policy");
             let changed = is_file && policy != before.property("no-quorum-policy");
-            Ok(changed.then(|| risk_of_quorum_policy(now, policy)).flatten())
+            Ok(changed.then(|| risk_of_quorum_policy(cib, policy)).flatten())
         };
         let risk = self.store()?.change(change).map_err(|problem| problem.text)?;
         if let Some(risk) = risk {
@@ -229,9 +230,9 @@ impl rhapsody_crm::Host for LocalHost {
     }
 
     fn inputs(&mut self) -> Result<Vec<Input>, String> {
-        let found = self.run_on_cluster(rest::TRANSITIONS, &Nothing {}, REQUEST_TIMEOUT)?;
+        let by_node = self.run_on_cluster(rest::TRANSITIONS, &Nothing {}, REQUEST_TIMEOUT)?;
         let mut inputs = Vec::new();
-        for (node, names) in found {
+        for (node, names) in by_node {
             for (name, at_ms) in names {
                 inputs.push(Input { node: node.clone(), name, at_ms });
             }

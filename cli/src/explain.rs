@@ -31,9 +31,9 @@ const TEXTS: &[&str] = &[
 pub fn all() -> impl Iterator<Item = Explanation> {
     TEXTS.iter().flat_map(|text| text.split("\n\n")).filter_map(|block| {
         let mut lines = block.lines().filter(|line| !line.is_empty());
-        let found =
+        let explanation =
             Explanation { code: lines.next()?, what: lines.next()?, why: lines.next()?, todo: lines.next()? };
-        lines.next().is_none().then_some(found)
+        lines.next().is_none().then_some(explanation)
     })
 }
 

@@ -5,7 +5,7 @@
 
 use crate::context::{Context, with_wait};
 use crate::failure::Failure;
-use crate::target::{Answer, Target};
+use crate::target::{Response, Target};
 use crate::target_file::FileTarget;
 use crate::target_live::LiveTarget;
 use rhapsody_cib::Cib;
@@ -41,7 +41,7 @@ impl Context {
         &mut self,
         name: &str,
         params: &Value,
-    ) -> Option<Result<Answer, Failure>> {
+    ) -> Option<Result<Response, Failure>> {
         let Some(Target::File(copy)) = &self.target else { return None };
         if rhapsody_ops::declaration(name).is_some() || !copy.is_copy_of_live() {
             return None;
@@ -64,7 +64,7 @@ impl Context {
     }
 
     /// The number of changes since [`Context::hold`].
-    pub fn changes(&self) -> usize {
+    pub fn change_count(&self) -> usize {
         match &self.target {
             Some(Target::File(file)) => file.batch.as_ref().map_or(0, Batch::changes),
             _ => 0,
@@ -81,7 +81,8 @@ impl Context {
         })
     }
 
-    /// Warns of what the held changes add, for a command that does not write them.
+    /// Warns of misread settings and address conflicts that the held changes add, for a command that does not write
+    /// them.
     pub fn warn_of_held(&self) {
         let Some((before, after)) = self.held() else { return };
         crate::output::reports::print(&rhapsody_ops::misread_since(before, after), false);
@@ -120,11 +121,11 @@ impl Context {
             // Only the difference is pushed, so concurrent changes are preserved.
             let request =
                 cib_push::Request { cib: after, scope: None, diff_against: Some(before), force_flags };
-            let answer = self.push(&mut live, &request, must_stop.then_some(Removed { ids }), wait);
+            let response = self.push(&mut live, &request, must_stop.then_some(Removed { ids }), wait);
             self.origin = Some(live);
-            let answer = answer?;
-            crate::output::reports::print(&answer.reports, self.options.has("--debug"));
-            return if answer.done { Ok(true) } else { Err(Failure::Reported) };
+            let response = response?;
+            crate::output::reports::print(&response.reports, self.options.has("--debug"));
+            return if response.succeeded { Ok(true) } else { Err(Failure::Reported) };
         }
         match self.target()? {
             Target::File(file) => file.write(&after)?,
@@ -140,8 +141,8 @@ impl Context {
         }
         let wait_value = self.wait()?;
         let Some(live) = self.origin.as_mut().filter(|_| wait_value != Wait::No) else { return Ok(()) };
-        let answer = live.run_raw(rest::CONFIG_WAIT, &rest::wait::Idle { wait_value })?;
-        self.finish(answer).map(drop)
+        let response = live.run_raw(rest::CONFIG_WAIT, &rest::wait::Idle { wait_value })?;
+        self.handle_response(response).map(drop)
     }
 
     /// Stops the removed resources first, as `resource delete` does, but only if the push would be accepted.
@@ -151,16 +152,16 @@ impl Context {
         request: &cib_push::Request,
         removed: Option<Removed>,
         wait: Wait,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<Response, Failure> {
         let push = table::CLUSTER_CIB_PUSH;
         if let Some(removed) = removed {
             let mut trial = push.params(request);
             trial["dry_run"] = true.into();
-            let answer = live.run_command(push.name, trial)?;
-            if !answer.done {
-                return Ok(answer);
+            let response = live.run_command(push.name, trial)?;
+            if !response.succeeded {
+                return Ok(response);
             }
-            self.finish(live.run_raw(rest::RESOURCE_STOP_BEFORE_REMOVAL, &removed)?)?;
+            self.handle_response(live.run_raw(rest::RESOURCE_STOP_BEFORE_REMOVAL, &removed)?)?;
         }
         live.run_command(push.name, with_wait(push.params(request), wait))
     }

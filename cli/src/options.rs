@@ -128,7 +128,7 @@ impl Options {
                 };
                 options.add(name, value)?;
             } else if word.len() > 1 && word.starts_with('-') && !is_negative(&word) {
-                options.letters(&word, &mut line)?;
+                options.parse_short_options(&word, &mut line)?;
             } else {
                 if word.len() > 1 && word.starts_with('-') {
                     deprecated!("Put '--' before '{word}', which looks like an option");
@@ -140,7 +140,12 @@ impl Options {
         Ok((options, words))
     }
 
-    fn letters(&mut self, word: &str, line: &mut impl Iterator<Item = String>) -> Result<(), String> {
+    /// Parses a group of letters such as `-hf FILE`. A value is the rest of the word, or else the next word.
+    fn parse_short_options(
+        &mut self,
+        word: &str,
+        line: &mut impl Iterator<Item = String>,
+    ) -> Result<(), String> {
         let mut rest = word[1..].chars();
         while let Some(letter) = rest.next() {
             let Some((_, takes)) = LETTERS.iter().find(|(known, _)| *known == letter) else {
@@ -233,12 +238,13 @@ impl Options {
     }
 }
 
+/// Finds a long option by its name, or by an unambiguous prefix of at least two letters.
 fn find_long(name: &str) -> Result<(&'static str, Takes), String> {
     if let Some((known, _, takes)) = OPTIONS.iter().find(|(known, ..)| *known == name) {
         return Ok((known, *takes));
     }
-    let mut begins = OPTIONS.iter().filter(|(known, ..)| name.len() > 3 && known.starts_with(name));
-    if let (Some((known, _, takes)), None) = (begins.next(), begins.next()) {
+    let mut completions = OPTIONS.iter().filter(|(known, ..)| name.len() > 3 && known.starts_with(name));
+    if let (Some((known, _, takes)), None) = (completions.next(), completions.next()) {
         return Ok((known, *takes));
     }
     let near = suggest::nearest(name, OPTIONS.iter().map(|(known, ..)| *known));

@@ -24,6 +24,7 @@ const LINE_INTERVAL: Duration = Duration::from_secs(5);
 /// This is short, because the command's result is shown only after a pending status request has ended.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The event that a running command waits for.
 #[derive(Debug)]
 pub enum Awaited {
     /// The named nodes, or all if none is named.
@@ -49,13 +50,13 @@ impl Awaited {
     }
 
     fn text(&self, status: Option<&Status>) -> String {
-        let usual = match self {
+        let generic = match self {
             Awaited::Start(_) => "Waiting for the cluster to start",
             Awaited::Stop => "Waiting for the cluster to stop",
             Awaited::FencingTest => "Waiting for the fencing test",
             Awaited::Idle => "Waiting for the cluster to settle",
         };
-        let Some(status) = status else { return usual.to_owned() };
+        let Some(status) = status else { return generic.to_owned() };
         let stopping = stopping(status);
         if !stopping.is_empty() {
             return stopping.join("; ");
@@ -69,7 +70,7 @@ impl Awaited {
             }
         }
         let pending = pending(status);
-        if pending.is_empty() { usual.to_owned() } else { format!("Waiting: {}", pending.join(", ")) }
+        if pending.is_empty() { generic.to_owned() } else { format!("Waiting: {}", pending.join(", ")) }
     }
 }
 
@@ -127,21 +128,21 @@ fn print_lines(awaited: &Awaited, host: Option<&str>, ended: &Receiver<()>) {
 /// Returns `None` if the cluster does not respond. The command itself reports the error.
 fn status(host: Option<&str>) -> Option<Status> {
     let live = host.map_or_else(Live::local, Live::host).ok()?;
-    let answer = live.run_for(rest::CLUSTER_CIB, &CibOf::default(), STATUS_TIMEOUT).ok()?;
-    let cib = Cib::parse(&rest::CLUSTER_CIB.answer(answer.result).ok()?).ok()?;
+    let response = live.run_for(rest::CLUSTER_CIB, &CibOf::default(), STATUS_TIMEOUT).ok()?;
+    let cib = Cib::parse(&rest::CLUSTER_CIB.answer(response.result).ok()?).ok()?;
     Some(Status::new(&cib, unix_seconds() as i64))
 }
 
 /// A line for each node whose start waits for systemd.
 fn awaited_units(awaited: &Awaited, host: Option<&str>) -> Vec<String> {
     let Awaited::Start(nodes) = awaited else { return Vec::new() };
-    let ask = || {
+    let query = || {
         let request = Where { nodes: nodes.clone(), all: nodes.is_empty(), ..Where::default() };
         let live = host.map_or_else(Live::local, Live::host).ok()?;
-        let answer = live.run_for(rest::CLUSTER_START_WAITS_FOR, &request, 2 * STATUS_TIMEOUT).ok()?;
-        rest::CLUSTER_START_WAITS_FOR.answer(answer.result).ok()
+        let response = live.run_for(rest::CLUSTER_START_WAITS_FOR, &request, 2 * STATUS_TIMEOUT).ok()?;
+        rest::CLUSTER_START_WAITS_FOR.answer(response.result).ok()
     };
-    let waiting = ask().into_iter().flatten().filter(|(_, units)| !units.is_empty());
+    let waiting = query().into_iter().flatten().filter(|(_, units)| !units.is_empty());
     waiting.map(|(node, units)| format!("{node}: waiting for {}", units.join(", "))).collect()
 }
 

@@ -35,11 +35,11 @@ impl Reader {
         let mut chars = text.char_indices().peekable();
         let column = |at: usize| 1 + text[..at].chars().rev().take_while(|c| *c != '\n').count();
         while let Some((at, ch)) = chars.next() {
-            let from = self.number;
+            let line_number = self.number;
             let unclosed = |quote: &str| {
                 let start = text[..at].rfind('\n').map_or(0, |end| end + 1);
                 let hint = typography::hint(text[start..].lines().next().unwrap_or_default());
-                (from, format!("the quote {quote} is never closed{hint}"))
+                (line_number, format!("the quote {quote} is never closed{hint}"))
             };
             match ch {
                 '\n' | ';' => {
@@ -63,11 +63,11 @@ impl Reader {
                         continue;
                     }
                     let (_, next) =
-                        chars.next().ok_or((from, "a backslash with nothing behind it".to_owned()))?;
+                        chars.next().ok_or((line_number, "a backslash with nothing behind it".to_owned()))?;
                     self.word().push(next);
                 }
                 '$' if chars.next_if(|(_, next)| *next == '\'').is_some() => {
-                    let part = escaped(&mut chars).map_err(|problem| (from, problem))?;
+                    let part = dollar_quoted(&mut chars).map_err(|problem| (line_number, problem))?;
                     self.word().push_str(&part);
                     let end = chars.peek().map_or(text.len(), |(end, _)| *end);
                     self.number += text[at..end].matches('\n').count();
@@ -79,10 +79,10 @@ impl Reader {
                 ch => {
                     match typography::in_word(self.word(), ch) {
                         Some(Finding::Error(problem)) => {
-                            return Err((from, format!("column {}: {problem}", column(at))));
+                            return Err((line_number, format!("column {}: {problem}", column(at))));
                         }
                         Some(Finding::Warning(note)) => {
-                            eprintln!("Warning: line {from}: column {}: {note}", column(at));
+                            eprintln!("Warning: line {line_number}: column {}: {note}", column(at));
                         }
                         None => {}
                     }
@@ -135,7 +135,7 @@ impl Reader {
 }
 
 /// Reads the rest of a `$'...'` string. Exports use that form for control characters.
-fn escaped(chars: &mut Chars<'_>) -> Result<String, String> {
+fn dollar_quoted(chars: &mut Chars<'_>) -> Result<String, String> {
     let mut next = || chars.next().map(|(_, ch)| ch).ok_or("the quote $' is never closed");
     let mut bytes = Vec::new();
     loop {

@@ -9,9 +9,9 @@ use rhapsody_api::Report;
 use serde_json::Value;
 
 /// The outcome of an operation.
-pub struct Answer {
+pub struct Response {
     /// False when the operation was refused; the reports say why.
-    pub done: bool,
+    pub succeeded: bool,
     pub reports: Vec<Report>,
     pub result: Value,
 }
@@ -22,6 +22,7 @@ pub enum Target {
 }
 
 impl Target {
+    /// Selects the file of `-f`, or else the live cluster.
     pub fn choose(options: &Options) -> Result<Target, Failure> {
         Ok(match options.value("-f") {
             Some(path) => Target::File(Box::new(crate::target_file::FileTarget::open(path)?)),
@@ -30,12 +31,12 @@ impl Target {
     }
 
     /// An empty CIB that is never written, for requests about this machine's agents.
-    pub fn nowhere() -> Target {
-        Target::File(Box::new(crate::target_file::FileTarget::nowhere()))
+    pub fn without_cib() -> Target {
+        Target::File(Box::new(crate::target_file::FileTarget::without_cib()))
     }
 
     /// Runs an operation of `rhapsody_ops` (or, live, any command of pcsd) by its name.
-    pub fn run_command(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
+    pub fn run_command(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
         match self {
             Target::File(file) => file.run_command(name, params),
             Target::Live(live) => live.run_command(name, params),

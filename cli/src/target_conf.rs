@@ -38,20 +38,20 @@ fn run_named(context: &mut Context, name: &str, params: Value) -> Result<Value, 
 /// Reads and dry runs are evaluated locally on the cluster's current file. A real change is sent to pcsd, because it
 /// involves all nodes.
 fn on_cluster(context: &mut Context, name: &str, mut params: Value) -> Result<Value, Failure> {
-    let reads = rhapsody_ops::conf::permission(name) == Some(Permission::Read);
-    if !reads && !context.options.has("--dry-run") {
+    let is_read_only = rhapsody_ops::conf::permission(name) == Some(Permission::Read);
+    if !is_read_only && !context.options.has("--dry-run") {
         if let (true, Some(params)) = (context.options.has("--skip-offline"), params.as_object_mut()) {
             params.insert("skip_offline".to_owned(), Value::Bool(true));
         }
-        let answer = context.send(name, params)?;
-        return context.finish(answer);
+        let response = context.send(name, params)?;
+        return context.handle_response(response);
     }
-    let text = of_cluster(context)?;
+    let text = cluster_text(context)?;
     let mut conf = Conf::parse(&text).map_err(|error| {
         Failure::Message(format!("Unable to parse the Corosync configuration of the cluster: {error}"))
     })?;
-    let outcome = operate(context, name, params, &mut conf)?;
-    if !reads {
+    let outcome = run_operation(context, name, params, &mut conf)?;
+    if !is_read_only {
         show_change(context, &text, &outcome, &conf);
     }
     Ok(outcome.result)
@@ -61,11 +61,11 @@ fn on_cluster(context: &mut Context, name: &str, mut params: Value) -> Result<Va
 pub fn text_of(context: &mut Context) -> Result<String, Failure> {
     match context.options.value("--corosync_conf").map(str::to_owned) {
         Some(path) => text(&path),
-        None => of_cluster(context),
+        None => cluster_text(context),
     }
 }
 
-fn of_cluster(context: &mut Context) -> Result<String, Failure> {
+fn cluster_text(context: &mut Context) -> Result<String, Failure> {
     context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})
 }
 
@@ -94,19 +94,20 @@ pub fn run_new<R: Serialize>(
 
 /// Validates the request for a new file and prints its reports, without writing anything.
 pub fn check_new<R: Serialize>(context: &mut Context, call: Call<R, ()>, request: &R) -> Result<(), Failure> {
-    operate(context, call.name, call.params(request), &mut Conf::new()).map(drop)
+    run_operation(context, call.name, call.params(request), &mut Conf::new()).map(drop)
 }
 
+/// Runs an operation on `conf`, lets `adjust` amend the result, and writes it to `path` unless this is a dry run.
 fn on_file(
     context: &mut Context,
     name: &str,
     params: Value,
     path: &str,
     mut conf: Conf,
-    finish: fn(&mut Conf),
+    adjust: fn(&mut Conf),
 ) -> Result<Value, Failure> {
-    let outcome = operate(context, name, params, &mut conf)?;
-    finish(&mut conf);
+    let outcome = run_operation(context, name, params, &mut conf)?;
+    adjust(&mut conf);
     if context.options.has("--dry-run") {
         show_change(context, &text_file::read_settings(path).unwrap_or_default(), &outcome, &conf);
     } else if outcome.changed {
@@ -117,7 +118,12 @@ fn on_file(
     Ok(outcome.result)
 }
 
-fn operate(context: &mut Context, name: &str, params: Value, conf: &mut Conf) -> Result<Outcome, Failure> {
+fn run_operation(
+    context: &mut Context,
+    name: &str,
+    params: Value,
+    conf: &mut Conf,
+) -> Result<Outcome, Failure> {
     let env = Env { known_hosts: known_hosts(), resolves: &resolves, uuid: uuid()? };
     let outcome = rhapsody_ops::conf::run(name, params, conf, &env);
     reports::print(&outcome.reports, context.options.has("--debug"));
@@ -155,8 +161,8 @@ pub fn of_this_host() -> Result<Option<Conf>, Failure> {
     let Some(path) = settings::corosync_conf().filter(|path| path.exists()) else { return Ok(None) };
     let path = path.display().to_string();
     // A user who cannot read the list of discovered nodes gets the file as it is written.
-    let found = text_file::read(&Paths::from_env().found_nodes()).ok();
-    parse(&path, &rhapsody_conf::in_force(text(&path)?, found.as_deref())).map(Some)
+    let discovered = text_file::read(&Paths::from_env().found_nodes()).ok();
+    parse(&path, &rhapsody_conf::in_force(text(&path)?, discovered.as_deref())).map(Some)
 }
 
 pub fn read(path: &str) -> Result<Conf, Failure> {

@@ -4,7 +4,7 @@ use crate::agents_cache::CachedAgents;
 use crate::agents_dir::RecordedAgents;
 use crate::failure::Failure;
 use crate::settings;
-use crate::target::Answer;
+use crate::target::Response;
 use rhapsody_agents_catalog::Agents;
 use rhapsody_agents_run::Installed;
 use rhapsody_cib::Cib;
@@ -91,7 +91,7 @@ impl FileTarget {
     }
 
     /// A target for commands that only display `cib`.
-    pub fn to_be_read(cib: Cib) -> Self {
+    pub fn read_only(cib: Cib) -> Self {
         FileTarget {
             path: PathBuf::new(),
             cib,
@@ -136,6 +136,7 @@ impl FileTarget {
         plan::run(wanted, batch, &mut self.cib, &env, options)
     }
 
+    /// Returns the agents, the time and the nodes that operations need besides the CIB.
     pub fn env(&self) -> Env<'_> {
         Env {
             agents: &*self.agents,
@@ -154,11 +155,12 @@ impl FileTarget {
     }
 
     /// A target with an empty CIB, for requests about agents.
-    pub fn nowhere() -> Self {
-        Self::to_be_read(Cib::empty())
+    pub fn without_cib() -> Self {
+        Self::read_only(Cib::empty())
     }
 
-    pub fn run_command(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
+    /// Runs an operation, and writes the file if the CIB has changed and the changes are not held in memory.
+    pub fn run_command(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
         let env = Env {
             agents: &*self.agents,
             now: now(),
@@ -171,25 +173,25 @@ impl FileTarget {
         };
         if outcome.changed && self.batch.is_none() {
             let _lock = Lock::of(&self.path);
-            if let Some(now) = self.changed_meanwhile()? {
+            if let Some(current) = self.text_if_changed()? {
                 // Another process has changed the file. As on a live cluster, run the operation again on the new CIB.
-                self.cib = parse(&self.path, Some(&now))?;
-                self.last_text = Some(now);
+                self.cib = parse(&self.path, Some(&current))?;
+                self.last_text = Some(current);
                 outcome = rhapsody_ops::run(name, params, &mut self.cib, &env);
             }
             if outcome.changed {
                 let text = self.cib.to_xml();
-                self.put(&text)?;
+                self.replace_file(&text)?;
                 self.last_text = Some(text);
             }
         }
-        Ok(Answer { done: outcome.done, reports: outcome.reports, result: outcome.result })
+        Ok(Response { succeeded: outcome.done, reports: outcome.reports, result: outcome.result })
     }
 
     /// Replaces the whole file. On any error the old content remains.
     pub fn write(&self, text: &str) -> Result<(), Failure> {
         let _lock = Lock::of(&self.path);
-        if self.changed_meanwhile()?.is_some() {
+        if self.text_if_changed()?.is_some() {
             let shown = self.path.display();
             let text = format!(
                 "the CIB file '{shown}' was changed concurrently, nothing was written: \
@@ -197,21 +199,21 @@ impl FileTarget {
             );
             return Err(Failure::Message(text));
         }
-        self.put(text)
+        self.replace_file(text)
     }
 
     /// Returns the file's text if it has changed since it was read. Anything but a regular file, such as a pipe, counts
     /// as unchanged.
-    fn changed_meanwhile(&self) -> Result<Option<String>, Failure> {
+    fn text_if_changed(&self) -> Result<Option<String>, Failure> {
         match fs::metadata(&self.path) {
             Ok(file) if file.is_file() => {}
             _ => return Ok(None),
         }
-        let now = text_file::read(&self.path).map_err(|error| unreadable(&self.path, &error))?;
-        Ok(Some(now).filter(|now| Some(now) != self.last_text.as_ref()))
+        let current = text_file::read(&self.path).map_err(|error| unreadable(&self.path, &error))?;
+        Ok(Some(current).filter(|current| Some(current) != self.last_text.as_ref()))
     }
 
-    fn put(&self, text: &str) -> Result<(), Failure> {
+    fn replace_file(&self, text: &str) -> Result<(), Failure> {
         text_file::replace(&self.path, text).map_err(|error| {
             Failure::Message(format!("unable to write the CIB file '{}': {error}", self.path.display()))
         })

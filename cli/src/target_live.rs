@@ -4,7 +4,7 @@ use crate::failure::Failure;
 use crate::live::Live;
 use crate::options::Options;
 use crate::progress;
-use crate::target::Answer;
+use crate::target::Response;
 use rhapsody_api::task::{CommandOptions, TaskFinish};
 use rhapsody_ops::Call;
 use serde::Serialize;
@@ -14,6 +14,9 @@ use std::time::Duration;
 /// pcsd limits the duration of commands itself. This timeout only applies if pcsd hangs.
 const TIMEOUT: Duration = Duration::from_secs(20 * 60);
 
+/// The most that `--wait` adds to [`TIMEOUT`].
+const WAIT_MAX_S: u64 = 24 * 3600;
+
 pub struct LiveTarget {
     /// The value of `--host`, which selects another cluster.
     host: Option<String>,
@@ -21,6 +24,7 @@ pub struct LiveTarget {
     timeout: Duration,
     /// The value of `--request-timeout`, which applies to the requests that pcsd makes.
     request_timeout: Option<u64>,
+    /// The client, which is created for the first request.
     live: Option<Live>,
 }
 
@@ -29,13 +33,13 @@ impl LiveTarget {
     pub fn new(options: &Options) -> Result<Self, Failure> {
         // `--wait=n` extends the timeout.
         let wait = options.wait_seconds().map_err(Failure::Message)?.unwrap_or(0);
-        let timeout = TIMEOUT + Duration::from_secs(wait.min(24 * 3600));
+        let timeout = TIMEOUT + Duration::from_secs(wait.min(WAIT_MAX_S));
         let request_timeout = options.request_timeout().map_err(Failure::Message)?;
         let host = options.value("--host").map(str::to_owned);
         Ok(LiveTarget { host, timeout, request_timeout, live: None })
     }
 
-    fn live(&mut self) -> Result<&Live, Failure> {
+    fn client(&mut self) -> Result<&Live, Failure> {
         if self.live.is_none() {
             let live = match &self.host {
                 Some(host) => Live::host(host),
@@ -46,29 +50,29 @@ impl LiveTarget {
         self.live.as_ref().ok_or_else(|| Failure::message("no target"))
     }
 
-    pub fn run_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Answer, Failure> {
+    pub fn run_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Response, Failure> {
         self.run_command(call.name, call.params(request))
     }
 
-    /// `POST /api/v2/task/run`.
-    pub fn run_command(&mut self, name: &str, params: Value) -> Result<Answer, Failure> {
+    /// Runs a command in pcsd, and shows its progress while it waits.
+    pub fn run_command(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
         let timeout = self.timeout;
         let options = CommandOptions { request_timeout: self.request_timeout, ..CommandOptions::default() };
         let awaited = rhapsody_rest::declaration(name)
             .and_then(|command| progress::Awaited::declared(command.waits, &params));
         let host = self.host.clone();
-        let live = self.live()?;
+        let live = self.client()?;
         let task =
             progress::during(awaited, host.as_deref(), || live.run_with(name, params, options, timeout));
         let task = task.map_err(|e| Failure::Message(e.to_string()))?;
-        let done = task.task_finish_type == TaskFinish::Success;
-        if !done && task.reports.iter().all(|report| !report.is_error()) {
+        let succeeded = task.task_finish_type == TaskFinish::Success;
+        if !succeeded && task.reports.iter().all(|report| !report.is_error()) {
             // A failed task without an error report must still print an error.
             return Err(Failure::Message(format!(
                 "'{name}' did not finish: {}",
                 task.kill_reason.as_deref().unwrap_or("rhapsody-pcsd gave no reason, its log has more")
             )));
         }
-        Ok(Answer { done, reports: task.reports, result: task.result })
+        Ok(Response { succeeded, reports: task.reports, result: task.result })
     }
 }

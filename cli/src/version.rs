@@ -4,6 +4,7 @@ use crate::context::Context;
 use rhapsody_rest::capabilities;
 use std::path::Path;
 
+/// Returns whether the program was started under the name `pcs`, where it follows pcs's output more closely.
 pub fn is_called_pcs() -> bool {
     std::env::args_os().next().is_some_and(|program| Path::new(&program).ends_with("pcs"))
 }

@@ -22,23 +22,23 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let text = input::stdin(Kind::Commands)
         .map_err(|error| Failure::Message(format!("unable to read the commands: {error}")))?;
-    let at = |number: usize, text: &str| Failure::Message(format!("line {number}: {text}"));
-    let lines = shell::commands(&text).map_err(|(number, problem)| at(number, &problem))?;
+    let line_error = |number: usize, text: &str| Failure::Message(format!("line {number}: {text}"));
+    let lines = shell::commands(&text).map_err(|(number, problem)| line_error(number, &problem))?;
     context.hold()?;
     let refused = |line: &shell::Line| {
-        at(line.number, &format!("'{}' did not succeed, nothing was changed", line.words.join(" ")))
+        line_error(line.number, &format!("'{}' did not succeed, nothing was changed", line.words.join(" ")))
     };
     // Maps each change to the line that made it.
     let mut origins = Vec::new();
     for line in &lines {
         command(context, line.words.clone()).map_err(|failure| {
             if let Failure::Message(text) = failure {
-                return at(line.number, &format!("{text}\nNothing was changed"));
+                return line_error(line.number, &format!("{text}\nNothing was changed"));
             }
             failure.report();
             refused(line)
         })?;
-        origins.resize(context.changes(), line);
+        origins.resize(context.change_count(), line);
     }
     context
         .verify_held()
@@ -57,8 +57,8 @@ pub fn command(context: &mut Context, mut words: Vec<String>) -> Done {
         return Err(Failure::Message(format!("option {option} belongs to the whole batch")));
     }
     if let Some(verb) = find(&words) {
-        let configures = verb.options.contains(&"-f");
-        if !configures || super::WHOLE.contains(&words[0].as_str()) {
+        let works_on_cib = verb.options.contains(&"-f");
+        if !works_on_cib || super::NOUNS_WITHOUT_VERBS.contains(&words[0].as_str()) {
             let text = format!(
                 "'{}' does not act on the configuration alone, it cannot be in a batch",
                 words.join(" ")
@@ -66,11 +66,11 @@ pub fn command(context: &mut Context, mut words: Vec<String>) -> Done {
             return Err(Failure::Message(text));
         }
     }
-    let outer = std::mem::replace(&mut context.options, options);
-    if outer.has("-f") {
-        context.options.set("-f", outer.value("-f"));
+    let batch_options = std::mem::replace(&mut context.options, options);
+    if batch_options.has("-f") {
+        context.options.set("-f", batch_options.value("-f"));
     }
     let result = super::dispatch(context, &words);
-    context.options = outer;
+    context.options = batch_options;
     result
 }

@@ -21,25 +21,26 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     if !list {
         shown = words.iter().map(|word| find(word)).collect::<Result<_, _>>()?;
     }
-    shown.sort_by_key(|found| found.code);
+    shown.sort_by_key(|explanation| explanation.code);
     if context.format(&["json", "text"])? == "json" {
-        let all: Vec<_> = shown
+        let entries: Vec<_> = shown
             .iter()
-            .map(|found| json!({"code": found.code, "what": found.what, "why": found.why, "do": found.todo}))
+            .map(|Explanation { code, what, why, todo }| json!({"code": code, "what": what, "why": why, "do": todo}))
             .collect();
-        context.line(json::pretty(&all));
+        context.line(json::pretty(&entries));
         return Ok(());
     }
-    for (at, found) in shown.iter().enumerate() {
+    for (index, explanation) in shown.iter().enumerate() {
         if list {
-            context.line(format!("{:<58} {}", found.code, found.what));
+            context.line(format!("{:<58} {}", explanation.code, explanation.what));
             continue;
         }
-        if at > 0 {
+        if index > 0 {
             context.line("");
         }
-        context.line(found.code);
-        for (title, text) in [("What", found.what), ("Why", found.why), ("Do", found.todo)] {
+        context.line(explanation.code);
+        for (title, text) in [("What", explanation.what), ("Why", explanation.why), ("Do", explanation.todo)]
+        {
             context.line(format!("  {title:<5} {text}"));
         }
     }
@@ -49,7 +50,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
 fn find(word: &str) -> Result<Explanation, Failure> {
     let code = word.to_ascii_uppercase().replace('-', "_");
     explain::find(&code).ok_or_else(|| {
-        let near = suggest::nearest(&code, explain::all().map(|found| found.code));
+        let near = suggest::nearest(&code, explain::all().map(|explanation| explanation.code));
         let near = near.map(|near| format!(", did you mean '{near}'?")).unwrap_or_default();
         Failure::Message(format!(
             "there is no report code '{word}'{near}\nHint: 'rhapsody explain --list' shows all"

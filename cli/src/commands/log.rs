@@ -37,6 +37,8 @@ pub const NOUN: Noun = Noun {
 };
 
 const DAY_S: i64 = 86_400;
+/// The timeout of one wait for an event with `--follow`. When it expires, the wait starts again.
+const EVENT_TIMEOUT: Duration = Duration::from_secs(3600);
 /// Equal lines from different nodes within this time, which allows for clock skew, count as one event.
 const DUPLICATE_WINDOW_MS: u64 = 5_000;
 
@@ -52,7 +54,7 @@ struct JsonLine<'a> {
 }
 
 /// The filters and the output format.
-struct Wanted {
+struct Selection {
     node: Option<String>,
     /// The named resource, or the primitives in it.
     resources: Option<Vec<String>>,
@@ -62,9 +64,9 @@ struct Wanted {
 /// The lines to print. The line for the start of an operation is dropped when its result arrives.
 #[derive(Default)]
 struct Lines {
-    all: Vec<Option<(Priority, String)>>,
+    entries: Vec<Option<(Priority, String)>>,
     /// The index of each operation's line, by node, resource and action.
-    begun: BTreeMap<(String, String, String), usize>,
+    started: BTreeMap<(String, String, String), usize>,
 }
 
 impl Lines {
@@ -72,16 +74,16 @@ impl Lines {
         match event.data() {
             _ if keeps_all => {}
             EventData::OperationStarted { node, resource, operation, .. } => {
-                self.begun.insert((node, resource, operation), self.all.len());
+                self.started.insert((node, resource, operation), self.entries.len());
             }
             EventData::OperationDone { node, resource, operation, .. } => {
-                if let Some(index) = self.begun.remove(&(node, resource, operation)) {
-                    self.all[index] = None;
+                if let Some(index) = self.started.remove(&(node, resource, operation)) {
+                    self.entries[index] = None;
                 }
             }
             _ => {}
         }
-        self.all.push(Some((priority, text)));
+        self.entries.push(Some((priority, text)));
     }
 }
 
@@ -90,11 +92,11 @@ fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let value = |name: &str| context.options.value(name).map(str::to_owned);
-    let wanted = Wanted {
+    let selection = Selection {
         node: value("--node"),
         resources: value("--resource").map(|id| {
             // The log is also read while the cluster is down, and for resources that have been removed.
-            let store = (!context.options.has("--host")).then(|| Store::real("rhapsody log"));
+            let store = (!context.options.has("--host")).then(|| Store::open_ignoring_shadow("rhapsody log"));
             let cib = store.and_then(|store| store.ok()?.cib().ok());
             cib.and_then(|cib| primitives_in(&cib, &id)).unwrap_or_else(|| vec![id])
         }),
@@ -111,19 +113,19 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     if to.is_some_and(|to| from > to) {
         return Err(Failure::message("--since is later than --until"));
     }
-    let request = Log { from: since_1970(from), to: since_1970(to.unwrap_or_else(now)), all };
-    let found = context.run(rest::LOG, &request)?;
-    let here = found.first().map(|first| first.node.clone()).unwrap_or_default();
-    let last = found.first().and_then(|first| first.events.last()).map_or(0, |event| event.number);
+    let request = Log { from: to_timestamp(from), to: to_timestamp(to.unwrap_or_else(now)), all };
+    let logs = context.run(rest::LOG, &request)?;
+    let local_node = logs.first().map(|first| first.node.clone()).unwrap_or_default();
+    let last_event = logs.first().and_then(|first| first.events.last()).map_or(0, |event| event.number);
     let mut formatter = Story::default();
     let mut lines = Lines::default();
-    merge(&found, &mut formatter, |node, event, line| {
-        if let Some(text) = wanted.shown(node, event, line) {
-            lines.add(event, line.priority, text, wanted.json || context.options.has("--full"));
+    merge(&logs, &mut formatter, |node, event, line| {
+        if let Some(text) = selection.format(node, event, line) {
+            lines.add(event, line.priority, text, selection.json || context.options.has("--full"));
         }
     });
-    for (priority, text) in lines.all.into_iter().flatten() {
-        wanted.print(context, priority, &text);
+    for (priority, text) in lines.entries.into_iter().flatten() {
+        selection.print(context, priority, &text);
     }
     if !follow {
         return Ok(());
@@ -132,12 +134,13 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     let failed = |error: rhapsody_client::ClientError| {
         Failure::Message(format!("cannot follow: {error}\nOnly root on a node of a running cluster can"))
     };
-    let mut events = Session::connect("rhapsody log").and_then(|core| core.events(last)).map_err(failed)?;
+    let mut events =
+        Session::connect("rhapsody log").and_then(|core| core.events(last_event)).map_err(failed)?;
     loop {
-        let Some(event) = events.next(Duration::from_secs(3600)).map_err(failed)? else { continue };
+        let Some(event) = events.next(EVENT_TIMEOUT).map_err(failed)? else { continue };
         for line in formatter.tell(&event) {
-            if let Some(text) = wanted.shown(&here, &event, &line) {
-                wanted.print(context, line.priority, &text);
+            if let Some(text) = selection.format(&local_node, &event, &line) {
+                selection.print(context, line.priority, &text);
             }
         }
         context.flush()?;
@@ -145,7 +148,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 /// Converts to an unsigned timestamp. An earlier time becomes 0, because no journal goes further back.
-pub fn since_1970(seconds: i64) -> u64 {
+pub fn to_timestamp(seconds: i64) -> u64 {
     u64::try_from(seconds).unwrap_or(0)
 }
 
@@ -176,18 +179,18 @@ fn parse_time(text: &str, now: i64) -> Option<i64> {
 
 /// Returns the ids of the primitives in a resource.
 fn primitives_in(cib: &Cib, id: &str) -> Option<Vec<String>> {
-    let resource = cib.descendants(cib.resources()?).find(|e| cib.attr(*e, "id") == Some(id))?;
-    let primitives = cib.descendants(resource).filter(|e| cib.name(*e) == "primitive");
-    Some(primitives.filter_map(|e| cib.attr(e, "id")).map(str::to_owned).collect())
+    let resource = cib.descendants(cib.resources()?).find(|element| cib.attr(*element, "id") == Some(id))?;
+    let primitives = cib.descendants(resource).filter(|element| cib.name(*element) == "primitive");
+    Some(primitives.filter_map(|element| cib.attr(element, "id")).map(str::to_owned).collect())
 }
 
-impl Wanted {
+impl Selection {
     fn print(&self, context: &mut Context, priority: Priority, text: &str) {
         if self.json { context.line(text) } else { crate::colour::log_line(context, priority, text) }
     }
 
     /// Formats a line for printing, or returns `None` if the filters exclude it.
-    fn shown(&self, node: &str, event: &Event, line: &Line) -> Option<String> {
+    fn format(&self, node: &str, event: &Event, line: &Line) -> Option<String> {
         let is_about = |subject: Option<&str>, wanted: &str| match subject {
             // `web:1` is an instance of `web`.
             Some(name) => name == wanted || name.split(':').next() == Some(wanted),
@@ -230,45 +233,45 @@ fn has_several_subjects(event: &Event) -> bool {
 
 /// Merges the logs of all nodes by time, and passes a line that several nodes have to `emit` only once. `first`
 /// receives the formatter of the first node, for `--follow`.
-fn merge(found: &[OfNode], first: &mut Story, mut emit: impl FnMut(&str, &Event, &Line)) {
-    let mut formatters: Vec<Story> = found.iter().map(|_| Story::default()).collect();
-    let mut events: Vec<(usize, &Event)> = found
+fn merge(logs: &[OfNode], first: &mut Story, mut emit: impl FnMut(&str, &Event, &Line)) {
+    let mut formatters: Vec<Story> = logs.iter().map(|_| Story::default()).collect();
+    let mut events: Vec<(usize, &Event)> = logs
         .iter()
         .enumerate()
-        .flat_map(|(at, of)| of.events.iter().map(move |event| (at, event)))
+        .flat_map(|(index, log)| log.events.iter().map(move |event| (index, event)))
         .collect();
     // A node's own record is used. Other nodes' copies of its operations are used only if its log is missing.
     events.retain(|(_, event)| {
         let is_missing =
-            || event.resource().is_some() && found.iter().all(|of| event.node() != Some(&of.node));
-        !event.is_elsewhere() || found.len() == 1 || is_missing()
+            || event.resource().is_some() && logs.iter().all(|log| event.node() != Some(&log.node));
+        !event.is_elsewhere() || logs.len() == 1 || is_missing()
     });
     events.sort_by_key(|(_, event)| event.wall_ms);
     // For each text, the node that logged it first and the time.
     let mut first_logged: BTreeMap<String, (usize, u64)> = BTreeMap::new();
     let mut lines: Vec<(usize, &Event, Line)> = Vec::new();
-    for (at, event) in events {
+    for (index, event) in events {
         for (other, formatter) in formatters.iter_mut().enumerate() {
-            if other != at {
+            if other != index {
                 formatter.overhear(event);
             }
         }
-        for line in formatters[at].tell(event) {
+        for line in formatters[index].tell(event) {
             let is_duplicate = first_logged.get(&line.text).is_some_and(|(first_node, then)| {
-                *first_node != at && event.wall_ms.saturating_sub(*then) <= DUPLICATE_WINDOW_MS
+                *first_node != index && event.wall_ms.saturating_sub(*then) <= DUPLICATE_WINDOW_MS
             });
             if !is_duplicate {
-                first_logged.insert(line.text.clone(), (at, event.wall_ms));
-                lines.push((at, event, line));
+                first_logged.insert(line.text.clone(), (index, event.wall_ms));
+                lines.push((index, event, line));
             }
         }
-        if let Some((wrong, right)) = formatters[at].take_withdrawn()
+        if let Some((wrong, right)) = formatters[index].take_withdrawn()
             && let Some((_, _, line)) = lines.iter_mut().rfind(|(_, _, line)| line.text == wrong)
         {
             *line = right;
         }
     }
-    lines.iter().for_each(|(at, event, line)| emit(&found[*at].node, event, line));
+    lines.iter().for_each(|(index, event, line)| emit(&logs[*index].node, event, line));
     if !formatters.is_empty() {
         *first = formatters.swap_remove(0);
     }
@@ -331,7 +334,7 @@ mod tests {
             lines.add(&event(0, "operation", fields), Priority::Info, format!("{resource} {phase}"), false);
         }
         assert_eq!(
-            Vec::from_iter(lines.all.into_iter().flatten().map(|(_, text)| text)),
+            Vec::from_iter(lines.entries.into_iter().flatten().map(|(_, text)| text)),
             ["b start", "a done"]
         );
     }
@@ -354,9 +357,9 @@ mod tests {
     #[test]
     fn the_node_filter_shows_the_loss_of_that_node() {
         let lost = event(0, "view_installed", json!({"members": ["n1"], "before": ["n1", "n2", "n3"]}));
-        let wanted = Wanted { node: Some("n2".into()), resources: None, json: false };
+        let wanted = Selection { node: Some("n2".into()), resources: None, json: false };
         let lines = Story::default().tell(&lost);
-        let shown: String = lines.iter().filter_map(|line| wanted.shown("n1", &lost, line)).collect();
+        let shown: String = lines.iter().filter_map(|line| wanted.format("n1", &lost, line)).collect();
         assert!(shown.contains("Node n2 is lost.") && !shown.contains("n3"), "{shown}");
     }
 }

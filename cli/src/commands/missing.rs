@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use crate::suggest;
 
 /// pcs's nouns with their verbs. One that is not implemented is reported as such, instead of as unknown.
-const KNOWN: &[(&str, &str)] = &[
+const PCS_COMMANDS: &[(&str, &str)] = &[
     ("acl", "config enable disable role user group permission"),
     ("alert", "config create update delete remove recipient"),
     (
@@ -63,37 +63,39 @@ pub fn error(words: &[String]) -> Failure {
     if let Some((_, instead)) = REMOVED.iter().find(|(removed, _)| *removed == line) {
         return Failure::Message(format!("This form of '{line}' has been removed\nHint: {instead}"));
     }
-    let built = NOUNS.iter().find(|noun| noun.name == name);
-    let known = KNOWN.iter().find(|(noun, _)| *noun == name);
-    if built.is_none() && known.is_none() {
-        let nouns = NOUNS.iter().map(|noun| noun.name).chain(KNOWN.iter().map(|(noun, _)| *noun));
+    let implemented = NOUNS.iter().find(|noun| noun.name == name);
+    let in_pcs = PCS_COMMANDS.iter().find(|(noun, _)| *noun == name);
+    if implemented.is_none() && in_pcs.is_none() {
+        let nouns = NOUNS.iter().map(|noun| noun.name).chain(PCS_COMMANDS.iter().map(|(noun, _)| *noun));
         let near = suggest::nearest(name, nouns.chain(["completion", "lab", "man", "simulate"]));
         // The word may be a verb that needs a noun before it, such as `why` or `check`.
         let has_verb =
             |noun: &&Noun| noun.verbs.iter().flat_map(Verb::spellings).any(|words| words == [name]);
-        let below: Vec<String> =
+        let with_noun: Vec<String> =
             NOUNS.iter().filter(has_verb).map(|noun| format!("{} {name}", noun.name)).collect();
-        let below = Some(below.join("' or '")).filter(|text| !text.is_empty());
-        return unknown(name, below.as_deref().or(near), "rhapsody --help");
+        let with_noun = Some(with_noun.join("' or '")).filter(|text| !text.is_empty());
+        return unknown(name, with_noun.as_deref().or(near), "rhapsody --help");
     }
-    if let Some(failure) = built.and_then(|noun| partial_match(noun, &words[1..])) {
+    if let Some(failure) = implemented.and_then(|noun| partial_match(noun, &words[1..])) {
         return failure;
     }
     let verb = words.get(1).map(String::as_str);
-    let verbs = known.map_or("", |(_, verbs)| *verbs);
+    let verbs = in_pcs.map_or("", |(_, verbs)| *verbs);
     match verb {
-        Some(verb) if verbs.split_whitespace().any(|known| known == verb) => {
+        Some(verb) if verbs.split_whitespace().any(|name| name == verb) => {
             let words: Vec<&str> =
                 words.iter().take(3).map(String::as_str).take_while(|word| !word.contains('=')).collect();
             Failure::Message(format!("'rhapsody {}' is not there yet", words.join(" ")))
         }
         Some(verb) => {
-            let near = built.and_then(|noun| nearest_verb(noun, verb));
+            let near = implemented.and_then(|noun| nearest_verb(noun, verb));
             let near = near.or_else(|| suggest::nearest(verb, verbs.split_whitespace()));
             let near = near.map(|near| format!("{name} {near}"));
             unknown(&format!("{name} {verb}"), near.as_deref(), &format!("rhapsody {name} --help"))
         }
-        None if built.is_some() => Failure::Usage { problem: None, usage: crate::help::text::help(&[name]) },
+        None if implemented.is_some() => {
+            Failure::Usage { problem: None, usage: crate::help::text::help(&[name]) }
+        }
         None => Failure::Message(format!("'rhapsody {name}' is not there yet")),
     }
 }
@@ -121,11 +123,11 @@ fn partial_match(noun: &'static Noun, words: &[String]) -> Option<Failure> {
 /// Suggests a longer command if the first argument resembles that command's next word, as in `constraint location ad`.
 pub fn suggest_longer_command(noun: &Noun, verb: &Verb, words: &[String]) -> Option<String> {
     let word = words.first()?;
-    let own = verb.spellings().next().unwrap_or_default();
+    let spelling = verb.spellings().next().unwrap_or_default();
     let longer = noun.verbs.iter().flat_map(Verb::spellings);
-    let longer = longer.filter_map(|words| words.strip_prefix(&own[..])?.first().copied());
+    let longer = longer.filter_map(|words| words.strip_prefix(&spelling[..])?.first().copied());
     let near = suggest::nearest(word, longer)?;
-    let before = format!("{} {}", noun.name, own.join(" "));
+    let before = format!("{} {}", noun.name, spelling.join(" "));
     Some(format!("'{word}' is not understood here, did you mean '{} {near}'?", before.trim_end()))
 }
 

@@ -95,7 +95,7 @@ pub const NOUNS: &[Noun] = &[
 ];
 
 /// Nouns that have no verbs. The words after them are arguments.
-const WHOLE: &[&str] = &["apply", "batch", "explain", "log", "plan"];
+const NOUNS_WITHOUT_VERBS: &[&str] = &["apply", "batch", "explain", "log", "plan"];
 
 /// Runs the command that the words name.
 pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
@@ -116,7 +116,7 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
     let Some(noun) = NOUNS.iter().find(|noun| noun.name == name) else {
         return Err(missing::error(words));
     };
-    let Some((verb, used)) = longest(noun, &words[1..]) else {
+    let Some((verb, used)) = longest_match(noun, &words[1..]) else {
         return Err(missing::error(words));
     };
     let unsupported: Vec<String> =
@@ -150,10 +150,11 @@ pub fn usage() -> Failure {
 /// The verb that the words name, if there is one.
 pub fn find(words: &[String]) -> Option<&'static Verb> {
     let noun = NOUNS.iter().find(|noun| Some(noun.name) == words.first().map(String::as_str))?;
-    longest(noun, &words[1..]).map(|(verb, _)| verb)
+    longest_match(noun, &words[1..]).map(|(verb, _)| verb)
 }
 
-fn longest<'a>(noun: &'a Noun, words: &[String]) -> Option<(&'a Verb, usize)> {
+/// Returns the longest verb that `words` begin with, and its number of words.
+fn longest_match<'a>(noun: &'a Noun, words: &[String]) -> Option<(&'a Verb, usize)> {
     noun.verbs
         .iter()
         .flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
@@ -161,7 +162,8 @@ fn longest<'a>(noun: &'a Noun, words: &[String]) -> Option<(&'a Verb, usize)> {
             let fits = verb_words.len() <= words.len()
                 && verb_words.iter().zip(words).all(|(verb, word)| verb == word);
             // The empty verb must not match an unknown verb.
-            let fits = fits && (!verb_words.is_empty() || words.is_empty() || WHOLE.contains(&noun.name));
+            let fits = fits
+                && (!verb_words.is_empty() || words.is_empty() || NOUNS_WITHOUT_VERBS.contains(&noun.name));
             fits.then_some((verb, verb_words.len()))
         })
         .max_by_key(|(_, used)| *used)

@@ -46,17 +46,18 @@ fn apply(context: &mut Context, words: &[String]) -> Done {
     run(context, words, true)
 }
 
+/// Plans the changes and prints them. With `write`, also commits them.
 fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     let [path] = words else { return Err(usage()) };
     let format = context.format(&["json", "text"])?;
     let wanted = read(path)?;
     context.hold()?;
     let directory = Path::new(path).parent().unwrap_or(Path::new(""));
-    let commands = carry_out(context, &wanted, directory, context.options.force())?;
+    let commands = apply_to_copy(context, &wanted, directory, context.options.force())?;
     drop(wanted);
     let changed = context.has_changed();
     // With `--dry-run`, `dry_run::run` prints the consequences.
-    let dry = context.options.has("--dry-run");
+    let is_dry_run = context.options.has("--dry-run");
     let consequences = if write || format == "json" { Vec::new() } else { dry_run::consequences(context) };
     let (mut changes, mut moves) = (Vec::new(), Vec::new());
     if format == "json"
@@ -75,9 +76,9 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     }
     if format == "json" {
         let moves: Vec<&str> = moves.iter().map(|line| line.trim_start_matches([' ', '*'])).collect();
-        let answer = json!({"changed": changed, "commands": commands, "changes": changes, "moves": moves});
+        let document = json!({"changed": changed, "commands": commands, "changes": changes, "moves": moves});
         context.secrets.clear();
-        context.line(json::pretty(&answer));
+        context.line(json::pretty(&document));
         return Ok(());
     }
     if !changed {
@@ -87,7 +88,7 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     for command in &commands {
         context.line(command);
     }
-    if !write || dry {
+    if !write || is_dry_run {
         context.line("");
     }
     for line in consequences {
@@ -98,8 +99,8 @@ fn run(context: &mut Context, words: &[String], write: bool) -> Done {
 
 /// Asks for confirmation of deletions, but only on a terminal. A pipeline can review them with `plan`.
 fn confirm_deletions(context: &Context) -> Done {
-    let is_asked = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
-    if !is_asked || context.options.has("--yes") || context.options.has("--dry-run") {
+    let is_interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+    if !is_interactive || context.options.has("--yes") || context.options.has("--dry-run") {
         return Ok(());
     }
     let deleted = context.held().map(|(before, after)| plan::deleted(before, after)).unwrap_or_default();
@@ -144,7 +145,7 @@ fn read_secret(reference: &Reference, directory: &Path) -> Result<Option<String>
 
 /// Makes the held copy match `wanted`, and returns the equivalent commands. Paths of secret files are relative to
 /// `directory`.
-pub fn carry_out(
+pub fn apply_to_copy(
     context: &mut Context,
     wanted: &Wanted,
     directory: &Path,
@@ -153,7 +154,8 @@ pub fn carry_out(
     let Target::File(copy) = context.target()? else {
         return Err(Failure::message("there is no copy to plan on"));
     };
-    let mut plan = copy.plan(wanted, &Options { force, read_secret: &|it| read_secret(it, directory) });
+    let mut plan =
+        copy.plan(wanted, &Options { force, read_secret: &|secret| read_secret(secret, directory) });
     if force {
         plan.reports.iter_mut().for_each(reports::drop_force_hint);
     }
@@ -162,7 +164,7 @@ pub fn carry_out(
         // Mask the secrets in the quoted form in which a CIB diff shows them.
         context
             .secrets
-            .extend(plan.unmarked_secrets.iter().map(|it| values::quoted_word(&printable::line(it))));
+            .extend(plan.unmarked_secrets.iter().map(|secret| values::quoted_word(&printable::line(secret))));
         return Ok(plan.steps.iter().map(|step| step_cmd::command(step, force)).collect());
     };
     let problem = match refusal.cause {
@@ -173,6 +175,6 @@ pub fn carry_out(
             shortened(step_cmd::command(&step, force))
         ),
     };
-    let place = refusal.place.map(|place| place + ": ").unwrap_or_default();
-    Err(Failure::Message(format!("{place}{problem}; nothing was changed")))
+    let location = refusal.place.map(|location| location + ": ").unwrap_or_default();
+    Err(Failure::Message(format!("{location}{problem}; nothing was changed")))
 }

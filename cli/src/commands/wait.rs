@@ -4,7 +4,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 
 /// Warns that `--wait` is deprecated, validates its value, and refuses it together with `-f`.
-pub fn refuse_on_file(context: &Context) -> Result<(), Failure> {
+pub fn check_option(context: &Context) -> Result<(), Failure> {
     if !context.options.has("--wait") {
         return Ok(());
     }

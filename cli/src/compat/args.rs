@@ -53,7 +53,7 @@ impl Args {
             args.given.entry(name).or_default().push(value.clone());
         }
         if args.has("version") && table.contains(&VERSION) {
-            return Err(Problem::version_asked());
+            return Err(Problem::version_requested());
         }
         args.rest = matches.get_many(REST).into_iter().flatten().cloned().collect();
         Ok(args)

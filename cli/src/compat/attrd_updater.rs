@@ -47,7 +47,7 @@ pub fn run(words: &[String]) -> Outcome {
         return Err(Problem::usage("Command requires --name argument"));
     };
     if args.has("pattern") {
-        return Err(Problem::not_there_yet("--pattern"));
+        return Err(Problem::unimplemented("--pattern"));
     }
     let dampen_ms =
         match args.value("delay") {
@@ -56,6 +56,7 @@ pub fn run(words: &[String]) -> Outcome {
                 Problem::usage(format!("'{text}' is not a valid delay, use for example 5s"))
             })?),
         };
+    // The core marks a private attribute by a special delay. `--update-both` writes its value at once.
     let dampen_ms = args.has("private").then_some(PRIVATE).or(dampen_ms.filter(|_| !args.has("update-both")));
     let mut store = Store::open("attrd_updater")?;
     let local = store.local_node()?;
@@ -66,14 +67,14 @@ pub fn run(words: &[String]) -> Outcome {
     }
     let value = ["update", "attr-value", "update-both"].iter().find_map(|option| args.value(option));
     let (value, dampen_ms) = match value {
-        Some(value) => (Some(expanded(&mut store, name, &node, value)?), dampen_ms),
+        Some(value) => (Some(resolve_value(&mut store, name, &node, value)?), dampen_ms),
         None if args.has("delete") => (None, dampen_ms),
         None if args.has("update-delay") && !args.has("delay") => {
             return Err(Problem::usage("--update-delay needs --delay"));
         }
         // Here a delay applies to a single update. So changing the delay only has the effect that a pending value is
         // written at once.
-        None if args.has("update-delay") => (current(&mut store, name, &node)?, None),
+        None if args.has("update-delay") => (current_value(&mut store, name, &node)?, None),
         None => {
             return Err(Problem::usage(
                 "one of --update, --update-both, --update-delay, --query and --delete is needed",
@@ -85,9 +86,9 @@ pub fn run(words: &[String]) -> Outcome {
 }
 
 /// Returns the value to set for a live node's transient attribute: `text`, or the sum if `text` is an increment.
-pub fn expanded(store: &mut Store, name: &str, node: &str, text: &str) -> Result<String, Problem> {
+pub fn resolve_value(store: &mut Store, name: &str, node: &str, text: &str) -> Result<String, Problem> {
     Ok(match increment(text) {
-        Some(more) => incremented(current(store, name, node)?.as_deref(), more),
+        Some(amount) => incremented(current_value(store, name, node)?.as_deref(), amount),
         None => text.to_owned(),
     })
 }
@@ -96,16 +97,16 @@ pub fn expanded(store: &mut Store, name: &str, node: &str, text: &str) -> Result
 fn increment(text: &str) -> Option<Score> {
     match text.strip_prefix("value")? {
         "++" => Some(Score(1)),
-        more => more.strip_prefix("+=").and_then(Score::parse),
+        amount => amount.strip_prefix("+=").and_then(Score::parse),
     }
 }
 
-/// Adds `more` to the old value. A missing or non-numeric value counts as 0.
-fn incremented(before: Option<&str>, more: Score) -> String {
-    (before.and_then(Score::parse).unwrap_or_default() + more).to_string()
+/// Adds `amount` to the old value. A missing or non-numeric value counts as 0.
+fn incremented(before: Option<&str>, amount: Score) -> String {
+    (before.and_then(Score::parse).unwrap_or_default() + amount).to_string()
 }
 
-fn current(store: &mut Store, name: &str, node: &str) -> Result<Option<String>, Problem> {
+fn current_value(store: &mut Store, name: &str, node: &str) -> Result<Option<String>, Problem> {
     let request = Request::GetAttribute { name: name.to_owned(), node: Some(node.to_owned()) };
     match store.request(request)? {
         Response::Attributes { values } => {
@@ -122,8 +123,8 @@ fn query(store: &mut Store, name: &str, node: Option<String>, xml: bool, words: 
         other => return Err(unexpected(&other)),
     };
     let mut values: Vec<_> =
-        values.into_iter().filter(|v| node.as_ref().is_none_or(|n| *n == v.node)).collect();
-    values.retain(|v| v.value.is_some());
+        values.into_iter().filter(|attribute| node.as_ref().is_none_or(|n| *n == attribute.node)).collect();
+    values.retain(|attribute| attribute.value.is_some());
     if values.is_empty() {
         return Err(Problem::new(
             Exit::NoSuch,
@@ -135,11 +136,11 @@ fn query(store: &mut Store, name: &str, node: Option<String>, xml: bool, words: 
         let root = doc.root();
         doc.set_attr(root, "api-version", "2.25");
         doc.set_attr(root, "request", &format!("attrd_updater {}", words.join(" ")));
-        for v in &values {
+        for attribute in &values {
             let e = doc.append(root, "attribute");
-            doc.set_attr(e, "name", &v.name);
-            doc.set_attr(e, "value", v.value.as_deref().unwrap_or_default());
-            doc.set_attr(e, "host", &v.node);
+            doc.set_attr(e, "name", &attribute.name);
+            doc.set_attr(e, "value", attribute.value.as_deref().unwrap_or_default());
+            doc.set_attr(e, "host", &attribute.node);
         }
         let e = doc.append(root, "status");
         doc.set_attr(e, "code", "0");
@@ -147,8 +148,13 @@ fn query(store: &mut Store, name: &str, node: Option<String>, xml: bool, words: 
         say!("{}", doc.to_xml().trim_end());
         return Ok(Exit::Ok);
     }
-    for v in &values {
-        say!("name=\"{}\" host=\"{}\" value=\"{}\"", v.name, v.node, v.value.as_deref().unwrap_or_default());
+    for attribute in &values {
+        say!(
+            "name=\"{}\" host=\"{}\" value=\"{}\"",
+            attribute.name,
+            attribute.node,
+            attribute.value.as_deref().unwrap_or_default()
+        );
     }
     Ok(Exit::Ok)
 }
@@ -159,7 +165,7 @@ mod tests {
 
     #[test]
     fn increments_are_added_to_the_old_value() {
-        let check = |text, before| increment(text).map(|more| incremented(before, more));
+        let check = |text, before| increment(text).map(|amount| incremented(before, amount));
         assert_eq!(check("value++", Some("5")).as_deref(), Some("6"));
         assert_eq!(check("value+=10", None).as_deref(), Some("10"));
         assert_eq!(check("value++", Some("INFINITY")).as_deref(), Some("INFINITY"));

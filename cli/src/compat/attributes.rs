@@ -6,7 +6,7 @@ use rhapsody_cib::{Cib, Element, Score, nvpair};
 
 /// The location of a set of attributes in the CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Place {
+pub enum Location {
     /// A section of options: `crm_config`, `rsc_defaults` or `op_defaults`.
     Options(&'static str),
     /// Permanent attributes of a node (`nodes`), or its utilization.
@@ -15,22 +15,22 @@ pub enum Place {
     Transient { node: String },
 }
 
-impl Place {
+impl Location {
     /// The name that the tools print after `scope=`.
     pub fn scope(&self) -> &'static str {
         match self {
-            Place::Options(section) => section,
-            Place::Node { .. } => "nodes",
-            Place::Transient { .. } => "status",
+            Location::Options(section) => section,
+            Location::Node { .. } => "nodes",
+            Location::Transient { .. } => "status",
         }
     }
 
     /// The element name of the blocks.
     fn kind(&self) -> &'static str {
         match self {
-            Place::Options("crm_config") => "cluster_property_set",
-            Place::Options(_) => "meta_attributes",
-            Place::Node { utilization: true, .. } => "utilization",
+            Location::Options("crm_config") => "cluster_property_set",
+            Location::Options(_) => "meta_attributes",
+            Location::Node { utilization: true, .. } => "utilization",
             _ => "instance_attributes",
         }
     }
@@ -38,9 +38,9 @@ impl Place {
     /// The element that holds the blocks.
     fn parent(&self, cib: &Cib) -> Option<Element> {
         match self {
-            Place::Options(section) => cib.section(section),
-            Place::Node { node, .. } => node_element(cib, node),
-            Place::Transient { node } => {
+            Location::Options(section) => cib.section(section),
+            Location::Node { node, .. } => node_element(cib, node),
+            Location::Transient { node } => {
                 cib.node_state(node).and_then(|state| cib.child(state, "transient_attributes"))
             }
         }
@@ -62,9 +62,9 @@ pub fn node_id(cib: &Cib, name: &str) -> Result<String, Problem> {
         .ok_or_else(|| Problem::new(Exit::NoSuch, format!("Could not map name={name} to a UUID")))
 }
 
-/// One attribute that was found.
+/// An `nvpair` of the CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Found {
+pub struct Attribute {
     pub element: Element,
     pub id: String,
     pub name: String,
@@ -72,16 +72,21 @@ pub struct Found {
 }
 
 /// Returns the attributes whose names match, in document order. `set` limits the search to one block.
-pub fn find(cib: &Cib, place: &Place, set: Option<&str>, is_match: &dyn Fn(&str) -> bool) -> Vec<Found> {
-    let Some(parent) = place.parent(cib) else { return Vec::new() };
-    let blocks = cib.children_named(parent, place.kind());
+pub fn find(
+    cib: &Cib,
+    location: &Location,
+    set: Option<&str>,
+    is_match: &dyn Fn(&str) -> bool,
+) -> Vec<Attribute> {
+    let Some(parent) = location.parent(cib) else { return Vec::new() };
+    let blocks = cib.children_named(parent, location.kind());
     let blocks = blocks.filter(|block| set.is_none_or(|set| cib.attr(*block, "id") == Some(set)));
     let pairs = blocks.flat_map(|block| cib.children_named(block, "nvpair"));
     pairs
         .filter_map(|pair| {
             let text = |name: &str| cib.attr(pair, name).unwrap_or_default().to_owned();
             let name = cib.attr(pair, "name")?;
-            is_match(name).then(|| Found {
+            is_match(name).then(|| Attribute {
                 element: pair,
                 id: text("id"),
                 name: text("name"),
@@ -94,25 +99,31 @@ pub fn find(cib: &Cib, place: &Place, set: Option<&str>, is_match: &dyn Fn(&str)
 /// Evaluates `NAME++` or `NAME+=2` against `old`, where `NAME` is the XML attribute `name`. Returns `None` if `new` is
 /// not an increment.
 pub fn incremented(old: &str, name: &str, new: &str) -> Option<String> {
-    let more = new.strip_prefix(name)?;
-    let add = if more == "++" { 1 } else { more.strip_prefix("+=")?.parse::<i64>().ok()? };
+    let suffix = new.strip_prefix(name)?;
+    let amount = if suffix == "++" { 1 } else { suffix.strip_prefix("+=")?.parse::<i64>().ok()? };
     // Versions can exceed the largest score, so they are not clamped.
     if matches!(name, "admin_epoch" | "epoch" | "num_updates") {
-        return Some(old.parse::<i64>().ok()?.saturating_add(add).to_string());
+        return Some(old.parse::<i64>().ok()?.saturating_add(amount).to_string());
     }
     let old = Score::parse(old).map_or(0, |score| i64::from(score.0));
-    Some(Score::clamped(old.saturating_add(add)).to_string())
+    Some(Score::clamped(old.saturating_add(amount)).to_string())
 }
 
 /// Sets one attribute, and creates its block and the block's parents if they are missing.
-pub fn set(cib: &mut Cib, place: &Place, set: Option<&str>, name: &str, value: &str) -> Result<(), Problem> {
-    if let Some(found) = find(cib, place, set, &|n| n == name).first() {
-        let incremented = incremented(&found.value, "value", value);
-        cib.set_attr(found.element, "value", incremented.as_deref().unwrap_or(value));
+pub fn set(
+    cib: &mut Cib,
+    location: &Location,
+    set: Option<&str>,
+    name: &str,
+    value: &str,
+) -> Result<(), Problem> {
+    if let Some(existing) = find(cib, location, set, &|n| n == name).first() {
+        let incremented = incremented(&existing.value, "value", value);
+        cib.set_attr(existing.element, "value", incremented.as_deref().unwrap_or(value));
         return Ok(());
     }
-    let (parent, default_set) = match place {
-        Place::Options(section) => {
+    let (parent, default_set) = match location {
+        Location::Options(section) => {
             let id = if *section == "crm_config" {
                 "cib-bootstrap-options".to_owned()
             } else {
@@ -120,7 +131,7 @@ pub fn set(cib: &mut Cib, place: &Place, set: Option<&str>, name: &str, value: &
             };
             (cib.section_mut(section), id)
         }
-        Place::Node { node, utilization } => {
+        Location::Node { node, utilization } => {
             let id = node_id(cib, node)?;
             let parent = match node_element(cib, node) {
                 Some(element) => element,
@@ -131,7 +142,7 @@ pub fn set(cib: &mut Cib, place: &Place, set: Option<&str>, name: &str, value: &
             let suffix = if *utilization { "-utilization" } else { "" };
             (parent, format!("nodes-{id}{suffix}"))
         }
-        Place::Transient { node } => {
+        Location::Transient { node } => {
             let id = node_id(cib, node)?;
             let status = cib.status_mut();
             let state = match cib.node_state(node) {
@@ -154,15 +165,15 @@ pub fn set(cib: &mut Cib, place: &Place, set: Option<&str>, name: &str, value: &
             (parent, format!("status-{id}"))
         }
     };
-    let wanted = set.map_or(default_set, str::to_owned);
-    let kind = place.kind();
+    let set_id = set.map_or(default_set, str::to_owned);
+    let kind = location.kind();
     let block =
-        cib.children_named(parent, kind).find(|block| cib.attr(*block, "id") == Some(wanted.as_str()));
+        cib.children_named(parent, kind).find(|block| cib.attr(*block, "id") == Some(set_id.as_str()));
     let block = match block {
         Some(block) => block,
         None => {
             let block = cib.append(parent, kind);
-            cib.set_attr(block, "id", &wanted);
+            cib.set_attr(block, "id", &set_id);
             block
         }
     };

@@ -13,13 +13,13 @@ pub fn shadow_path(name: &str) -> PathBuf {
     if let Some(directory) = std::env::var_os("CIB_shadow_dir").filter(|directory| !directory.is_empty()) {
         return Path::new(&directory).join(file);
     }
-    let own =
+    let in_home =
         std::env::var_os("HOME").map(|home| Path::new(&home).join(".cib")).unwrap_or_default().join(&file);
     // The original crmsh looks for root's copies in Pacemaker's directory.
-    if super::install::serves_original(&paths, "crm") && crate::live::is_root() && !own.exists() {
+    if super::install::serves_original(&paths, "crm") && crate::live::is_root() && !in_home.exists() {
         return paths.at("/var/lib/pacemaker/cib").join(file);
     }
-    own
+    in_home
 }
 
 /// Replaces the contents and keeps the inode: pcs reads the result through the descriptor that it created the file with.
@@ -31,7 +31,7 @@ pub fn overwrite(path: &Path, text: &str) -> io::Result<()> {
     // A file system without locks is no reason to refuse.
     let _ = flock(&file, FlockOperation::LockExclusive);
     let length = file.metadata()?.len();
-    // Growing it by white space first leaves a valid document if the disk is full.
+    // Growing the file by white space first leaves a valid document if the disk is full.
     let padding = vec![b'\n'; text.len().saturating_sub(length as usize)];
     file.write_all_at(&padding, length).inspect_err(|_| drop(file.set_len(length)))?;
     let mut bytes = text.as_bytes().to_vec();

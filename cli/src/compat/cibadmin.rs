@@ -5,7 +5,7 @@ use super::attributes;
 use super::crm_diff;
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
-use super::xml::{add, answer};
+use super::xml::{add, print_xml_result};
 use rhapsody_cib::{Cib, Document, Element, digest, xpath};
 use rhapsody_text::input::{self, Kind};
 
@@ -46,7 +46,8 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
-const NO_QUERY: &[&str] = &[
+/// The options with which a call is not a query, unless `--query` is given too.
+const CHANGE_OPTIONS: &[&str] = &[
     "upgrade",
     "erase",
     "bump",
@@ -85,7 +86,7 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     if has("md5-sum") || has("md5-sum-versioned") {
-        return sum(&args, words);
+        return print_digest(&args, words);
     }
     if ["erase", "upgrade", "delete-all"].iter().any(|name| has(name)) && !has("force") {
         let text = "This can destroy the cluster's configuration. Add --force to do it anyway.";
@@ -93,21 +94,21 @@ pub fn run(words: &[String]) -> Outcome {
     }
     let mut store = Store::open("cibadmin")?;
     // XML input without a command is a usage error, and must not be treated as a query.
-    if has("query") || !NO_QUERY.iter().any(|name| has(name)) {
+    if has("query") || !CHANGE_OPTIONS.iter().any(|name| has(name)) {
         let text = query(&mut store, &args)?;
         return print_output(words, "output", &text);
     }
-    let done = change(&mut store, &args)?;
+    let exit = change(&mut store, &args)?;
     match super::xml::is_wanted(words) {
-        true => answer("cibadmin", words, |_, _| {}),
-        false => Ok(done),
+        true => print_xml_result("cibadmin", words, |_, _| {}),
+        false => Ok(exit),
     }
 }
 
 /// Prints `text` as the tool's whole output. In XML mode it is wrapped in `element`.
 fn print_output(words: &[String], element: &str, text: &str) -> Outcome {
     if super::xml::is_wanted(words) {
-        return answer("cibadmin", words, |doc, root| {
+        return print_xml_result("cibadmin", words, |doc, root| {
             let at = add(doc, root, element, &[]);
             doc.set_text(at, text);
         });
@@ -196,14 +197,14 @@ fn input(args: &Args) -> Result<Document, Problem> {
         .map_err(|e| Problem::new(Exit::DataError, format!("Couldn't parse the XML: {e}")))
 }
 
-fn sum(args: &Args, words: &[String]) -> Outcome {
+fn print_digest(args: &Args, words: &[String]) -> Outcome {
     let doc = input(args)?;
     let sum = match args.has("md5-sum") {
         true => digest::cib_file_digest(&doc),
         false => digest::cib_digest(&doc),
     };
     if super::xml::is_wanted(words) {
-        return answer("cibadmin", words, |doc, root| {
+        return print_xml_result("cibadmin", words, |doc, root| {
             add(doc, root, "md5-sum", &[("digest", &sum)]);
         });
     }
@@ -211,7 +212,7 @@ fn sum(args: &Args, words: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-fn no_such() -> Problem {
+fn not_found() -> Problem {
     Problem::new(Exit::NoSuch, "CIB API call failed: No such device or address")
 }
 
@@ -228,74 +229,74 @@ fn section(cib: &Cib, name: &str) -> Option<Option<Element>> {
 
 fn query(store: &mut Store, args: &Args) -> Result<String, Problem> {
     let text = store.text()?;
-    let wanted = scope(args).filter(|name| {
+    let section_name = scope(args).filter(|name| {
         if *name == "all" {
             eprintln!("Invalid value 'all' for '--scope'. Operation will apply to the entire CIB");
         }
         !matches!(*name, "all" | "cib")
     });
     // A query of the whole CIB is the most common one, and needs no parsing.
-    if wanted.is_none() && !args.has("xpath") && !args.has("no-children") && !store.is_file() {
+    if section_name.is_none() && !args.has("xpath") && !args.has("no-children") && !store.is_file() {
         return Ok(text);
     }
     let cib = Cib::parse(&text).map_err(|e| Problem::new(Exit::Config, e.to_string()))?;
-    let bare = args.has("no-children");
+    let without_children = args.has("no-children");
     let Some(path) = args.value("xpath") else {
-        let element = match wanted {
+        let element = match section_name {
             Some(name) => {
-                let known = section(&cib, name);
-                if known.is_none() {
+                let lookup = section(&cib, name);
+                if lookup.is_none() {
                     eprintln!("Invalid value '{name}' for '--scope'");
                 }
-                known.flatten().ok_or_else(no_such)?
+                lookup.flatten().ok_or_else(not_found)?
             }
             None => cib.root(),
         };
-        return Ok(write(&cib, element, bare));
+        return Ok(to_xml(&cib, element, without_children));
     };
-    let found = xpath::select(&cib, path)
+    let selected = xpath::select(&cib, path)
         .map_err(|e| Problem::new(Exit::NoSuch, format!("'{path}' is not understood: {e}")))?;
-    if found.is_empty() {
-        return Err(no_such());
+    if selected.is_empty() {
+        return Err(not_found());
     }
     if args.has("node-path") {
-        let paths: Vec<String> = found.into_iter().map(|element| xpath::path_of(&cib, element)).collect();
+        let paths: Vec<String> = selected.into_iter().map(|element| xpath::path_of(&cib, element)).collect();
         return Ok(paths.join("\n"));
     }
-    if let [one] = found.as_slice() {
-        return Ok(write(&cib, *one, bare));
+    if let [only] = selected.as_slice() {
+        return Ok(to_xml(&cib, *only, without_children));
     }
-    let mut all = Document::new("xpath-query");
-    for element in found {
-        let root = all.root();
-        let copy = all.copy_from(root, usize::MAX, &cib, element);
-        if bare {
-            all.clear(copy);
+    let mut wrapper = Document::new("xpath-query");
+    for element in selected {
+        let root = wrapper.root();
+        let copy = wrapper.copy_from(root, usize::MAX, &cib, element);
+        if without_children {
+            wrapper.clear(copy);
         }
     }
-    Ok(all.write(all.root()))
+    Ok(wrapper.write(wrapper.root()))
 }
 
-fn write(cib: &Cib, element: Element, bare: bool) -> String {
-    let mut one = cib.extract(element);
-    let root = one.root();
-    if bare {
-        one.clear(root);
+fn to_xml(cib: &Cib, element: Element, without_children: bool) -> String {
+    let mut copy = cib.extract(element);
+    let root = copy.root();
+    if without_children {
+        copy.clear(root);
     }
-    one.write(root)
+    copy.write(root)
 }
 
 fn delete_by_path(store: &mut Store, args: &Args) -> Outcome {
     let path = args.value("xpath").unwrap_or_default();
     let all = args.has("delete-all");
     store.change(|cib| {
-        let found = xpath::select(cib, path)
+        let selected = xpath::select(cib, path)
             .map_err(|e| Problem::usage(format!("'{path}' is not understood: {e}")))?;
         let root = cib.root();
-        let mut found: Vec<Element> = found.into_iter().filter(|e| *e != root).collect();
-        found.truncate(if all { usize::MAX } else { 1 });
+        let mut selected: Vec<Element> = selected.into_iter().filter(|e| *e != root).collect();
+        selected.truncate(if all { usize::MAX } else { 1 });
         // Remove descendants before their ancestors, so that each element still exists when it is removed.
-        for element in found.into_iter().rev() {
+        for element in selected.into_iter().rev() {
             cib.remove(element);
         }
         Ok(Exit::Ok)
@@ -311,8 +312,8 @@ fn edit(store: &mut Store, args: &Args) -> Outcome {
     let scope = scope(args).map(str::to_owned);
     store.change(|cib| {
         let existing = target(cib, scope.as_deref(), &name, id.as_deref());
-        match (existing, args.has("delete"), args.has("replace"), args.has("modify")) {
-            (existing, true, ..) => {
+        match existing {
+            _ if args.has("delete") => {
                 // Delete the element only if it has all attributes of the input.
                 let is_match =
                     |e: &Element| doc.attrs(root).all(|(name, value)| cib.attr(*e, name) == Some(value));
@@ -320,25 +321,25 @@ fn edit(store: &mut Store, args: &Args) -> Outcome {
                     cib.remove(element);
                 }
             }
-            (Some(element), _, true, _) => {
+            Some(element) if args.has("replace") => {
                 if element == cib.root() {
                     return replace_all(cib, &doc);
                 }
-                let parent = cib.parent(element).ok_or_else(no_such)?;
+                let parent = cib.parent(element).ok_or_else(not_found)?;
                 let position = cib.position(element);
                 cib.remove(element);
                 cib.copy_from(parent, position, &doc, root);
             }
-            (Some(element), _, _, true) => merge(cib, element, &doc, root, args.has("score")),
-            (Some(_), ..) => return Err(refused(&doc, Exit::Exists, "File exists")),
-            (None, _, true, _) => return Err(no_such()),
-            (None, ..) if section(cib, &name).is_some() => {
+            Some(element) if args.has("modify") => merge(cib, element, &doc, root, args.has("score")),
+            Some(_) => return Err(report_refusal(&doc, Exit::Exists, "File exists")),
+            None if args.has("replace") => return Err(not_found()),
+            None if section(cib, &name).is_some() => {
                 // The input is a section that the CIB lacks.
                 let configuration = cib.configuration_mut();
                 cib.copy_from(configuration, usize::MAX, &doc, root);
             }
-            (None, _, _, true) if !args.has("allow-create") => return Err(no_such()),
-            (None, ..) => {
+            None if args.has("modify") && !args.has("allow-create") => return Err(not_found()),
+            None => {
                 let Some(scope) = &scope else {
                     return Err(Problem::new(Exit::Config, "say where it belongs: --scope SECTION"));
                 };
@@ -347,9 +348,9 @@ fn edit(store: &mut Store, args: &Args) -> Outcome {
                     "status" => cib.status_mut(),
                     name => match section(cib, name) {
                         Some(section) => {
-                            section.ok_or_else(|| refused(&doc, Exit::Software, "Invalid argument"))?
+                            section.ok_or_else(|| report_refusal(&doc, Exit::Software, "Invalid argument"))?
                         }
-                        None => return Err(no_such()),
+                        None => return Err(not_found()),
                     },
                 };
                 cib.copy_from(section, usize::MAX, &doc, root);
@@ -374,7 +375,7 @@ fn replace_all(cib: &mut Cib, doc: &Document) -> Outcome {
 }
 
 /// Prints the `<failed>` document for an element that could not be created, and returns the error.
-fn refused(doc: &Document, exit: Exit, reason: &str) -> Problem {
+fn report_refusal(doc: &Document, exit: Exit, reason: &str) -> Problem {
     let root = doc.root();
     let mut failed = Document::new("failed");
     let top = failed.root();
@@ -406,20 +407,23 @@ fn target(cib: &Cib, scope: Option<&str>, name: &str, id: Option<&str>) -> Optio
 }
 
 /// Sets the attributes of `from` on `into`, merges the children that have the same name and id, and adds the others.
-/// With `count`, values such as `x++` are increments.
-fn merge(cib: &mut Cib, into: Element, doc: &Document, from: Element, count: bool) {
+/// With `increments`, values such as `x++` are increments.
+fn merge(cib: &mut Cib, into: Element, doc: &Document, from: Element, increments: bool) {
     for (name, value) in doc.attrs(from) {
         // A version is a number, so `epoch++` cannot be meant literally.
-        let count = count || (into == cib.root() && matches!(name, "admin_epoch" | "epoch" | "num_updates"));
-        let incremented =
-            cib.attr(into, name).filter(|_| count).and_then(|old| attributes::incremented(old, name, value));
+        let increments =
+            increments || (into == cib.root() && matches!(name, "admin_epoch" | "epoch" | "num_updates"));
+        let incremented = cib
+            .attr(into, name)
+            .filter(|_| increments)
+            .and_then(|old| attributes::incremented(old, name, value));
         cib.set_attr(into, name, incremented.as_deref().unwrap_or(value));
     }
     for child in doc.children(from) {
         let (name, id) = (doc.name(child), doc.attr(child, "id"));
-        let same = cib.children_named(into, name).find(|e| cib.attr(*e, "id") == id);
-        match same {
-            Some(element) => merge(cib, element, doc, child, count),
+        let existing = cib.children_named(into, name).find(|e| cib.attr(*e, "id") == id);
+        match existing {
+            Some(element) => merge(cib, element, doc, child, increments),
             None => {
                 cib.copy_from(into, usize::MAX, doc, child);
             }

@@ -36,11 +36,11 @@ pub fn run(words: &[String]) -> Outcome {
             return Err(Problem::usage("secrets belong to the live cluster, not to a file or shadow copy"));
         }
         ["sync"] => call(rest::SECRET_SYNC, &Nothing {})?,
-        [verb, resource, parameter, ref more @ ..] => {
+        [verb, resource, parameter, ref values @ ..] => {
             let (resource, parameter) = (resource.to_owned(), parameter.to_owned());
-            match (verb, more) {
+            match (verb, values) {
                 ("set", [] | [_]) => {
-                    let value = more.first().map_or_else(read_value, |value| Ok((*value).to_owned()))?;
+                    let value = values.first().map_or_else(read_value, |value| Ok((*value).to_owned()))?;
                     call(rest::SECRET_SET, &SetSecret { resource, parameter, value, files_only })?;
                 }
                 ("get", []) => say!("{}", call(rest::SECRET_GET, &SecretName { resource, parameter })?),

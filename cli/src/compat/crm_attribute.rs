@@ -2,11 +2,11 @@
 
 use super::args::{Arg, Args, Opt};
 use super::attrd_updater;
-use super::attributes::{self, Found, Place};
+use super::attributes::{self, Attribute, Location};
 use super::exit::{Exit, Outcome, Problem};
 use super::option_lists;
 use super::store::{Store, unexpected};
-use super::xml::{add, answer};
+use super::xml::{add, print_xml_result};
 use regex::Regex;
 use rhapsody_agents_catalog::Described;
 use rhapsody_api::core::{Request, Response};
@@ -55,7 +55,7 @@ SECTION: crm_config, rsc_defaults, op_defaults, nodes, status";
 /// The attributes that the command line selects, and the output options.
 #[derive(Clone)]
 struct Selection {
-    place: Place,
+    location: Location,
     name: Option<String>,
     pattern: Option<Regex>,
     set: Option<String>,
@@ -76,10 +76,10 @@ impl Selection {
     }
 
     /// Returns the selected attributes that exist in `cib`.
-    fn find(&self, cib: &rhapsody_cib::Cib) -> Vec<Found> {
+    fn find(&self, cib: &rhapsody_cib::Cib) -> Vec<Attribute> {
         let mut found =
-            attributes::find(cib, &self.place, self.set.as_deref(), &|name| self.matches_name(name));
-        found.retain(|one| self.id.as_ref().is_none_or(|id| *id == one.id));
+            attributes::find(cib, &self.location, self.set.as_deref(), &|name| self.matches_name(name));
+        found.retain(|attribute| self.id.as_ref().is_none_or(|id| *id == attribute.id));
         found
     }
 }
@@ -98,7 +98,7 @@ pub fn run(words: &[String]) -> Outcome {
         return option_lists::print("crm_attribute", words, Described::ClusterProperties, args.has("all"));
     }
     let mut store = Store::open("crm_attribute")?;
-    let place = place(&args, &mut store)?;
+    let location = location(&args, &mut store)?;
     let name = name(&args)?;
     let pattern = args
         .value("pattern")
@@ -107,7 +107,7 @@ pub fn run(words: &[String]) -> Outcome {
         })
         .transpose()?;
     let selection = Selection {
-        place,
+        location,
         name,
         pattern,
         set: args.value("set-name").map(str::to_owned),
@@ -117,7 +117,7 @@ pub fn run(words: &[String]) -> Outcome {
         xml: args.value("output-as") == Some("xml"),
     };
     if let Some(value) = args.value("update").or(args.value("attr-value")) {
-        let failed = |problem: Problem| match (problem.exit, selection.place.scope(), &selection.name) {
+        let failed = |problem: Problem| match (problem.exit, selection.location.scope(), &selection.name) {
             (Exit::Privilege, section, Some(name)) => {
                 let set = selection.set.as_deref().unwrap_or("<null>");
                 let text = &problem.text;
@@ -129,17 +129,17 @@ pub fn run(words: &[String]) -> Outcome {
             _ => problem,
         };
         update(&mut store, &selection, value).map_err(failed)?;
-        return done(&selection, words);
+        return print_success(&selection, words);
     }
     if args.has("delete") || args.has("delete-attr") {
         delete(&mut store, &selection)?;
-        return done(&selection, words);
+        return print_success(&selection, words);
     }
     query(&mut store, &selection, words)
 }
 
-fn done(selection: &Selection, words: &[String]) -> Outcome {
-    if selection.xml { answer("crm_attribute", words, |_, _| {}) } else { Ok(Exit::Ok) }
+fn print_success(selection: &Selection, words: &[String]) -> Outcome {
+    if selection.xml { print_xml_result("crm_attribute", words, |_, _| {}) } else { Ok(Exit::Ok) }
 }
 
 /// Returns the resource of a promotion score: the named one, or the one whose agent is calling.
@@ -157,7 +157,8 @@ fn name(args: &Args) -> Result<Option<String>, Problem> {
     Ok(args.value("name").or(args.value("attr-name")).map(str::to_owned))
 }
 
-fn place(args: &Args, store: &mut Store) -> Result<Place, Problem> {
+/// Works out from `--type`, `--lifetime`, `--node` and the other options which attributes are meant.
+fn location(args: &Args, store: &mut Store) -> Result<Location, Problem> {
     let utilization = args.has("utilization");
     let transient = match args.value("lifetime") {
         Some("reboot" | "status") => Some(true),
@@ -174,10 +175,10 @@ fn place(args: &Args, store: &mut Store) -> Result<Place, Problem> {
         other => other,
     };
     match section {
-        Some("crm_config") => return Ok(Place::Options("crm_config")),
-        Some("rsc_defaults") => return Ok(Place::Options("rsc_defaults")),
-        Some("op_defaults") => return Ok(Place::Options("op_defaults")),
-        Some("tickets") => return Err(Problem::not_there_yet("-t tickets")),
+        Some("crm_config") => return Ok(Location::Options("crm_config")),
+        Some("rsc_defaults") => return Ok(Location::Options("rsc_defaults")),
+        Some("op_defaults") => return Ok(Location::Options("op_defaults")),
+        Some("tickets") => return Err(Problem::unimplemented("-t tickets")),
         Some("nodes" | "status") | None => {}
         Some(other) => {
             let text = format!(
@@ -188,14 +189,14 @@ fn place(args: &Args, store: &mut Store) -> Result<Place, Problem> {
         }
     }
     let named = args.value("node").or(args.value("uname"));
-    let of_node = named.is_some()
+    let is_node_attribute = named.is_some()
         || section.is_some()
         || transient.is_some()
         || utilization
         || args.has("promotion")
         || args.has("pattern");
-    if !of_node {
-        return Ok(Place::Options("crm_config"));
+    if !is_node_attribute {
+        return Ok(Location::Options("crm_config"));
     }
     let node = match named {
         Some(node) if !node.is_empty() && node != "localhost" && node != "auto" => node.to_owned(),
@@ -207,12 +208,12 @@ fn place(args: &Args, store: &mut Store) -> Result<Place, Problem> {
         None => transient.unwrap_or(args.has("promotion")),
     };
     Ok(match transient && !utilization {
-        true => Place::Transient { node },
-        false => Place::Node { node, utilization },
+        true => Location::Transient { node },
+        false => Location::Node { node, utilization },
     })
 }
 
-fn needed_name(selection: &Selection) -> Result<&str, Problem> {
+fn required_name(selection: &Selection) -> Result<&str, Problem> {
     selection.name.as_deref().ok_or_else(|| Problem::usage("the name of the attribute is needed (-n NAME)"))
 }
 
@@ -223,7 +224,7 @@ fn for_each_match(
     change: impl Fn(&mut Store, &Selection) -> Outcome,
 ) -> Outcome {
     let cib = store.cib()?;
-    check_node(&cib, &selection.place)?;
+    check_node(&cib, &selection.location)?;
     // Names that begin with `#` are internal to the cluster.
     for found in selection.find(&cib).into_iter().filter(|found| !found.name.starts_with('#')) {
         change(store, &Selection { name: Some(found.name), pattern: None, ..selection.clone() })?;
@@ -233,16 +234,16 @@ fn for_each_match(
 
 fn update(store: &mut Store, selection: &Selection, value: &str) -> Outcome {
     if selection.pattern.is_some() {
-        return for_each_match(store, selection, |store, one| update(store, one, value));
+        return for_each_match(store, selection, |store, attribute| update(store, attribute, value));
     }
-    let name = needed_name(selection)?;
-    if let Place::Transient { node } = &selection.place
+    let name = required_name(selection)?;
+    if let Location::Transient { node } = &selection.location
         && !store.is_file()
     {
         let request = Request::SetAttribute {
             node: Some(node.clone()),
             name: name.to_owned(),
-            value: Some(attrd_updater::expanded(store, name, node, value)?),
+            value: Some(attrd_updater::resolve_value(store, name, node, value)?),
             dampen_ms: None,
         };
         store.request(request)?;
@@ -251,11 +252,13 @@ fn update(store: &mut Store, selection: &Selection, value: &str) -> Outcome {
     let set = selection.set.as_deref();
     if selection.id.is_none() {
         let cib = store.cib()?;
-        let found = selection.find(&cib);
-        if found.len() > 1 {
+        let matching = selection.find(&cib);
+        if matching.len() > 1 {
             if !selection.xml {
                 say!("Multiple attributes match name={name}");
-                found.iter().for_each(|one| say!("  Value: {} \t(id={})", one.value, one.id));
+                matching
+                    .iter()
+                    .for_each(|attribute| say!("  Value: {} \t(id={})", attribute.value, attribute.id));
             }
             let text = "Several attributes match; select one by its 'id' with --attr-id";
             return Err(Problem::new(Exit::Multiple, text));
@@ -263,30 +266,33 @@ fn update(store: &mut Store, selection: &Selection, value: &str) -> Outcome {
     }
     let change = |cib: &mut rhapsody_cib::Cib| -> Result<(), Problem> {
         match (&selection.id, selection.find(cib).first()) {
-            (Some(_), Some(found)) => cib.set_attr(found.element, "value", value),
+            (Some(_), Some(matching)) => cib.set_attr(matching.element, "value", value),
             (id, _) => {
-                attributes::set(cib, &selection.place, set, name, value)?;
-                let made = attributes::find(cib, &selection.place, set, &|other| other == name);
-                if let (Some(id), Some(made)) = (id, made.first()) {
-                    cib.set_attr(made.element, "id", id);
+                attributes::set(cib, &selection.location, set, name, value)?;
+                let created = attributes::find(cib, &selection.location, set, &|other| other == name);
+                if let (Some(id), Some(created)) = (id, created.first()) {
+                    cib.set_attr(created.element, "id", id);
                 }
             }
         }
         Ok(())
     };
-    match selection.place {
-        Place::Transient { .. } => store.change_status(change)?,
+    match selection.location {
+        Location::Transient { .. } => store.change_status(change)?,
         _ => store.change(change)?,
     }
     Ok(Exit::Ok)
 }
 
 fn delete(store: &mut Store, selection: &Selection) -> Outcome {
-    if selection.pattern.is_some() && matches!(selection.place, Place::Transient { .. }) && !store.is_file() {
+    if selection.pattern.is_some()
+        && matches!(selection.location, Location::Transient { .. })
+        && !store.is_file()
+    {
         return for_each_match(store, selection, delete);
     }
-    if let (Place::Transient { node }, Some(name), None) =
-        (&selection.place, &selection.name, &selection.pattern)
+    if let (Location::Transient { node }, Some(name), None) =
+        (&selection.location, &selection.name, &selection.pattern)
         && !store.is_file()
     {
         let request = Request::SetAttribute {
@@ -299,63 +305,69 @@ fn delete(store: &mut Store, selection: &Selection) -> Outcome {
         return Ok(Exit::Ok);
     }
     if selection.pattern.is_none() {
-        needed_name(selection)?;
+        required_name(selection)?;
     }
     let cib = store.cib()?;
-    check_node(&cib, &selection.place)?;
-    let mut found = selection.find(&cib);
+    check_node(&cib, &selection.location)?;
+    let mut matching = selection.find(&cib);
     if selection.pattern.is_none() {
-        found.truncate(1);
+        matching.truncate(1);
     }
-    if found.is_empty() {
+    if matching.is_empty() {
         // Deleting a missing attribute succeeds.
         return Ok(Exit::Ok);
     }
     let remove = |cib: &mut rhapsody_cib::Cib| -> Result<(), Problem> {
-        for one in selection.find(cib).iter().filter(|one| found.iter().any(|known| known.id == one.id)) {
-            cib.remove(one.element);
+        for attribute in selection
+            .find(cib)
+            .iter()
+            .filter(|attribute| matching.iter().any(|other| other.id == attribute.id))
+        {
+            cib.remove(attribute.element);
         }
         Ok(())
     };
-    match selection.place {
-        Place::Transient { .. } => store.change_status(remove)?,
+    match selection.location {
+        Location::Transient { .. } => store.change_status(remove)?,
         _ => store.change(remove)?,
     }
-    let what = if matches!(selection.place, Place::Options(_)) { "option" } else { "attribute" };
+    let what = if matches!(selection.location, Location::Options(_)) { "option" } else { "attribute" };
     let set = selection.set.as_ref().map(|set| format!(" set={set}")).unwrap_or_default();
-    for Found { id, name, .. } in found.iter().filter(|_| !selection.xml) {
-        say!("Deleted {} {what}: id={id}{set} name={name}", selection.place.scope());
+    for Attribute { id, name, .. } in matching.iter().filter(|_| !selection.xml) {
+        say!("Deleted {} {what}: id={id}{set} name={name}", selection.location.scope());
     }
     Ok(Exit::Ok)
 }
 
-fn check_node(cib: &rhapsody_cib::Cib, place: &Place) -> Result<(), Problem> {
-    match place {
-        Place::Node { node, .. } | Place::Transient { node } => attributes::node_id(cib, node).map(|_| ()),
-        Place::Options(_) => Ok(()),
+fn check_node(cib: &rhapsody_cib::Cib, location: &Location) -> Result<(), Problem> {
+    match location {
+        Location::Node { node, .. } | Location::Transient { node } => {
+            attributes::node_id(cib, node).map(|_| ())
+        }
+        Location::Options(_) => Ok(()),
     }
 }
 
 fn query(store: &mut Store, selection: &Selection, words: &[String]) -> Outcome {
-    let mut found = current(store, selection)?;
-    if found.is_empty()
+    let mut values = current_values(store, selection)?;
+    if values.is_empty()
         && let Some(default) = &selection.default
     {
         let name = selection.name.clone().unwrap_or_default();
-        found.push((name, default.clone()));
+        values.push((name, default.clone()));
     }
-    if found.is_empty() {
+    if values.is_empty() {
         return Err(Problem::no_such_attribute());
     }
-    let scope = selection.place.scope();
+    let scope = selection.location.scope();
     if selection.xml {
-        return answer("crm_attribute", words, |doc, root| {
-            for (name, value) in &found {
+        return print_xml_result("crm_attribute", words, |doc, root| {
+            for (name, value) in &values {
                 add(doc, root, "attribute", &[("name", name), ("value", value), ("scope", scope)]);
             }
         });
     }
-    for (name, value) in &found {
+    for (name, value) in &values {
         if selection.quiet {
             say!("{value}");
         } else {
@@ -367,9 +379,9 @@ fn query(store: &mut Store, selection: &Selection, words: &[String]) -> Outcome 
 
 /// Returns the selected names and values. A live node's transient attribute is requested from the engine, because a
 /// value that was just set may not be in the CIB yet.
-fn current(store: &mut Store, selection: &Selection) -> Result<Vec<(String, String)>, Problem> {
-    if let (Place::Transient { node }, Some(name), None) =
-        (&selection.place, &selection.name, &selection.pattern)
+fn current_values(store: &mut Store, selection: &Selection) -> Result<Vec<(String, String)>, Problem> {
+    if let (Location::Transient { node }, Some(name), None) =
+        (&selection.location, &selection.name, &selection.pattern)
         && !store.is_file()
     {
         let request = Request::GetAttribute { name: name.clone(), node: Some(node.clone()) };
@@ -383,7 +395,7 @@ fn current(store: &mut Store, selection: &Selection) -> Result<Vec<(String, Stri
         };
     }
     let cib = store.cib()?;
-    check_node(&cib, &selection.place)?;
+    check_node(&cib, &selection.location)?;
     let found = selection.find(&cib);
-    Ok(found.into_iter().map(|Found { name, value, .. }| (name, value)).collect())
+    Ok(found.into_iter().map(|Attribute { name, value, .. }| (name, value)).collect())
 }

@@ -3,7 +3,7 @@
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::read_input;
-use super::xml::{add, answer, answer_with};
+use super::xml::{add, print_xml_result, print_xml_result_with};
 use rhapsody_cib::{Cib, Document, Element, digest, patch, xpath};
 
 const OPTIONS: &[Opt] = &[
@@ -25,7 +25,7 @@ const HELP: &str = "Usage: crm_diff -o FILE | -O XML   -n FILE | -N XML   [-c | 
        crm_diff -o FILE | -O XML   -p PATCH
 The exit code is 1 where there is a difference. -c: for a CIB (with its digest), -u: without versions.";
 
-const VERSION: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
+const VERSION_FIELDS: [&str; 3] = ["admin_epoch", "epoch", "num_updates"];
 
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
@@ -37,13 +37,13 @@ pub fn run(words: &[String]) -> Outcome {
     if as_cib && no_version {
         return Err(Problem::usage("-u/--no-version incompatible with -c/--cib"));
     }
-    let Some(original) = given(&args, "original", "original-string")? else {
+    let Some(original) = xml_argument(&args, "original", "original-string")? else {
         return Err(Problem::usage("Either --original or --original-string must be specified"));
     };
     if let Some(path) = args.value("patch") {
         return apply(&original, &read_input(path)?, words);
     }
-    let Some(new) = given(&args, "new", "new-string")? else {
+    let Some(new) = xml_argument(&args, "new", "new-string")? else {
         return Err(Problem::usage("Either --new, --new-string, or --patch must be specified"));
     };
     let document = |text: &str, which: &str| {
@@ -54,22 +54,22 @@ pub fn run(words: &[String]) -> Outcome {
     if no_version {
         for document in [&mut old, &mut new] {
             let root = document.root();
-            for counter in VERSION {
+            for counter in VERSION_FIELDS {
                 document.remove_attr(root, counter);
             }
         }
     }
-    let Some(mut found) = difference(&old, &new, !as_cib) else { return Ok(Exit::Ok) };
-    let root = found.root();
+    let Some(mut patchset) = difference(&old, &new, !as_cib) else { return Ok(Exit::Ok) };
+    let root = patchset.root();
     if as_cib {
-        found.set_attr(root, "digest", &digest::cib_digest(&new));
+        patchset.set_attr(root, "digest", &digest::cib_digest(&new));
     }
-    if let Some(version) = found.child(root, "version").filter(|_| no_version) {
-        found.remove(version);
+    if let Some(version) = patchset.child(root, "version").filter(|_| no_version) {
+        patchset.remove(version);
     }
-    let text = found.to_xml();
+    let text = patchset.to_xml();
     if args.value("output-as") == Some("xml") {
-        return answer_with(Exit::Error, "crm_diff", words, |doc, root| {
+        return print_xml_result_with(Exit::Error, "crm_diff", words, |doc, root| {
             let at = add(doc, root, "patchset", &[]);
             doc.set_text(at, &text);
         });
@@ -79,7 +79,7 @@ pub fn run(words: &[String]) -> Outcome {
 }
 
 /// Returns the XML of the option `string`, or else the content of the file that the option `file` names.
-fn given(args: &Args, file: &str, string: &str) -> Result<Option<String>, Problem> {
+fn xml_argument(args: &Args, file: &str, string: &str) -> Result<Option<String>, Problem> {
     match (args.value(string), args.value(file)) {
         (Some(text), _) => Ok(Some(text.to_owned())),
         // An unreadable file becomes empty text, which is then reported as invalid XML.
@@ -100,7 +100,7 @@ fn apply(original: &str, changes: &str, words: &[String]) -> Outcome {
     })?;
     let text = cib.to_xml();
     if super::xml::is_wanted(words) {
-        return answer("crm_diff", words, |doc, root| {
+        return print_xml_result("crm_diff", words, |doc, root| {
             let at = add(doc, root, "updated", &[]);
             doc.set_text(at, &text);
         });
@@ -111,57 +111,64 @@ fn apply(original: &str, changes: &str, words: &[String]) -> Outcome {
 
 /// Applies a patch. If the patch has a digest, the result must match it.
 pub fn apply_to(cib: &mut Cib, changes: &str) -> Result<(), String> {
-    let wanted = Document::parse(changes).map_err(|error| error.to_string())?;
+    let patchset = Document::parse(changes).map_err(|error| error.to_string())?;
     let version = cib.version();
     patch::apply(cib, changes).map_err(|error| error.to_string())?;
     // The version changes only if one of the patch's changes sets it.
     let sets_version = |change: Element| {
-        wanted.attr(change, "path") == Some("/cib")
-            && wanted
+        patchset.attr(change, "path") == Some("/cib")
+            && patchset
                 .descendants(change)
-                .any(|result| VERSION.iter().any(|name| wanted.attr(result, name).is_some()))
+                .any(|result| VERSION_FIELDS.iter().any(|name| patchset.attr(result, name).is_some()))
     };
-    if !wanted.children_named(wanted.root(), "change").any(sets_version) {
+    if !patchset.children_named(patchset.root(), "change").any(sets_version) {
         cib.set_version(version);
     }
-    match wanted.attr(wanted.root(), "digest") {
+    match patchset.attr(patchset.root(), "digest") {
         Some(digest) if digest != digest::cib_digest(cib) => Err("the result has another digest".to_owned()),
         _ => Ok(()),
     }
 }
 
-/// Returns the patch as a document, or `None` if nothing differs. With `order`, the order of attributes counts too.
-pub fn difference(old: &Document, new: &Document, order: bool) -> Option<Document> {
-    let mut found = Document::parse(&patch::diff(old, new)?).ok()?;
-    let changes: Vec<Element> = found.children_named(found.root(), "change").collect();
-    let mut left = changes.len();
+/// Returns the patch as a document, or `None` if nothing differs. With `order_matters`, the order of attributes counts too.
+pub fn difference(old: &Document, new: &Document, order_matters: bool) -> Option<Document> {
+    let mut patchset = Document::parse(&patch::diff(old, new)?).ok()?;
+    let changes: Vec<Element> = patchset.children_named(patchset.root(), "change").collect();
+    let mut remaining = changes.len();
     for change in changes {
-        if found.attr(change, "operation") == Some("modify") && !reorder(&mut found, change, old, order) {
-            found.remove(change);
-            left -= 1;
+        if patchset.attr(change, "operation") == Some("modify")
+            && !rebuild_change_list(&mut patchset, change, old, order_matters)
+        {
+            patchset.remove(change);
+            remaining -= 1;
         }
     }
-    (left > 0).then_some(found)
+    (remaining > 0).then_some(patchset)
 }
 
 /// Rebuilds the list of changed attributes of one element. Returns false if the list is empty.
-fn reorder(found: &mut Document, change: Element, old: &Document, order: bool) -> bool {
-    let path = found.attr(change, "path").unwrap_or_default().to_owned();
+fn rebuild_change_list(
+    patchset: &mut Document,
+    change: Element,
+    old: &Document,
+    order_matters: bool,
+) -> bool {
+    let path = patchset.attr(change, "path").unwrap_or_default().to_owned();
     let before = xpath::select(old, &path).ok().and_then(|selected| selected.first().copied());
-    let after = found.child(change, "change-result").and_then(|result| found.children(result).next());
+    let after = patchset.child(change, "change-result").and_then(|result| patchset.children(result).next());
     let (Some(before), Some(after)) = (before, after) else { return true };
-    let own = |doc: &Document, e| -> Vec<(String, String)> {
+    let attributes_of = |doc: &Document, e| -> Vec<(String, String)> {
         doc.attrs(e).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
     };
-    let (before, after) = (own(old, before), own(found, after));
-    let (set, unset) = changed(&before, &after, order);
-    let Some(list) = found.child(change, "change-list") else { return true };
-    found.clear(list);
+    let (before, after) = (attributes_of(old, before), attributes_of(patchset, after));
+    let (set, unset) = changed_attributes(&before, &after, order_matters);
+    let Some(list) = patchset.child(change, "change-list") else { return true };
+    patchset.clear(list);
     for (name, value) in &set {
-        add(found, list, "change-attr", &[("name", name), ("operation", "set"), ("value", value)]);
+        add(patchset, list, "change-attr", &[("name", name), ("operation", "set"), ("value", value)]);
     }
     for name in &unset {
-        add(found, list, "change-attr", &[("name", name), ("operation", "unset")]);
+        add(patchset, list, "change-attr", &[("name", name), ("operation", "unset")]);
     }
     !set.is_empty() || !unset.is_empty()
 }
@@ -170,10 +177,10 @@ type Attribute = (String, String);
 
 /// Returns the attributes to set and those to remove. An attribute counts as moved if the number of unmoved attributes
 /// before it has changed.
-fn changed<'a>(
+fn changed_attributes<'a>(
     before: &'a [Attribute],
     after: &'a [Attribute],
-    order: bool,
+    order_matters: bool,
 ) -> (Vec<&'a Attribute>, Vec<&'a str>) {
     let mut moved = (vec![false; before.len()], vec![false; after.len()]);
     let mut set: Vec<bool> =
@@ -188,7 +195,7 @@ fn changed<'a>(
         let (old_at, new_at) = (position(&moved.0, i), position(&moved.1, j));
         if after[j].1 != *value {
             set[j] = true;
-        } else if order && old_at != new_at {
+        } else if order_matters && old_at != new_at {
             set[j] = true;
             match old_at > new_at {
                 true => moved.0[i] = true,
@@ -208,9 +215,9 @@ mod tests {
         text.split_whitespace().filter_map(pair).collect()
     }
 
-    fn summary(before: &str, after: &str, order: bool) -> String {
+    fn summary(before: &str, after: &str, order_matters: bool) -> String {
         let (before, after) = (attributes(before), attributes(after));
-        let (set, unset) = changed(&before, &after, order);
+        let (set, unset) = changed_attributes(&before, &after, order_matters);
         let set = set.iter().map(|(name, _)| format!("+{name}"));
         set.chain(unset.iter().map(|name| format!("-{name}"))).collect::<Vec<_>>().join(" ")
     }

@@ -2,7 +2,7 @@
 
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
-use super::xml::{add, answer};
+use super::xml::{add, print_xml_result};
 use rhapsody_status::words;
 
 const OPTIONS: &[Opt] = &[
@@ -23,18 +23,23 @@ Numbers of the system and of older functions; -r: of newer functions (negative),
 
 /// Each line has a number, a name and a description. System errors have no description, and use the system's text.
 const CODES: &str = include_str!("crm_error.txt");
-const UNKNOWN: i32 = -1001;
+/// `pcmk_rc_error`, which stands for an argument that is not a number.
+const GENERIC_ERROR: i32 = -1001;
+/// Codes from this one on are the legacy equivalents of the negative return codes.
+const FIRST_LEGACY_CODE: i32 = 201;
 
+/// Pacemaker's three families of codes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    Old,
-    Rc,
+    Legacy,
+    ReturnCode,
     Exit,
 }
 
+/// A code's number, name and description.
 type Code = (i32, String, String);
 
-fn all(kind: Kind) -> Vec<Code> {
+fn codes_of(kind: Kind) -> Vec<Code> {
     if kind == Kind::Exit {
         let owned = |(code, name, text): &(i32, &str, &str)| (*code, (*name).to_owned(), (*text).to_owned());
         return words::EXITS.iter().map(owned).collect();
@@ -44,8 +49,9 @@ fn all(kind: Kind) -> Vec<Code> {
         let (code, name) = (parts.next()?.parse().ok()?, parts.next()?.to_owned());
         Some((code, name, parts.next().map_or_else(|| errno_text(code), str::to_owned)))
     };
-    // Codes from 201 on are the legacy equivalents of the negative return codes.
-    let fits = |(code, ..): &Code| if kind == Kind::Rc { *code < 201 } else { *code >= 0 };
+
+    let fits =
+        |(code, ..): &Code| if kind == Kind::ReturnCode { *code < FIRST_LEGACY_CODE } else { *code >= 0 };
     CODES.lines().filter_map(code).filter(fits).collect()
 }
 
@@ -55,11 +61,11 @@ pub fn errno_text(code: i32) -> String {
     text.strip_suffix(&format!(" (os error {code})")).unwrap_or(&text).to_owned()
 }
 
-fn explain(known: &[Code], kind: Kind, word: &str) -> Code {
-    let number = word.parse::<i32>().unwrap_or(UNKNOWN);
-    let sought = if kind == Kind::Old { number.saturating_abs() } else { number };
-    let found = known.iter().find(|(code, ..)| *code == sought);
-    let (name, text) = match (found, kind) {
+fn explain(table: &[Code], kind: Kind, word: &str) -> Code {
+    let number = word.parse::<i32>().unwrap_or(GENERIC_ERROR);
+    let sought = if kind == Kind::Legacy { number.saturating_abs() } else { number };
+    let entry = table.iter().find(|(code, ..)| *code == sought);
+    let (name, text) = match (entry, kind) {
         (Some((_, name, text)), _) => (name.as_str(), text.as_str()),
         (None, Kind::Exit) => ("CRM_EX_UNKNOWN", "Unknown exit status"),
         (None, _) => ("Unknown", "Error"),
@@ -73,23 +79,25 @@ pub fn run(given: &[String]) -> Outcome {
         say!("{HELP}");
         return Ok(Exit::Ok);
     }
-    let kind = match () {
-        () if args.has("exit") => Kind::Exit,
-        () if args.has("rc") => Kind::Rc,
-        () => Kind::Old,
+    let kind = if args.has("exit") {
+        Kind::Exit
+    } else if args.has("rc") {
+        Kind::ReturnCode
+    } else {
+        Kind::Legacy
     };
-    let known = all(kind);
+    let table = codes_of(kind);
     let (list, named) = (args.has("list"), args.has("name"));
     if !list && args.rest.is_empty() {
         return Err(Problem::usage(HELP));
     }
-    let found = match list {
-        true => known,
-        false => args.rest.iter().map(|word| explain(&known, kind, word)).collect(),
+    let codes = match list {
+        true => table,
+        false => args.rest.iter().map(|word| explain(&table, kind, word)).collect(),
     };
     if args.value("output-as") == Some("xml") {
-        return answer("crm_error", given, |doc, root| {
-            for (code, name, text) in &found {
+        return print_xml_result("crm_error", given, |doc, root| {
+            for (code, name, text) in &codes {
                 let at = add(doc, root, "result-code", &[("code", &code.to_string())]);
                 if named {
                     doc.set_attr(at, "name", name);
@@ -98,7 +106,7 @@ pub fn run(given: &[String]) -> Outcome {
             }
         });
     }
-    for (code, name, text) in found {
+    for (code, name, text) in codes {
         match (list, named) {
             (true, true) => say!("{code:5}: {name:<26}  {text}"),
             (true, false) => say!("{code:5}: {text}"),
@@ -115,12 +123,12 @@ mod tests {
 
     #[test]
     fn the_meaning_of_a_code_depends_on_its_kind() {
-        let text = |kind, word: &str| explain(&all(kind), kind, word).2;
-        assert_eq!(text(Kind::Old, "2"), "No such file or directory");
-        assert_eq!(text(Kind::Old, "205"), "The CIB is newer than the change");
-        assert_eq!(text(Kind::Rc, "-1013"), "The CIB is newer than the change");
+        let text = |kind, word: &str| explain(&codes_of(kind), kind, word).2;
+        assert_eq!(text(Kind::Legacy, "2"), "No such file or directory");
+        assert_eq!(text(Kind::Legacy, "205"), "The CIB is newer than the change");
+        assert_eq!(text(Kind::ReturnCode, "-1013"), "The CIB is newer than the change");
         assert_eq!(text(Kind::Exit, "2"), "Invalid parameter");
         assert_eq!(text(Kind::Exit, "999"), "Unknown exit status");
-        assert_eq!(text(Kind::Rc, "205"), "Error");
+        assert_eq!(text(Kind::ReturnCode, "205"), "Error");
     }
 }

@@ -1,11 +1,14 @@
 //! `crm_failcount`: queries or deletes the fail count of a resource on a node.
 
 use super::args::{Arg, Args, Opt};
-use super::attributes::{self, Place};
+use super::attributes::{self, Location};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use rhapsody_api::core::Request;
 use rhapsody_cib::duration;
+
+/// The number that Pacemaker treats as INFINITY.
+const INFINITY: i64 = 1_000_000;
 
 const OPTIONS: &[Opt] = &[
     ('G', "query", Arg::No),
@@ -71,23 +74,23 @@ pub fn run(words: &[String]) -> Outcome {
     }
     let cib = store.cib()?;
     attributes::node_id(&cib, &node)?;
-    let wanted = match operation {
+    let attribute = match operation {
         Some(operation) => format!("fail-count-{resource}#{operation}_{}", interval_ms.unwrap_or(0)),
         None => format!("fail-count-{resource}"),
     };
-    let fits = |name: &str| {
-        name == wanted
+    let is_counted = |name: &str| {
+        name == attribute
             || (operation.is_none()
-                && name.strip_prefix(&wanted).is_some_and(|rest| rest.starts_with(['#', ':'])))
+                && name.strip_prefix(&attribute).is_some_and(|rest| rest.starts_with(['#', ':'])))
     };
-    let found = attributes::find(&cib, &Place::Transient { node }, None, &fits);
-    let infinite = found.iter().any(|f| f.value.contains("INFINITY"));
-    let count: i64 = found.iter().filter_map(|f| f.value.parse::<i64>().ok()).sum();
-    let count = if infinite || count >= 1_000_000 { "INFINITY".to_owned() } else { count.to_string() };
+    let counts = attributes::find(&cib, &Location::Transient { node }, None, &is_counted);
+    let infinite = counts.iter().any(|entry| entry.value.contains("INFINITY"));
+    let count: i64 = counts.iter().filter_map(|entry| entry.value.parse::<i64>().ok()).sum();
+    let count = if infinite || count >= INFINITY { "INFINITY".to_owned() } else { count.to_string() };
     if args.has("quiet") || args.has("Quiet") {
         say!("{count}");
     } else {
-        say!("scope=status  name={wanted} value={count}");
+        say!("scope=status  name={attribute} value={count}");
     }
     Ok(Exit::Ok)
 }

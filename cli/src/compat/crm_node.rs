@@ -35,8 +35,8 @@ pub fn run(words: &[String]) -> Outcome {
             return Err(Problem::usage(text));
         }
         // `cluster node clear` refuses a node that is still in corosync.conf.
-        let done = crate::run(["cluster", "node", "clear", node].map(str::to_owned).to_vec());
-        return if done == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) };
+        let exit_code = crate::run(["cluster", "node", "clear", node].map(str::to_owned).to_vec());
+        return if exit_code == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) };
     }
     // When an agent calls this, the name comes from its environment.
     if args.has("name") {
@@ -58,23 +58,24 @@ pub fn run(words: &[String]) -> Outcome {
     }
     let local = store.local_node()?;
     let mut members = members(&mut store)?;
-    members.sort_by_key(|m| m.id);
+    members.sort_by_key(|member| member.id);
     // The options can be combined, because RabbitMQ's agent passes `-l -p`.
     if args.has("list") {
-        for m in &members {
-            say!("{} {} {}", m.id, m.name, if m.online { "member" } else { "lost" });
+        for member in &members {
+            say!("{} {} {}", member.id, member.name, if member.online { "member" } else { "lost" });
         }
     }
     if args.has("partition") {
-        let names: Vec<&str> = members.iter().filter(|m| m.online).map(|m| m.name.as_str()).collect();
+        let names: Vec<&str> =
+            members.iter().filter(|member| member.online).map(|member| member.name.as_str()).collect();
         say!("{} ", names.join(" "));
     }
     if args.has("cluster-id") {
-        let me = members.iter().find(|m| m.name == local);
-        say!("{}", me.ok_or_else(|| Problem::new(Exit::NoHost, format!("no node '{local}'")))?.id);
+        let local_member = members.iter().find(|member| member.name == local);
+        say!("{}", local_member.ok_or_else(|| Problem::new(Exit::NoHost, format!("no node '{local}'")))?.id);
     }
     if let Some(id) = args.value("name-for-id") {
-        let named = members.iter().find(|m| m.id.to_string() == id);
+        let named = members.iter().find(|member| member.id.to_string() == id);
         say!("{}", named.ok_or_else(|| Problem::new(Exit::NoHost, format!("Node {id} is not known")))?.name);
     }
     Ok(Exit::Ok)

@@ -1,8 +1,8 @@
 //! `crm_rule`: checks whether rules are in effect at a given time.
 
-use super::answer::Answer;
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
+use super::printer::Printer;
 use super::store::Store;
 use rhapsody_cib::rules::{Effect, Unclear, effect};
 use rhapsody_cib::{Cib, RuleContext, time};
@@ -26,12 +26,12 @@ pub fn run(words: &[String]) -> Outcome {
         say!("Usage: crm_rule --check -r RULE [-r RULE ...] [-d DATE] [-X XML | -X -]");
         return Ok(Exit::Ok);
     }
-    let mut answer = Answer::new("crm_rule", words, &args);
-    let exit = check(&args, &mut answer);
-    answer.finish(exit)
+    let mut printer = Printer::new("crm_rule", words, &args);
+    let exit = check(&args, &mut printer);
+    printer.finish(exit)
 }
 
-fn check(args: &Args, answer: &mut Answer) -> Outcome {
+fn check(args: &Args, printer: &mut Printer) -> Outcome {
     if !args.has("check") {
         return Err(Problem::usage("No mode operation given"));
     }
@@ -48,31 +48,32 @@ fn check(args: &Args, answer: &mut Answer) -> Outcome {
     };
     let cib = configuration(args.value("xml-text"))?;
     let context = RuleContext { utc_offset_s, ..RuleContext::at(now) };
-    let mut last = Exit::Ok;
+    let mut last_exit = Exit::Ok;
     for id in &rules {
         let (exit, text) = verdict(&cib, id, &context);
         let line = text.map_or_else(|_| String::new(), |text| format!("Rule {id} {text}"));
-        answer.element("rule-check", &line, |doc, element| {
+        printer.element("rule-check", &line, |doc, element| {
             doc.set_attr(element, "rule-id", id);
             doc.set_attr(element, "rc", &(exit as u8).to_string());
         });
         if let Err(why) = text {
-            answer.error(format!("Could not determine whether rule {id} is in effect: {why}"));
+            printer.error(format!("Could not determine whether rule {id} is in effect: {why}"));
         }
-        last = exit;
+        last_exit = exit;
     }
-    Ok(last)
+    Ok(last_exit)
 }
 
 fn configuration(given: Option<&str>) -> Result<Cib, Problem> {
-    let wrong = |from: &str| Problem::new(Exit::DataError, format!("Couldn't parse input {from}"));
+    let parse_error = |from: &str| Problem::new(Exit::DataError, format!("Couldn't parse input {from}"));
     match given {
-        Some("-") => Cib::parse(&super::store::read_input("-")?).map_err(|_| wrong("from STDIN")),
-        Some(text) => Cib::parse(text).map_err(|_| wrong("string")),
+        Some("-") => Cib::parse(&super::store::read_input("-")?).map_err(|_| parse_error("from STDIN")),
+        Some(text) => Cib::parse(text).map_err(|_| parse_error("string")),
         None => Store::open("crm_rule")?.cib(),
     }
 }
 
+/// Returns the exit code for a rule, and either its state or the reason why that cannot be determined.
 fn verdict(cib: &Cib, id: &str, context: &RuleContext) -> (Exit, Result<&'static str, &'static str>) {
     let rule = cib.descendants(cib.root()).find(|e| cib.name(*e) == "rule" && cib.attr(*e, "id") == Some(id));
     let Some(rule) = rule else { return (Exit::NoSuch, Err("Rule not found")) };

@@ -6,7 +6,7 @@ use super::cib_file::{self, shadow_path};
 use super::crm_diff;
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
-use super::xml::{add, answer, answer_with};
+use super::xml::{add, print_xml_result, print_xml_result_with};
 use rhapsody_cib::{Cib, Document, Element};
 
 const OPTIONS: &[Opt] = &[
@@ -53,7 +53,7 @@ pub fn run(words: &[String]) -> Outcome {
     }
     let active = std::env::var("CIB_shadow").ok().filter(|name| !name.is_empty());
     let call = Call { words, args, active };
-    let own = |name: &str| call.args.value(name).map(str::to_owned);
+    let owned_value = |name: &str| call.args.value(name).map(str::to_owned);
     for command in ["which", "file", "display", "diff", "edit"] {
         if call.args.has(command) {
             let Some(active) = &call.active else {
@@ -62,30 +62,30 @@ pub fn run(words: &[String]) -> Outcome {
             return call.run_on_active(command, active);
         }
     }
-    if let Some(name) = own("create") {
+    if let Some(name) = owned_value("create") {
         call.check_name_is_free(&name)?;
         return call.copy(&name);
     }
     if call.args.has("create-empty") {
-        let name = own("create-empty").or(call.active.clone()).unwrap_or_default();
+        let name = owned_value("create-empty").or(call.active.clone()).unwrap_or_default();
         call.check_name_is_free(&name)?;
         return call.create_empty(&name);
     }
-    if let Some(name) = own("reset") {
+    if let Some(name) = owned_value("reset") {
         call.require_force("reset", "replaces the shadow copy", "the shadow file", &name)?;
         return call.copy(&name);
     }
-    if let Some(name) = own("commit") {
+    if let Some(name) = owned_value("commit") {
         call.require_force("commit", "replaces the cluster's configuration", "the cluster", &name)?;
         return call.commit(&name);
     }
-    if let Some(name) = own("delete") {
+    if let Some(name) = owned_value("delete") {
         call.require_force("delete", "deletes the shadow copy", "the shadow file", &name)?;
         return call.delete(&name);
     }
-    if let Some(name) = own("switch") {
+    if let Some(name) = owned_value("switch") {
         read(&name)?;
-        return call.instruct("To work on this shadow copy", &name);
+        return call.print_activation("To work on this shadow copy", &name);
     }
     Err(Problem::usage(HELP))
 }
@@ -112,12 +112,12 @@ fn read(name: &str) -> Result<String, Problem> {
 }
 
 /// Opens the CIB that applies without a shadow copy, and returns it with its text.
-fn real() -> Result<(Store, String), Problem> {
+fn open_real_cib() -> Result<(Store, String), Problem> {
     let unreachable = |problem: Problem| match problem.exit {
         Exit::NoSuch => Problem::new(Exit::NoSuch, "Could not connect to CIB: No such device or address"),
         _ => problem,
     };
-    let mut store = Store::real("crm_shadow")?;
+    let mut store = Store::open_ignoring_shadow("crm_shadow")?;
     let text = store.text().map_err(unreachable)?;
     Ok((store, text))
 }
@@ -139,8 +139,8 @@ impl Call<'_> {
         Err(Problem::new(Exit::CannotCreate, text))
     }
 
-    /// Fails with a description of the destructive command, unless `--force` was given.
-    fn require_force(&self, command: &str, what: &str, of: &str, name: &str) -> Result<(), Problem> {
+    /// Fails unless `--force` was given. The message has the command's `effect`, and names the `affected` data.
+    fn require_force(&self, command: &str, effect: &str, affected: &str, name: &str) -> Result<(), Problem> {
         if self.args.has("force") {
             return Ok(());
         }
@@ -151,7 +151,7 @@ impl Call<'_> {
             _ => String::new(),
         };
         Err(Problem::usage(format!(
-            "The {command} command {what}.{other}\nAdd --force if the present contents of {of} may be \
+            "The {command} command {effect}.{other}\nAdd --force if the present contents of {affected} may be \
              lost."
         )))
     }
@@ -162,21 +162,21 @@ impl Call<'_> {
         if command == "edit" {
             let editor = std::env::var("EDITOR").ok().filter(|editor| !editor.is_empty());
             let editor = editor.ok_or_else(|| Problem::new(Exit::Config, "No value for EDITOR defined"))?;
-            let done = std::process::Command::new(&editor).arg(&path).status();
-            return match done {
+            let edited = std::process::Command::new(&editor).arg(&path).status();
+            return match edited {
                 Ok(status) if status.success() => Ok(Exit::Ok),
                 _ => Err(Problem::new(Exit::Error, format!("{editor} did not edit {path}"))),
             };
         }
         let difference = if command == "diff" {
-            let (_, real) = real()?;
-            crm_diff::difference(&*parse(&real)?, &*parse(&text)?, false)
+            let (_, real_text) = open_real_cib()?;
+            crm_diff::difference(&*parse(&real_text)?, &*parse(&text)?, false)
         } else {
             None
         };
         let exit = if difference.is_some() { Exit::Error } else { Exit::Ok };
         if self.is_xml() {
-            return answer_with(exit, "crm_shadow", self.words, |doc, root| {
+            return print_xml_result_with(exit, "crm_shadow", self.words, |doc, root| {
                 let shadow = add(doc, root, "shadow", &[("instance", name)]);
                 match (command, &difference) {
                     ("file", _) => doc.set_attr(shadow, "file", &path),
@@ -202,13 +202,13 @@ impl Call<'_> {
     }
 
     /// Prints how to activate the copy. Setting the variable has the same effect as starting a shell for it.
-    fn instruct(&self, what: &str, name: &str) -> Outcome {
+    fn print_activation(&self, what: &str, name: &str) -> Outcome {
         self.print_instruction(&format!("{what}, run:\n\texport CIB_shadow={name}"))
     }
 
     fn print_instruction(&self, text: &str) -> Outcome {
         if self.is_xml() {
-            return answer("crm_shadow", self.words, |doc, root| {
+            return print_xml_result("crm_shadow", self.words, |doc, root| {
                 let at = add(doc, root, "instruction", &[]);
                 doc.set_text(at, text);
             });
@@ -218,9 +218,9 @@ impl Call<'_> {
     }
 
     fn copy(&self, name: &str) -> Outcome {
-        let (_, text) = real()?;
+        let (_, text) = open_real_cib()?;
         write(name, &text)?;
-        self.instruct("The shadow copy is ready. To work on it", name)
+        self.print_activation("The shadow copy is ready. To work on it", name)
     }
 
     fn create_empty(&self, name: &str) -> Outcome {
@@ -233,7 +233,7 @@ impl Call<'_> {
         if !self.is_xml() {
             say!("Created new {} configuration", cib.schema().unwrap_or_default());
         }
-        self.instruct("The shadow copy is ready. To work on it", name)
+        self.print_activation("The shadow copy is ready. To work on it", name)
     }
 
     /// Commits the configuration. With `--all`, also commits the status if the target is a file.
@@ -242,33 +242,33 @@ impl Call<'_> {
             Ok(text) => text,
             Err(problem) => {
                 // An unreachable cluster is reported in preference to a missing copy.
-                real()?;
+                open_real_cib()?;
                 return Err(problem);
             }
         };
         let new = parse(&text)?;
-        let (mut store, _) = real()?;
-        let put = |cib: &mut Cib, section: fn(&Cib) -> Option<Element>| {
-            let Some(theirs) = section(&new) else { return };
+        let (mut store, _) = open_real_cib()?;
+        let replace_section = |cib: &mut Cib, section: fn(&Cib) -> Option<Element>| {
+            let Some(replacement) = section(&new) else { return };
             let root = cib.root();
-            let position = section(cib).map_or(usize::MAX, |ours| cib.position(ours));
-            if let Some(ours) = section(cib) {
-                cib.remove(ours);
+            let position = section(cib).map_or(usize::MAX, |existing| cib.position(existing));
+            if let Some(existing) = section(cib) {
+                cib.remove(existing);
             }
-            cib.copy_from(root, position, &new, theirs);
+            cib.copy_from(root, position, &new, replacement);
         };
         store.change(|cib| {
-            put(cib, Cib::configuration);
+            replace_section(cib, Cib::configuration);
             Ok(())
         })?;
         if self.args.has("all") && store.is_file() {
             store.change_status(|cib| {
-                put(cib, Cib::status);
+                replace_section(cib, Cib::status);
                 Ok(())
             })?;
         }
         if self.is_xml() {
-            return answer("crm_shadow", self.words, |_, _| {});
+            return print_xml_result("crm_shadow", self.words, |_, _| {});
         }
         Ok(Exit::Ok)
     }
@@ -286,7 +286,7 @@ impl Call<'_> {
             return self.print_instruction("To work on the live cluster again, run:\n\tunset CIB_shadow");
         }
         if self.is_xml() {
-            return answer("crm_shadow", self.words, |_, _| {});
+            return print_xml_result("crm_shadow", self.words, |_, _| {});
         }
         Ok(Exit::Ok)
     }
@@ -322,11 +322,13 @@ fn patch_lines(patch: &Document) -> Vec<String> {
             }
             _ => {
                 let list = patch.child(change, "change-list");
-                let all: Vec<Element> = list.into_iter().flat_map(|list| patch.children(list)).collect();
+                let changes: Vec<Element> = list.into_iter().flat_map(|list| patch.children(list)).collect();
                 let is_set = |e: &&Element| text(**e, "operation") == "set";
-                let set =
-                    all.iter().filter(is_set).map(|e| format!("@{}={}", text(*e, "name"), text(*e, "value")));
-                let unset = all.iter().filter(|e| !is_set(e)).map(|e| format!("@{}", text(*e, "name")));
+                let set = changes
+                    .iter()
+                    .filter(is_set)
+                    .map(|e| format!("@{}={}", text(*e, "name"), text(*e, "value")));
+                let unset = changes.iter().filter(|e| !is_set(e)).map(|e| format!("@{}", text(*e, "name")));
                 for (sign, names) in [("+ ", set.collect::<Vec<_>>()), ("--", unset.collect())] {
                     if !names.is_empty() {
                         lines.push(format!("{sign} {path}:  {}", names.join(", ")));

@@ -4,7 +4,7 @@ use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::tickets::states;
-use super::xml::{add, answer};
+use super::xml::{add, print_xml_result};
 use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, Document, Element, boolean, time};
 use std::collections::BTreeMap;
@@ -56,30 +56,30 @@ pub fn run(words: &[String]) -> Outcome {
         return constraints(&cib, ticket, words);
     }
     let mut changes = changes(&args)?;
-    let asks = ["query-xml", "get-attr", "cleanup"].iter().any(|name| args.has(name));
-    if !asks && changes.is_empty() {
+    let has_other_command = ["query-xml", "get-attr", "cleanup"].iter().any(|name| args.has(name));
+    if !has_other_command && changes.is_empty() {
         return Err(Problem::usage("Must supply a command"));
     }
     let Some(ticket) = ticket else { return Err(Problem::usage("Must supply ticket ID with -t")) };
-    let known: Vec<Element> =
+    let matching: Vec<Element> =
         states(&cib).into_iter().filter(|e| cib.attr(*e, "id") == Some(ticket)).collect();
-    let state = known.first().copied();
-    let is_duplicate = known.len() > 1;
+    let state = matching.first().copied();
+    let is_duplicate = matching.len() > 1;
     if is_duplicate && !args.has("get-attr") && !super::xml::is_wanted(words) {
         say!("Multiple ticket_states match ticket={ticket}");
     }
     if args.has("query-xml") {
-        if known.is_empty() {
+        if matching.is_empty() {
             let text = "Could not query ticket XML: No such device or address";
             return Err(Problem::new(Exit::NoSuch, text));
         }
-        return xml_of(&cib, "State XML", "ticket", &known, words);
+        return print_elements(&cib, "State XML", "ticket", &matching, words);
     }
     if let Some(name) = args.value("get-attr") {
         let value = state.and_then(|e| cib.attr(e, name)).or(args.value("default"));
         let Some(value) = value else { return Err(Problem::new(Exit::NoSuch, "")) };
         if super::xml::is_wanted(words) {
-            return answer("crm_ticket", words, |doc, root| {
+            return print_xml_result("crm_ticket", words, |doc, root| {
                 let tickets = add(doc, root, "tickets", &[]);
                 let at = add(doc, tickets, "ticket", &[("id", ticket)]);
                 add(doc, at, "attribute", &[("name", name), ("value", value)]);
@@ -100,7 +100,7 @@ pub fn run(words: &[String]) -> Outcome {
         if state.is_some() && !super::xml::is_wanted(words) {
             say!("Cleaned up {ticket}");
         }
-        return done(words);
+        return print_success(words);
     }
     let grants = changes.get("granted").map(|value| value.as_deref().and_then(boolean::parse) == Some(true));
     let warning = match grants {
@@ -129,31 +129,31 @@ pub fn run(words: &[String]) -> Outcome {
             "Warning: this partition has no quorum; the other nodes learn of the change when they rejoin"
         );
     }
-    done(words)
+    print_success(words)
 }
 
-fn done(words: &[String]) -> Outcome {
+fn print_success(words: &[String]) -> Outcome {
     match super::xml::is_wanted(words) {
-        true => answer("crm_ticket", words, |_, _| {}),
+        true => print_xml_result("crm_ticket", words, |_, _| {}),
         false => Ok(Exit::Ok),
     }
 }
 
 /// Prints the elements as XML, as they are in the CIB.
-fn xml_of(cib: &Cib, title: &str, element: &str, found: &[Element], words: &[String]) -> Outcome {
-    let text = match found {
+fn print_elements(cib: &Cib, title: &str, element: &str, elements: &[Element], words: &[String]) -> Outcome {
+    let text = match elements {
         [one] => cib.write(*one),
         _ => {
-            let mut all = Document::new("xpath-query");
-            let root = all.root();
-            for e in found {
-                all.copy_from(root, usize::MAX, cib, *e);
+            let mut wrapper = Document::new("xpath-query");
+            let root = wrapper.root();
+            for e in elements {
+                wrapper.copy_from(root, usize::MAX, cib, *e);
             }
-            all.write(root)
+            wrapper.write(root)
         }
     };
     if super::xml::is_wanted(words) {
-        return answer("crm_ticket", words, |doc, root| {
+        return print_xml_result("crm_ticket", words, |doc, root| {
             let at = add(doc, root, element, &[]);
             doc.set_text(at, &text);
         });
@@ -173,18 +173,19 @@ fn constraints(cib: &Cib, ticket: Option<&str>, words: &[String]) -> Outcome {
         return Err(Problem::new(Exit::NoSuch, text));
     }
     if super::xml::is_wanted(words) {
-        return xml_of(cib, "", "constraints", &found, words);
+        return print_elements(cib, "", "constraints", &found, words);
     }
     say!("Constraints XML:\n");
     found.into_iter().for_each(|e| say!("{}", cib.write(e).trim()));
     Ok(Exit::Ok)
 }
 
+/// Changes the attributes of a ticket, or removes its state if `values` is `None`.
 fn set_ticket(store: &mut Store, ticket: &str, values: Option<BTreeMap<String, Option<String>>>) -> Outcome {
     let ticket = ticket.to_owned();
     if store.is_file() {
         store.change_status(|cib| {
-            put(cib, &ticket, values.as_ref());
+            change_in_cib(cib, &ticket, values.as_ref());
             Ok(())
         })?;
     } else {
@@ -232,18 +233,18 @@ fn revoke_warning(ticket: &str) -> String {
 }
 
 /// Applies a ticket change to the CIB of a file. In a live cluster the core does this.
-fn put(cib: &mut Cib, ticket: &str, values: Option<&BTreeMap<String, Option<String>>>) {
+fn change_in_cib(cib: &mut Cib, ticket: &str, values: Option<&BTreeMap<String, Option<String>>>) {
     let status = cib.status_mut();
-    let known = states(cib).into_iter().find(|e| cib.attr(*e, "id") == Some(ticket));
+    let existing = states(cib).into_iter().find(|e| cib.attr(*e, "id") == Some(ticket));
     let Some(values) = values else {
-        if let Some(known) = known {
-            cib.remove(known);
+        if let Some(existing) = existing {
+            cib.remove(existing);
         }
         return;
     };
-    let state = known.unwrap_or_else(|| {
-        let all = cib.child(status, "tickets").unwrap_or_else(|| cib.append(status, "tickets"));
-        let state = cib.append(all, "ticket_state");
+    let state = existing.unwrap_or_else(|| {
+        let section = cib.child(status, "tickets").unwrap_or_else(|| cib.append(status, "tickets"));
+        let state = cib.append(section, "ticket_state");
         cib.set_attr(state, "id", ticket);
         state
     });
@@ -262,14 +263,14 @@ fn is_true(cib: &Cib, e: Element, name: &str) -> bool {
 }
 
 fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome {
-    let mut found: Vec<Element> = Vec::new();
+    let mut shown: Vec<Element> = Vec::new();
     for state in states(cib) {
         let id = cib.attr(state, "id");
-        if only.is_none_or(|only| id == Some(only)) && !found.iter().any(|e| cib.attr(*e, "id") == id) {
-            found.push(state);
+        if only.is_none_or(|only| id == Some(only)) && !shown.iter().any(|e| cib.attr(*e, "id") == id) {
+            shown.push(state);
         }
     }
-    if let Some(only) = only.filter(|_| found.is_empty()) {
+    if let Some(only) = only.filter(|_| shown.is_empty()) {
         return Err(Problem::new(Exit::NoSuch, format!("No such ticket '{only}'")));
     }
     // The CIB stores times as seconds since 1970.
@@ -278,9 +279,9 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
         _ => value.to_owned(),
     };
     if super::xml::is_wanted(words) {
-        return answer("crm_ticket", words, |doc, root| {
+        return print_xml_result("crm_ticket", words, |doc, root| {
             let tickets = add(doc, root, "tickets", &[]);
-            for state in &found {
+            for state in &shown {
                 let flag = |name| if is_true(cib, *state, name) { "true" } else { "false" };
                 let status = if flag("granted") == "true" { "granted" } else { "revoked" };
                 let values = [
@@ -290,13 +291,13 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
                     ("granted", flag("granted")),
                 ];
                 let at = add(doc, tickets, "ticket", &values);
-                for (name, text) in cib.attrs(*state).filter(|(name, _)| !COMMON.contains(name)) {
+                for (name, text) in cib.attrs(*state).filter(|(name, _)| !FIXED_ATTRIBUTES.contains(name)) {
                     doc.set_attr(at, name, &value(name, text));
                 }
             }
         });
     }
-    for state in found {
+    for state in shown {
         let id = cib.attr(state, "id").unwrap_or_default();
         if args.has("raw") {
             say!("{id}");
@@ -327,7 +328,7 @@ fn list(cib: &Cib, only: Option<&str>, args: &Args, words: &[String]) -> Outcome
 }
 
 /// The attributes that the XML output has for every ticket.
-const COMMON: [&str; 4] = ["id", "status", "standby", "granted"];
+const FIXED_ATTRIBUTES: [&str; 4] = ["id", "status", "standby", "granted"];
 
 #[test]
 fn every_attribute_of_a_call_is_changed() {

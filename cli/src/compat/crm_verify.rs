@@ -3,7 +3,7 @@
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::{Store, read_input, replace};
-use super::xml::answer;
+use super::xml::print_xml_result;
 use rhapsody_cib::{Cib, Element, boolean, duration, nvpair};
 use rhapsody_scheduler::Options;
 use std::path::Path;
@@ -52,26 +52,26 @@ pub fn run(words: &[String]) -> Outcome {
     if let Some(path) = args.value("save-xml") {
         replace(Path::new(path), &text)?;
     }
-    let found = findings(&cib);
+    let problems = findings(&cib);
     if !args.has("quiet") && !super::xml::is_wanted(words) {
         crate::commands::cluster::warn_of_misread(&cib);
     }
-    if found.errors.is_empty() && found.warnings.is_empty() {
+    if problems.errors.is_empty() && problems.warnings.is_empty() {
         return match super::xml::is_wanted(words) {
-            true => answer("crm_verify", words, |_, _| {}),
+            true => print_xml_result("crm_verify", words, |_, _| {}),
             false => Ok(Exit::Ok),
         };
     }
     let (verbose, xml) = (args.has("verbose"), super::xml::is_wanted(words));
     let mut lines = Vec::new();
     if verbose || xml {
-        lines.extend(found.errors.iter().map(|text| format!("error: {text}")));
-        lines.extend(found.warnings.iter().map(|text| format!("warning: {text}")));
+        lines.extend(problems.errors.iter().map(|text| format!("error: {text}")));
+        lines.extend(problems.warnings.iter().map(|text| format!("warning: {text}")));
     }
     if !args.has("quiet") {
-        let result = if found.errors.is_empty() { "may need attention" } else { "invalid" };
-        let more = if verbose { "" } else { " (-V may provide more detail)" };
-        lines.push(format!("Configuration {result}{more}"));
+        let result = if problems.errors.is_empty() { "may need attention" } else { "invalid" };
+        let hint = if verbose { "" } else { " (-V may provide more detail)" };
+        lines.push(format!("Configuration {result}{hint}"));
     }
     if xml {
         return Err(Problem::new(Exit::Config, lines.join("\n")));
@@ -81,41 +81,41 @@ pub fn run(words: &[String]) -> Outcome {
 }
 
 fn findings(cib: &Cib) -> Findings {
-    let mut found = Findings::default();
+    let mut problems = Findings::default();
     if cib.schema().is_none() {
-        found.errors.push("It does not say by which schema it is valid (validate-with)".to_owned());
+        problems.errors.push("It does not say by which schema it is valid (validate-with)".to_owned());
     }
-    found.errors.extend(cib.errors().iter().map(ToString::to_string));
+    problems.errors.extend(cib.errors().iter().map(ToString::to_string));
     let outcome =
         rhapsody_scheduler::schedule(&cib.upgraded(), &Options { now: super::now(), ..Options::default() });
     let (config, observed) = (&outcome.model.config, &outcome.model.observed);
     for issue in &outcome.issues {
-        let list = if issue.is_error { &mut found.errors } else { &mut found.warnings };
+        let list = if issue.is_error { &mut problems.errors } else { &mut problems.warnings };
         list.push(issue.text.clone());
     }
     let can_fence = config.can_fence() && observed.quorate;
-    let lost = config.node_indices().filter(|&node| observed[node].is_unclean() && !can_fence);
-    found
-        .warnings
-        .extend(lost.map(|node| format!("Node {} is unclean but cannot be fenced", config[node].name)));
+    let unfenceable = config.node_indices().filter(|&node| observed[node].is_unclean() && !can_fence);
+    problems.warnings.extend(
+        unfenceable.map(|node| format!("Node {} is unclean but cannot be fenced", config[node].name)),
+    );
     for e in cib.resources().into_iter().flat_map(|all| cib.descendants(all)) {
         match cib.name(e) {
-            "primitive" => found.errors.extend(same_operations(cib, e)),
-            "clone" => found.errors.extend(not_promotable(cib, e)),
-            "nvpair" if cib.attr(e, "value") == Some("#default") => found.warnings.push(format!(
+            "primitive" => problems.errors.extend(duplicate_operations(cib, e)),
+            "clone" => problems.errors.extend(not_promotable(cib, e)),
+            "nvpair" if cib.attr(e, "value") == Some("#default") => problems.warnings.push(format!(
                 "'{}' is set to '#default', which will mean nothing in a later release",
                 cib.attr(e, "name").unwrap_or_default()
             )),
             _ => {}
         }
     }
-    found
+    problems
 }
 
 /// Reports recurring operations with the same name and interval, because only one of them would run.
-fn same_operations(cib: &Cib, primitive: Element) -> Vec<String> {
+fn duplicate_operations(cib: &Cib, primitive: Element) -> Vec<String> {
     let mut seen: Vec<(&str, u64, &str)> = Vec::new();
-    let mut found = Vec::new();
+    let mut problems = Vec::new();
     let operations =
         cib.children_named(primitive, "operations").flat_map(|all| cib.children_named(all, "op"));
     for op in operations {
@@ -124,8 +124,11 @@ fn same_operations(cib: &Cib, primitive: Element) -> Vec<String> {
         if interval == 0 {
             continue;
         }
-        match seen.iter().find(|(name, known, _)| *name == text("name") && *known == interval) {
-            Some((.., first)) => found.push(format!(
+        match seen
+            .iter()
+            .find(|(name, other_interval, _)| *name == text("name") && *other_interval == interval)
+        {
+            Some((.., first)) => problems.push(format!(
                 "Operation {} has the same name and interval as {first}; each combination may occur only \
                  once in a resource",
                 text("id")
@@ -133,17 +136,17 @@ fn same_operations(cib: &Cib, primitive: Element) -> Vec<String> {
             None => seen.push((text("name"), interval, text("id"))),
         }
     }
-    found
+    problems
 }
 
 /// Reports a promotable clone of a system service, which has no promote action.
 fn not_promotable(cib: &Cib, clone: Element) -> Vec<String> {
-    let Some(text) = service_in(cib, clone) else { return Vec::new() };
+    let Some(text) = promotable_service_error(cib, clone) else { return Vec::new() };
     let id = cib.attr(clone, "id").unwrap_or_default();
     vec![text, format!("Ignoring <clone> resource '{id}' because configuration is invalid")]
 }
 
-fn service_in(cib: &Cib, clone: Element) -> Option<String> {
+fn promotable_service_error(cib: &Cib, clone: Element) -> Option<String> {
     let promotable = nvpair::value(cib, clone, "meta_attributes", "promotable").and_then(boolean::parse);
     let primitive = cib.children(clone).find_map(|e| match cib.name(e) {
         "primitive" => Some(e),

@@ -3,7 +3,7 @@
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
-use super::xml::{add, answer};
+use super::xml::{add, print_xml_result};
 use rhapsody_api::core::{CoreError, Request};
 use rhapsody_client::ClientError;
 use rhapsody_engine::session::Session;
@@ -31,8 +31,8 @@ const HELP: &str = "Usage: crmadmin -D | -S [NODE] | -N [cluster,guest,remote] [
 const KINDS: [(&str, NodeKind); 3] =
     [("cluster", NodeKind::Member), ("guest", NodeKind::Guest), ("remote", NodeKind::Remote)];
 
-pub fn run(given: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, given)?;
+pub fn run(words: &[String]) -> Outcome {
+    let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
         say!("{HELP}");
         return Ok(Exit::Ok);
@@ -47,7 +47,7 @@ pub fn run(given: &[String]) -> Outcome {
     let status = Status::new(&cib, super::now());
     let dc = status.summary.dc.as_ref().map(|dc| dc.name.as_str());
     if command == "nodes" {
-        let wanted: Vec<&str> = args
+        let kinds: Vec<&str> = args
             .value("nodes")
             .filter(|list| *list != "all")
             .unwrap_or("cluster,guest,remote")
@@ -66,24 +66,26 @@ pub fn run(given: &[String]) -> Outcome {
             let nodes = status.nodes.iter().filter(is_named).filter(move |node| node.kind == kind);
             nodes.map(move |node| (word, node.name.as_str(), node.id.as_str()))
         };
-        let found: Vec<_> =
-            KINDS.into_iter().filter(|(word, _)| wanted.contains(word)).flat_map(of_kind).collect();
+        let listed: Vec<_> =
+            KINDS.into_iter().filter(|(word, _)| kinds.contains(word)).flat_map(of_kind).collect();
         if is_xml {
-            return answer("crmadmin", given, |doc, root| {
+            return print_xml_result("crmadmin", words, |doc, root| {
                 let nodes = add(doc, root, "nodes", &[]);
-                for (kind, name, id) in &found {
+                for (kind, name, id) in &listed {
                     add(doc, nodes, "node", &[("type", kind), ("name", name), ("id", id)]);
                 }
             });
         }
-        if found.is_empty() {
+        if listed.is_empty() {
             say!("No nodes configured");
         }
-        for (kind, name, id) in found {
-            match () {
-                () if args.has("bash-export") => say!("export {name}={id}"),
-                () if quiet => say!("{name}"),
-                () => say!("{kind} node: {name} ({id})"),
+        for (kind, name, id) in listed {
+            if args.has("bash-export") {
+                say!("export {name}={id}");
+            } else if quiet {
+                say!("{name}");
+            } else {
+                say!("{kind} node: {name} ({id})");
             }
         }
         return Ok(Exit::Ok);
@@ -93,7 +95,7 @@ pub fn run(given: &[String]) -> Outcome {
     };
     if command == "dc_lookup" {
         if is_xml {
-            return answer("crmadmin", given, |doc, root| {
+            return print_xml_result("crmadmin", words, |doc, root| {
                 add(doc, root, "dc", &[("node_name", dc)]);
             });
         }
@@ -105,15 +107,15 @@ pub fn run(given: &[String]) -> Outcome {
     }
     // The node is not contacted. Its state comes from the CIB, and an online node counts as healthy.
     let node = args.value("status").unwrap_or(dc);
-    let Some(known) = status.nodes.iter().find(|known| known.name == node) else {
+    let Some(member) = status.nodes.iter().find(|member| member.name == node) else {
         return Err(Problem::new(Exit::NoSuch, format!("there is no node '{node}' in this cluster")));
     };
-    if !known.online {
+    if !member.online {
         return Err(Problem::new(Exit::Timeout, format!("'{node}' does not answer")));
     }
     let state = if node == dc { dc_state() } else { "S_NOT_DC" };
     if is_xml {
-        return answer("crmadmin", given, |doc, root| {
+        return print_xml_result("crmadmin", words, |doc, root| {
             let values = [("sys", "crmd"), ("state", state), ("node_name", node), ("result", "ok")];
             add(doc, root, "crmd", &values);
         });

@@ -5,7 +5,8 @@ use super::exit::{Exit, Outcome, Problem};
 use super::option_lists::{metadata, options};
 use rhapsody_agents_catalog::{Described, Parameter};
 
-const CONTROLLER: &[&str] = &[
+/// The cluster options that Pacemaker's controller lists as its own.
+const CONTROLLER_OPTIONS: &[&str] = &[
     "dc-version",
     "cluster-infrastructure",
     "cluster-name",
@@ -25,7 +26,8 @@ const CONTROLLER: &[&str] = &[
     "load-threshold",
     "node-action-limit",
 ];
-const CIB: &[&str] = &["enable-acl", "cluster-ipc-limit"];
+/// The options of the CIB manager. Those in neither list belong to the scheduler.
+const CIB_MANAGER_OPTIONS: &[&str] = &["enable-acl", "cluster-ipc-limit"];
 
 fn print_metadata(name: &str, words: &[String], about: &str, options: &[Parameter]) -> Outcome {
     if words != ["metadata"] {
@@ -63,7 +65,7 @@ fn cluster_options(fits: impl Fn(&str) -> bool) -> Vec<Parameter> {
 }
 
 pub fn based(words: &[String]) -> Outcome {
-    let options = cluster_options(|name| CIB.contains(&name));
+    let options = cluster_options(|name| CIB_MANAGER_OPTIONS.contains(&name));
     print_metadata("pacemaker-based", words, "Cluster options of the CIB manager", &options)
 }
 
@@ -72,7 +74,7 @@ pub fn controld(words: &[String]) -> Outcome {
     if words == ["version"] {
         return print_version("pacemaker-controld", words, &["version"], "CRM Version: 2.1.5");
     }
-    let options = cluster_options(|name| CONTROLLER.contains(&name));
+    let options = cluster_options(|name| CONTROLLER_OPTIONS.contains(&name));
     print_metadata("pacemaker-controld", words, "Cluster options of the controller", &options)
 }
 
@@ -82,6 +84,7 @@ pub fn fenced(words: &[String]) -> Outcome {
 }
 
 pub fn schedulerd(words: &[String]) -> Outcome {
-    let options = cluster_options(|name| !CIB.contains(&name) && !CONTROLLER.contains(&name));
+    let options =
+        cluster_options(|name| !CIB_MANAGER_OPTIONS.contains(&name) && !CONTROLLER_OPTIONS.contains(&name));
     print_metadata("pacemaker-schedulerd", words, "Cluster options of the scheduler", &options)
 }

@@ -3,6 +3,7 @@
 use rhapsody_api::core::CoreError;
 use rhapsody_client::ClientError;
 
+/// The subset of Pacemaker's `crm_exit_t` that the tools return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
@@ -58,6 +59,7 @@ impl Exit {
     }
 }
 
+/// An error that ends a tool.
 #[derive(Debug)]
 pub struct Problem {
     pub exit: Exit,
@@ -83,7 +85,7 @@ impl Problem {
     }
 
     /// Ends the tool before it has done anything; the caller prints the version.
-    pub fn version_asked() -> Self {
+    pub fn version_requested() -> Self {
         Self::new(Exit::Ok, "")
     }
 
@@ -96,7 +98,7 @@ impl Problem {
         Self::new(Exit::Privilege, "Call failed: Permission denied")
     }
 
-    pub fn not_there_yet(what: &str) -> Self {
+    pub fn unimplemented(what: &str) -> Self {
         Self::new(Exit::Usage, format!("{what} is not there yet"))
     }
 }

@@ -1,8 +1,8 @@
 //! `iso8601`: parses and prints dates, periods and durations as the cluster's rules interpret them.
 
-use super::answer::Answer;
 use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
+use super::printer::Printer;
 use rhapsody_cib::duration::{self, Duration};
 use rhapsody_cib::time;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -45,13 +45,13 @@ pub fn run(words: &[String]) -> Outcome {
         say!("{HELP}");
         return Ok(Exit::Ok);
     }
-    let mut answer = Answer::new("iso8601", words, &args);
-    let exit = evaluate(&args, &mut answer);
-    answer.finish(exit)
+    let mut printer = Printer::new("iso8601", words, &args);
+    let exit = evaluate(&args, &mut printer);
+    printer.finish(exit)
 }
 
-fn evaluate(args: &Args, answer: &mut Answer) -> Outcome {
-    let wrong = |what: &str, text: &str| {
+fn evaluate(args: &Args, printer: &mut Printer) -> Outcome {
+    let invalid = |what: &str, text: &str| {
         Problem::new(Exit::INVALID_PARAMETER, format!("Invalid {what} specified: {text}"))
     };
     let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_secs() as i64);
@@ -59,23 +59,23 @@ fn evaluate(args: &Args, answer: &mut Answer) -> Outcome {
     let is_now = |text: &str| text.eq_ignore_ascii_case("now");
     let mut date = None;
     if let Some(text) = args.value("date").filter(|text| !is_now(text)) {
-        let given = time::parse_with_offset(text, now.0, now.1).ok_or_else(|| wrong("date/time", text))?;
-        answer.value("date", "Date", &format_time(args, given, args.has("local")));
+        let given = time::parse_with_offset(text, now.0, now.1).ok_or_else(|| invalid("date/time", text))?;
+        printer.value("date", "Date", &format_time(args, given, args.has("local")));
         date = Some(given);
     } else if args.has("now") || args.has("date") {
-        answer.value("now", "Current date/time", &format_time(args, now, args.has("local")));
+        printer.value("now", "Current date/time", &format_time(args, now, args.has("local")));
         date = Some(now);
     }
     let mut length = None;
     if let Some(text) = args.value("duration") {
-        let given = duration::iso(text).ok_or_else(|| wrong("duration", text))?;
-        answer.value("duration", "Duration", &format_duration(given));
+        let given = duration::iso(text).ok_or_else(|| invalid("duration", text))?;
+        printer.value("duration", "Duration", &format_duration(given));
         length = Some(given);
     }
     if let Some(text) = args.value("period") {
-        let (start, end) = period(text, now).ok_or_else(|| wrong("interval", text))?;
+        let (start, end) = period(text, now).ok_or_else(|| invalid("interval", text))?;
         let [start, end] = [start, end].map(|moment| format_time(args, moment, args.has("local")));
-        answer.element("period", &format!("Period: {start} to {end}"), |doc, element| {
+        printer.element("period", &format!("Period: {start} to {end}"), |doc, element| {
             for (name, text) in [("start", &start), ("end", &end)] {
                 let limit = doc.append(element, name);
                 doc.set_text(limit, text);
@@ -84,8 +84,8 @@ fn evaluate(args: &Args, answer: &mut Answer) -> Outcome {
     }
     if let (Some((start, offset)), Some(length)) = (date, length) {
         let end =
-            time::add(start, length, offset).ok_or_else(|| wrong("duration", &format_duration(length)))?;
-        answer.value("duration_ends", "Duration ends at", &format_time(args, (end, offset), true));
+            time::add(start, length, offset).ok_or_else(|| invalid("duration", &format_duration(length)))?;
+        printer.value("duration_ends", "Duration ends at", &format_time(args, (end, offset), true));
         date = Some((end, offset));
     }
     match (args.value("expected"), date) {
@@ -105,10 +105,12 @@ fn format_time(args: &Args, (seconds, offset): Moment, local: bool) -> String {
         return seconds.to_string();
     }
     let offset = if local { offset } else { 0 };
-    let date = match () {
-        () if args.has("week") => "%G-W%V-%u",
-        () if args.has("ordinal") => "%Y-%j",
-        () => "%Y-%m-%d",
+    let date = if args.has("week") {
+        "%G-W%V-%u"
+    } else if args.has("ordinal") {
+        "%Y-%j"
+    } else {
+        "%Y-%m-%d"
     };
     let Some(civil) = time::civil(seconds, offset) else { return seconds.to_string() };
     let text = civil.strftime(&format!("{date} %H:%M:%S")).to_string();

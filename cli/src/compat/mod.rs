@@ -5,7 +5,6 @@
 //! makes that choice. Options, stdout and exit codes are those of Pacemaker 3.0, and an unimplemented feature gives a
 //! clear error.
 
-mod answer;
 pub mod args;
 mod attrd_updater;
 mod attributes;
@@ -33,6 +32,7 @@ mod iso8601;
 mod meatclient;
 mod option_lists;
 mod output_to;
+mod printer;
 mod stonith_admin;
 pub mod store;
 mod tickets;
@@ -109,7 +109,7 @@ fn run_tools_command(words: &[String]) -> u8 {
         [option, dir] if option == "--install" => {
             finish("tools", &[], install::run(Path::new(dir), None, TOOLS))
         }
-        [option, dir, which, program] if option == "--install" && which == "--program" => {
+        [option, dir, second_option, program] if option == "--install" && second_option == "--program" => {
             finish("tools", &[], install::run(Path::new(dir), Some(Path::new(program)), TOOLS))
         }
         [name, rest @ ..] if TOOLS.iter().any(|(known, _)| known == name) => {
@@ -149,6 +149,7 @@ fn call(name: &str, tool: Tool, words: &[String]) -> u8 {
         [word] if is_pacemaker_tool && (word == "-h" || word.starts_with("--help-")) => {
             tool(&["--help".to_owned()])
         }
+        // A problem with `Exit::Ok` is `Problem::version_requested`.
         _ => tool(words).or_else(|problem| if problem.exit == Exit::Ok { version() } else { Err(problem) }),
     };
     if let Err(problem) = &outcome

@@ -1,7 +1,7 @@
 //! Prints the cluster's built-in options, for `--list-options` and for the daemons' metadata.
 
 use super::exit::{Exit, Outcome};
-use super::xml::{add, answer};
+use super::xml::{add, print_xml_result};
 use rhapsody_agents_catalog::{Described, Parameter, builtin};
 use rhapsody_cib::{Document, Element};
 
@@ -22,21 +22,22 @@ const DEPRECATED: &[(&str, Option<&str>)] = &[
     ("stop-orphan-actions", Some("cancel-removed-actions")),
 ];
 
+/// Returns `None` for a current option, and for a deprecated one its replacement, if any.
 fn deprecated(name: &str) -> Option<Option<&'static str>> {
     DEPRECATED.iter().find(|(old, _)| *old == name).map(|(_, new)| *new)
 }
 
 /// Returns the options of one kind. An option whose default depends on the device is listed without one.
 pub fn options(what: Described) -> Vec<Parameter> {
-    let mut all = builtin::described(what).parameters.clone();
-    for option in &mut all {
+    let mut parameters = builtin::described(what).parameters.clone();
+    for option in &mut parameters {
         match option.name.as_str() {
             "pcmk_host_argument" | "cluster-ipc-limit" => option.default = None,
             "pcmk_host_check" => {
                 option.default = None;
                 "select".clone_into(&mut option.kind);
-                let ways = ["dynamic-list", "static-list", "status", "none"];
-                option.enum_values = Some(ways.map(str::to_owned).to_vec());
+                let methods = ["dynamic-list", "static-list", "status", "none"];
+                option.enum_values = Some(methods.map(str::to_owned).to_vec());
             }
             name if option.kind == "time" => {
                 option.kind = if name.ends_with("_timeout") { "timeout" } else { "duration" }.to_owned();
@@ -44,16 +45,16 @@ pub fn options(what: Described) -> Vec<Parameter> {
             _ => {}
         }
     }
-    all
+    parameters
 }
 
-struct List {
+struct Heading {
     name: &'static str,
     title: &'static str,
     about: &'static str,
 }
 
-fn list(what: Described) -> List {
+fn heading(what: Described) -> Heading {
     let (name, title, about) = match what {
         Described::ClusterProperties => {
             ("cluster-options", "Pacemaker cluster options", "Options of the whole cluster (crm_config)")
@@ -67,39 +68,42 @@ fn list(what: Described) -> List {
             "Parameters that every fence device accepts, whatever its agent",
         ),
     };
-    List { name, title, about }
+    Heading { name, title, about }
 }
 
 /// Runs `--list-options`. The text format includes advanced and deprecated options only with `all`.
 pub fn print(tool: &str, words: &[String], what: Described, all: bool) -> Outcome {
-    let (list, options) = (list(what), options(what));
+    let (labels, options) = (heading(what), options(what));
     if super::xml::is_wanted(words) {
-        return answer(tool, words, |doc, root| {
-            let agent = add(doc, root, "resource-agent", &[("name", list.name), ("version", VERSION)]);
-            let parameters = head(doc, agent, list.about, list.title);
+        return print_xml_result(tool, words, |doc, root| {
+            let agent = add(doc, root, "resource-agent", &[("name", labels.name), ("version", VERSION)]);
+            let parameters = add_header(doc, agent, labels.about, labels.title);
             for option in &options {
                 let flag = |on| if on { "1" } else { "0" };
                 let flags = [("advanced", flag(option.advanced)), ("generated", flag(option.generated))];
-                parameter(doc, parameters, option, &flags, &option.kind, true);
+                add_parameter(doc, parameters, option, &flags, &option.kind, true);
             }
         });
     }
-    say!("{}\n\n{}", list.title, list.about);
-    let is_old = |option: &&Parameter| deprecated(&option.name).is_some();
-    let (old, usual): (Vec<&Parameter>, Vec<&Parameter>) = options.iter().partition(is_old);
+    say!("{}\n\n{}", labels.title, labels.about);
+    let is_deprecated = |option: &&Parameter| deprecated(&option.name).is_some();
+    let (deprecated_options, usual): (Vec<&Parameter>, Vec<&Parameter>) =
+        options.iter().partition(is_deprecated);
     let (advanced, usual): (Vec<&Parameter>, Vec<&Parameter>) =
         usual.into_iter().partition(|option| option.advanced);
-    usual.iter().for_each(|option| lines(option, "  "));
-    let more =
-        [("ADVANCED OPTIONS", advanced), ("DEPRECATED OPTIONS (will be removed in a future release)", old)];
-    for (title, options) in more.iter().filter(|(_, options)| all && !options.is_empty()) {
+    usual.iter().for_each(|option| print_option(option, "  "));
+    let extra_sections = [
+        ("ADVANCED OPTIONS", advanced),
+        ("DEPRECATED OPTIONS (will be removed in a future release)", deprecated_options),
+    ];
+    for (title, options) in extra_sections.iter().filter(|(_, options)| all && !options.is_empty()) {
         say!("\n  * {title}:");
-        options.iter().for_each(|option| lines(option, "    "));
+        options.iter().for_each(|option| print_option(option, "    "));
     }
     Ok(Exit::Ok)
 }
 
-fn lines(option: &Parameter, indent: &str) {
+fn print_option(option: &Parameter, indent: &str) {
     say!("\n{indent}* {}: {}", option.name, option.shortdesc.as_deref().unwrap_or_default());
     let by = if option.generated { " (generated by Pacemaker)" } else { "" };
     let values = match (&option.enum_values, &option.default) {
@@ -119,7 +123,7 @@ fn lines(option: &Parameter, indent: &str) {
 const VERSION: &str = "3.0.2";
 
 /// Adds the version and the descriptions to an agent's metadata, and returns its new `parameters` element.
-fn head(doc: &mut Document, agent: Element, long: &str, short: &str) -> Element {
+fn add_header(doc: &mut Document, agent: Element, long: &str, short: &str) -> Element {
     for (name, text) in [("version", "1.1"), ("longdesc", long), ("shortdesc", short)] {
         let language: &[(&str, &str)] = if name == "version" { &[] } else { &[("lang", "en")] };
         let at = add(doc, agent, name, language);
@@ -128,7 +132,7 @@ fn head(doc: &mut Document, agent: Element, long: &str, short: &str) -> Element 
     add(doc, agent, "parameters", &[])
 }
 
-fn parameter(
+fn add_parameter(
     doc: &mut Document,
     parameters: Element,
     option: &Parameter,
@@ -163,7 +167,7 @@ pub fn metadata(program: &str, about: &str, options: &[Parameter]) -> Document {
     let root = doc.root();
     doc.set_attr(root, "name", program);
     doc.set_attr(root, "version", VERSION);
-    let parameters = head(&mut doc, root, about, about);
+    let parameters = add_header(&mut doc, root, about, about);
     for option in options {
         let kind = match option.kind.as_str() {
             "duration" | "timeout" => "time",
@@ -171,7 +175,7 @@ pub fn metadata(program: &str, about: &str, options: &[Parameter]) -> Document {
             "version" => "string",
             other => other,
         };
-        parameter(&mut doc, parameters, option, &[], kind, false);
+        add_parameter(&mut doc, parameters, option, &[], kind, false);
     }
     doc
 }

@@ -24,6 +24,7 @@ use std::time::Duration;
 
 /// The number of attempts for a change that conflicts with a newer configuration.
 const ATTEMPTS: usize = 20;
+/// Long enough for requests that wait, such as `crm_resource --wait`.
 const PCSD_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 pub enum Store {
@@ -48,11 +49,12 @@ impl Store {
     pub fn open(program: &str) -> Result<Store, Problem> {
         match std::env::var("CIB_shadow") {
             Ok(name) if !name.is_empty() => Ok(Store::File(shadow_path(&name))),
-            _ => Store::real(program),
+            _ => Store::open_ignoring_shadow(program),
         }
     }
 
-    pub fn real(program: &str) -> Result<Store, Problem> {
+    /// Opens the file of `CIB_file`, or else the live cluster.
+    pub fn open_ignoring_shadow(program: &str) -> Result<Store, Problem> {
         match std::env::var_os("CIB_file") {
             Some(path) if !path.is_empty() => Ok(Store::File(PathBuf::from(path))),
             _ => match Session::connect(program) {
@@ -71,7 +73,7 @@ impl Store {
     /// Returns the parts of the CIB that the ACLs let `CIB_user` see.
     pub fn text(&mut self) -> Result<String, Problem> {
         let text = self.whole_text()?;
-        let Some(user) = user() else { return Ok(text) };
+        let Some(user) = acl_user() else { return Ok(text) };
         let cib = Cib::parse(&text).map_err(|e| Problem::new(Exit::Config, e.to_string()))?;
         if !acl::concern(&cib, &user) {
             return Ok(text);
@@ -114,7 +116,7 @@ impl Store {
 
     /// Applies `change` to the CIB and stores the result. After a conflict, `change` runs again on the new CIB.
     pub fn change<T>(&mut self, change: impl Fn(&mut Cib) -> Result<T, Problem>) -> Result<T, Problem> {
-        let user = user();
+        let user = acl_user();
         let groups = user.as_deref().map(groups).unwrap_or_default();
         for _ in 0..ATTEMPTS {
             let text = self.whole_text()?;
@@ -125,7 +127,7 @@ impl Store {
                 Problem::new(Exit::Config, messages::secret_is_hidden(&lost.name, &lost.owner).message)
             })?;
             if !self.is_file() {
-                let wanted = new.clone();
+                let requested = new.clone();
                 // A patch changes only the configuration. Tickets and transient attributes in the status need their own
                 // requests.
                 let mut requests = tickets::take_changes(&old, &mut new);
@@ -133,7 +135,7 @@ impl Store {
                 let who = Who { user: user.as_deref().unwrap_or_default(), groups: &groups };
                 if !requests.is_empty()
                     && acl::concern(&old, who.user)
-                    && acl::check(&old, &wanted, who).is_err()
+                    && acl::check(&old, &requested, who).is_err()
                 {
                     return Err(Problem::denied());
                 }
@@ -142,10 +144,10 @@ impl Store {
                     self.request(request)?;
                 }
             }
-            let delta = patch::diff(&old, &new).unwrap_or_default();
+            let patch_text = patch::diff(&old, &new).unwrap_or_default();
             // This node's copy may be stale, so even an empty patch is sent to the DC. Agents are exempt, because
             // without quorum they would fail to stop their resources.
-            let is_empty = delta.is_empty();
+            let is_empty = patch_text.is_empty();
             if is_empty && (self.is_file() || std::env::var_os("OCF_RESOURCE_INSTANCE").is_some()) {
                 return Ok(result);
             }
@@ -155,7 +157,7 @@ impl Store {
                     if acl::concern(&old, who.user) && acl::check(&old, &new, who).is_err() {
                         return Err(Problem::denied());
                     }
-                    check(&old, &new)?;
+                    check_validity(&old, &new)?;
                     let mut version = old.version();
                     version.admin_epoch = version.admin_epoch.max(new.version().admin_epoch);
                     version.epoch += 1;
@@ -169,7 +171,7 @@ impl Store {
                     let version = old.version();
                     let base = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
                     let (user, groups) = (user.clone(), groups.clone());
-                    let request = Request::Apply { patch: delta, base, force: false, user, groups };
+                    let request = Request::Apply { patch: patch_text, base, force: false, user, groups };
                     match self.send(request) {
                         Ok(_) => {
                             if !is_empty && rhapsody_engine::node_state::lacks_quorum(&old) {
@@ -260,7 +262,8 @@ impl Store {
     }
 }
 
-/// Agents are exempt: a probe that cannot set an attribute may fail, and the switch carries their values over.
+/// Returns the guard that refuses changes during an engine switch. Agents are exempt: a probe that cannot set an
+/// attribute may fail, and the switch carries their values over.
 fn switch_guard() -> Guard {
     match std::env::var_os("OCF_RESOURCE_INSTANCE") {
         Some(_) => Guard::Off,
@@ -281,7 +284,7 @@ fn warn_of_policy(old: &Cib, new: &Cib) {
 }
 
 /// Refuses a change that adds a validation error, as the core does for a live cluster.
-fn check(old: &Cib, new: &Cib) -> Result<(), Problem> {
+fn check_validity(old: &Cib, new: &Cib) -> Result<(), Problem> {
     match new.errors_since(old).first() {
         None => Ok(()),
         Some(error) => {
@@ -295,7 +298,8 @@ pub fn unexpected(response: &Response) -> Problem {
     Problem::new(Exit::Unavailable, format!("unexpected response from the cluster core: {response:?}"))
 }
 
-fn user() -> Option<String> {
+/// Returns the user whose ACLs apply, from `CIB_user`.
+fn acl_user() -> Option<String> {
     std::env::var("CIB_user").ok().filter(|name| !name.is_empty())
 }
 

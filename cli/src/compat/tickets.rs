@@ -4,12 +4,13 @@ use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, Element};
 use std::collections::BTreeMap;
 
+/// Returns the `ticket_state` elements.
 pub fn states(cib: &Cib) -> Vec<Element> {
     let section = cib.status().and_then(|status| cib.child(status, "tickets"));
-    section.into_iter().flat_map(|all| cib.children_named(all, "ticket_state")).collect()
+    section.into_iter().flat_map(|tickets| cib.children_named(tickets, "ticket_state")).collect()
 }
 
-fn all(cib: &Cib) -> BTreeMap<String, BTreeMap<String, String>> {
+fn attributes_by_ticket(cib: &Cib) -> BTreeMap<String, BTreeMap<String, String>> {
     let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
     let attributes = |e: Element| cib.attrs(e).filter(|(name, _)| *name != "id").map(owned).collect();
     states(cib).into_iter().filter_map(|e| Some((cib.attr(e, "id")?.to_owned(), attributes(e)))).collect()
@@ -17,20 +18,24 @@ fn all(cib: &Cib) -> BTreeMap<String, BTreeMap<String, String>> {
 
 /// Returns a request for each ticket that differs in `new`, and resets the tickets of `new` to those of `old`.
 pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
-    let (before, after) = (all(old), all(new));
+    let (before, after) = (attributes_by_ticket(old), attributes_by_ticket(new));
     let mut requests: Vec<Request> = before
         .keys()
         .filter(|ticket| !after.contains_key(*ticket))
         .map(|ticket| Request::SetTicket { ticket: ticket.clone(), values: None })
         .collect();
-    for (ticket, now) in &after {
-        let known = before.get(ticket);
-        let gone = known.into_iter().flat_map(|known| known.keys()).filter(|name| !now.contains_key(*name));
-        let mut values: BTreeMap<String, Option<String>> = gone.map(|name| (name.clone(), None)).collect();
-        let is_new =
-            |(name, value): &(&String, &String)| known.and_then(|known| known.get(*name)) != Some(*value);
-        values.extend(now.iter().filter(is_new).map(|(name, value)| (name.clone(), Some(value.clone()))));
-        if known.is_none() || !values.is_empty() {
+    for (ticket, current) in &after {
+        let previous = before.get(ticket);
+        let removed = previous
+            .into_iter()
+            .flat_map(|previous| previous.keys())
+            .filter(|name| !current.contains_key(*name));
+        let mut values: BTreeMap<String, Option<String>> = removed.map(|name| (name.clone(), None)).collect();
+        let is_new = |(name, value): &(&String, &String)| {
+            previous.and_then(|previous| previous.get(*name)) != Some(*value)
+        };
+        values.extend(current.iter().filter(is_new).map(|(name, value)| (name.clone(), Some(value.clone()))));
+        if previous.is_none() || !values.is_empty() {
             requests.push(Request::SetTicket { ticket: ticket.clone(), values: Some(values) });
         }
     }

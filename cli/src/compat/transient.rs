@@ -23,11 +23,12 @@ pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
     }
     for (node, before) in node_state::all(old) {
         let Some(after) = new.node_state(node) else { continue };
-        let (was, is) = (values(old, before), values(new, after));
-        let gone = was.keys().filter(|name| !is.contains_key(*name)).map(|name| (*name, None));
-        let set = is.iter().filter(|(name, value)| was.get(*name) != Some(value));
+        let (old_values, new_values) = (values(old, before), values(new, after));
+        let removed =
+            old_values.keys().filter(|name| !new_values.contains_key(*name)).map(|name| (*name, None));
+        let set = new_values.iter().filter(|(name, value)| old_values.get(*name) != Some(value));
         // Names that begin with `#` are internal to the engine.
-        let changes = gone
+        let changes = removed
             .chain(set.map(|(name, value)| (*name, Some(*value))))
             .filter(|(name, _)| !name.starts_with('#'));
         requests.extend(changes.map(|(name, value)| Request::SetAttribute {
@@ -36,7 +37,7 @@ pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
             value: value.map(str::to_owned),
             dampen_ms: None,
         }));
-        if was != is {
+        if old_values != new_values {
             for section in new.children_named(after, SECTION).collect::<Vec<_>>() {
                 new.remove(section);
             }

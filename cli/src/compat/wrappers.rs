@@ -25,9 +25,9 @@ const COMMON: &[Opt] = &[
     VERSION,
 ];
 
-/// The options that were given, except `own`, as arguments of `crm_attribute`.
-fn passed_on(args: &Args, own: &[&str]) -> Vec<String> {
-    let passed = args.in_order.iter().filter(|(name, _)| !own.contains(name));
+/// The options that were given, except `excluded`, as arguments of `crm_attribute`.
+fn forwarded_options(args: &Args, excluded: &[&str]) -> Vec<String> {
+    let passed = args.in_order.iter().filter(|(name, _)| !excluded.contains(name));
     passed
         .map(|(name, value)| value.as_ref().map_or(format!("--{name}"), |value| format!("--{name}={value}")))
         .collect()
@@ -49,7 +49,7 @@ pub fn crm_master(words: &[String]) -> Outcome {
     }
     // Unlike `crm_attribute --promotion`, it sets a permanent score unless the caller says otherwise.
     let fixed = vec![format!("--promotion={resource}"), "--lifetime=forever".to_owned()];
-    run(&[fixed, passed_on(&args, &["resource"])].concat())
+    run(&[fixed, forwarded_options(&args, &["resource"])].concat())
 }
 
 /// Runs `crm_attribute` on a node's `standby` attribute.
@@ -63,29 +63,30 @@ pub fn crm_standby(words: &[String]) -> Outcome {
         Some(node) => node.to_owned(),
         None => Store::open("crm_standby")?.local_node()?,
     };
-    let with = |lifetime: &str, more: &[&str]| {
+    let run_with = |lifetime: &str, extra: &[&str]| {
         let mut line =
             vec!["--name=standby".to_owned(), format!("--node={node}"), format!("--lifetime={lifetime}")];
-        line.extend(passed_on(&args, &["node", "uname", "lifetime"]));
-        line.extend(more.iter().map(|word| (*word).to_owned()));
+        line.extend(forwarded_options(&args, &["node", "uname", "lifetime"]));
+        line.extend(extra.iter().map(|word| (*word).to_owned()));
         run(&line)
     };
     let lifetime = args.value("lifetime");
     if args.has("update") || args.has("attr-value") {
-        return with(lifetime.unwrap_or("forever"), &[]);
+        return run_with(lifetime.unwrap_or("forever"), &[]);
     }
     if args.has("delete") || args.has("delete-attr") {
         return match lifetime {
-            Some(lifetime) => with(lifetime, &[]),
-            None => with("forever", &[]).and_then(|_| with("reboot", &[])),
+            Some(lifetime) => run_with(lifetime, &[]),
+            None => run_with("forever", &[]).and_then(|_| run_with("reboot", &[])),
         };
     }
     if let Some(lifetime) = lifetime {
-        return with(lifetime, &["--default=off"]);
+        return run_with(lifetime, &["--default=off"]);
     }
-    match with("forever", &[]) {
+    // Without a permanent value, query the transient one, unless the node itself is unknown.
+    match run_with("forever", &[]) {
         Err(problem) if problem.exit == Exit::NoSuch && !problem.text.starts_with("Could not map") => {
-            with("reboot", &["--default=off"])
+            run_with("reboot", &["--default=off"])
         }
         other => other,
     }

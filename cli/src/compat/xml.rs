@@ -25,12 +25,12 @@ fn request(tool: &str, words: &[String]) -> String {
 }
 
 /// Prints a successful result, with the elements that `fill` adds to its root.
-pub fn answer(tool: &str, words: &[String], fill: impl FnOnce(&mut Document, Element)) -> Outcome {
-    answer_with(Exit::Ok, tool, words, fill)
+pub fn print_xml_result(tool: &str, words: &[String], fill: impl FnOnce(&mut Document, Element)) -> Outcome {
+    print_xml_result_with(Exit::Ok, tool, words, fill)
 }
 
-/// Like [`answer`], with another exit code, such as the one for two files that differ.
-pub fn answer_with(
+/// Like [`print_xml_result`], with another exit code, such as the one for two files that differ.
+pub fn print_xml_result_with(
     exit: Exit,
     tool: &str,
     words: &[String],

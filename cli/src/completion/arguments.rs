@@ -71,7 +71,7 @@ impl<'a> Position<'a> {
         Position { words, arguments: &words[used..], topic, file, cib: OnceCell::new(), wants_files: false }
     }
 
-    pub fn of_option(&mut self, option: &str) -> Vec<Candidate> {
+    pub fn option_candidates(&mut self, option: &str) -> Vec<Candidate> {
         let about = self
             .topic
             .options
@@ -87,15 +87,16 @@ impl<'a> Position<'a> {
         }
     }
 
-    pub fn of_arguments(&mut self, current: &str) -> Vec<Candidate> {
+    pub fn argument_candidates(&mut self, current: &str) -> Vec<Candidate> {
         let expected = synopsis::expected(self.topic.synopsis, self.arguments);
-        expected.into_iter().flat_map(|word| self.of_word(word, current)).collect()
+        expected.into_iter().flat_map(|word| self.word_candidates(word, current)).collect()
     }
 
-    fn of_word(&mut self, word: &str, current: &str) -> Vec<Candidate> {
+    /// Returns the candidates for one word of the synopsis. `current` is the text typed so far.
+    fn word_candidates(&mut self, word: &str, current: &str) -> Vec<Candidate> {
         let cib = || self.cib.get_or_init(|| cib(self.file)).as_ref();
-        if let Some(found) = parameters::candidates(word, self.words, self.arguments, current, &cib) {
-            return found;
+        if let Some(candidates) = parameters::candidates(word, self.words, self.arguments, current, &cib) {
+            return candidates;
         }
         match word.split_once('=') {
             _ if synopsis::is_list(word) => {
@@ -136,9 +137,13 @@ impl<'a> Position<'a> {
 }
 
 fn checkpoints() -> Vec<Candidate> {
-    let answer =
+    let response =
         Live::local().ok().and_then(|live| live.run_for(rest::CONFIG_CHECKPOINTS, &Nothing {}, TIMEOUT).ok());
-    let found = answer.and_then(|answer| rest::CONFIG_CHECKPOINTS.answer(answer.result).ok());
-    let all = found.into_iter().flat_map(|found| found.checkpoints);
-    all.map(|it| (it.number.to_string(), rhapsody_cib::time::format_local(it.written as i64))).collect()
+    let listing = response.and_then(|response| rest::CONFIG_CHECKPOINTS.answer(response.result).ok());
+    let entries = listing.into_iter().flat_map(|listing| listing.checkpoints);
+    entries
+        .map(|checkpoint| {
+            (checkpoint.number.to_string(), rhapsody_cib::time::format_local(checkpoint.written as i64))
+        })
+        .collect()
 }

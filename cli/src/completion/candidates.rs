@@ -16,20 +16,21 @@ pub fn print(words: &[&str]) {
         line.noun().zip(line.verb()).map(|(noun, (verb, _))| Topic::of(noun, verb)).unwrap_or_default();
     let mut position =
         arguments::Position::new(&line.words, line.verb().map_or(0, |(_, used)| used + 1), &topic, line.file);
-    let mut found = match (line.option, current.split_once('=')) {
-        (Some(option), _) => position.of_option(option),
+    let mut candidates = match (line.option, current.split_once('=')) {
+        (Some(option), _) => position.option_candidates(option),
         (None, Some((option, _))) if option.starts_with("--") => {
-            arguments::prefixed(option, position.of_option(option))
+            arguments::prefixed(option, position.option_candidates(option))
         }
         _ if current.starts_with('-') => options(&line),
-        _ => [next(&line), position.of_arguments(current)].concat(),
+        _ => [next(&line), position.argument_candidates(current)].concat(),
     };
     if position.wants_files {
         say!("@files");
     }
-    found.sort();
-    found.dedup_by(|a, b| a.0 == b.0);
-    for (word, about) in found.iter().filter(|(word, _)| word.starts_with(current) && is_one_line(word)) {
+    candidates.sort();
+    candidates.dedup_by(|a, b| a.0 == b.0);
+    for (word, about) in candidates.iter().filter(|(word, _)| word.starts_with(current) && is_one_line(word))
+    {
         let about: Vec<&str> =
             about.split(|c: char| c.is_control() || c == ' ').filter(|word| !word.is_empty()).collect();
         say!("{word}\t{}", about.join(" "));
@@ -110,9 +111,9 @@ fn next(line: &Line<'_>) -> Vec<Candidate> {
 }
 
 fn options(line: &Line<'_>) -> Vec<Candidate> {
-    let own = line.noun().zip(line.verb()).map(|(noun, (verb, _))| Topic::of(noun, verb).options);
+    let specific = line.noun().zip(line.verb()).map(|(noun, (verb, _))| Topic::of(noun, verb).options);
     let everywhere = ["--help", "--host", "--debug", "-f"].into_iter().filter_map(help::option);
-    let all = own.into_iter().flatten().chain(everywhere);
+    let all = specific.into_iter().flatten().chain(everywhere);
     all.map(|(name, about)| (help::name_of(name).to_owned(), about.to_owned())).collect()
 }
 

@@ -39,8 +39,10 @@ pub fn candidates<'a>(
                 .collect()
         }
         (_, ["alert", ..]) => return None,
-        ("<parameters>", [_, "create", _, agent, ..]) => of_agent(agents, agent, typed, current)?,
-        ("<parameters>", [_, "update", id, ..]) => of_agent(agents, &agent_of(id, cib()?)?, typed, current)?,
+        ("<parameters>", [_, "create", _, agent, ..]) => agent_parameters(agents, agent, typed, current)?,
+        ("<parameters>", [_, "update", id, ..]) => {
+            agent_parameters(agents, &agent_of(id, cib()?)?, typed, current)?
+        }
         ("<meta>", _) | ("<name>=<value>", ["resource", "defaults", ..]) => settings(PRIMITIVE_META, current),
         ("<clone meta>", _) => settings(CLONE_META, current),
         ("<operation options>", _) | ("<name>=<value>", ["resource", "op", ..]) => {
@@ -101,14 +103,19 @@ fn agent_of(id: &str, cib: &Cib) -> Option<String> {
     Some(name.to_string())
 }
 
-fn of_agent(agents: &dyn Agents, agent: &str, typed: &[&str], current: &str) -> Option<Vec<Candidate>> {
+fn agent_parameters(
+    agents: &dyn Agents,
+    agent: &str,
+    typed: &[&str],
+    current: &str,
+) -> Option<Vec<Candidate>> {
     // Reading metadata runs the agent, so a name from a CIB is used only if it is an installed agent.
     let name = agents.installed().into_iter().find(|name| name.to_string() == agent || name.kind == agent)?;
-    let mut found = assignments(&*agents.metadata(&name).ok()?, typed, current);
+    let mut candidates = assignments(&*agents.metadata(&name).ok()?, typed, current);
     if name.is_stonith() {
-        found.extend(assignments(&agents.described(Described::FencingDevice), typed, current));
+        candidates.extend(assignments(&agents.described(Described::FencingDevice), typed, current));
     }
-    Some(found)
+    Some(candidates)
 }
 
 /// Returns `name=` for each parameter that is not set yet. After the equals sign, returns the parameter's possible
@@ -124,9 +131,11 @@ fn assignments(metadata: &Metadata, typed: &[&str], current: &str) -> Vec<Candid
     }
     let is_set =
         |name: &str| typed.iter().any(|word| word.split_once('=').is_some_and(|(set, _)| set == name));
-    let open =
-        metadata.parameters.iter().filter(|one| !one.deprecated && !one.generated && !is_set(&one.name));
-    open.map(|parameter| (format!("{}=", parameter.name), about(parameter))).collect()
+    let unset = metadata
+        .parameters
+        .iter()
+        .filter(|candidate| !candidate.deprecated && !candidate.generated && !is_set(&candidate.name));
+    unset.map(|parameter| (format!("{}=", parameter.name), about(parameter))).collect()
 }
 
 fn about(parameter: &Parameter) -> String {

@@ -21,6 +21,7 @@ enum Part {
 pub fn expected(synopsis: &'static str, typed: &[&str]) -> BTreeSet<&'static str> {
     let words = synopsis.split([' ', '|', '[', ']', '(', ')']);
     let mut depth = 0;
+    // Keywords are the words outside `<...>`. A placeholder does not match them.
     let keywords = words.filter(|word| {
         let is_outside = depth == 0 && !word.contains(['<', '=']);
         depth = (depth + word.matches('<').count()).saturating_sub(word.matches('>').count());
@@ -33,7 +34,7 @@ pub fn expected(synopsis: &'static str, typed: &[&str]) -> BTreeSet<&'static str
 
 /// Reads up to a closing bracket or the end.
 fn alternatives(rest: &mut &'static str) -> Part {
-    let mut all = vec![Vec::new()];
+    let mut sequences = vec![Vec::new()];
     loop {
         *rest = rest.trim_start();
         let mut part = match rest.chars().next() {
@@ -44,7 +45,7 @@ fn alternatives(rest: &mut &'static str) -> Part {
                     '[' => Part::Optional(Box::new(alternatives(rest))),
                     '(' => alternatives(rest),
                     '|' => {
-                        all.push(Vec::new());
+                        sequences.push(Vec::new());
                         continue;
                     }
                     _ => break,
@@ -55,11 +56,11 @@ fn alternatives(rest: &mut &'static str) -> Part {
         if let Some(after) = rest.strip_prefix("...") {
             (*rest, part) = (after, Part::Repeated(Box::new(part)));
         }
-        if let Some(sequence) = all.last_mut() {
+        if let Some(sequence) = sequences.last_mut() {
             sequence.push(part);
         }
     }
-    Part::Group(all)
+    Part::Group(sequences)
 }
 
 /// Brackets that open within a word belong to it, as in `<node>[=<score>]`.
@@ -100,11 +101,11 @@ impl Matcher<'_> {
                 ends
             }
             Part::Word(word) => self.word(word, starts),
-            Part::Group(all) => {
+            Part::Group(sequences) => {
                 let of_sequence = |sequence: &Vec<Part>| {
                     sequence.iter().fold(starts.clone(), |at, part| self.ends(part, &at))
                 };
-                all.iter().flat_map(of_sequence).collect()
+                sequences.iter().flat_map(of_sequence).collect()
             }
             Part::Optional(part) => &self.ends(part, starts) | starts,
             Part::Repeated(part) => repeat(starts, |starts| self.ends(part, starts)),
@@ -147,12 +148,12 @@ fn repeat(
     starts: &BTreeSet<usize>,
     mut step: impl FnMut(&BTreeSet<usize>) -> BTreeSet<usize>,
 ) -> BTreeSet<usize> {
-    let (mut all, mut last) = (BTreeSet::new(), step(starts));
-    while !last.is_empty() {
-        all.extend(&last);
-        last = &step(&last) - &all;
+    let (mut reached, mut frontier) = (BTreeSet::new(), step(starts));
+    while !frontier.is_empty() {
+        reached.extend(&frontier);
+        frontier = &step(&frontier) - &reached;
     }
-    all
+    reached
 }
 
 #[cfg(test)]

@@ -16,10 +16,14 @@ pub fn renamed(before: &Cib, after: &Cib) -> Vec<(SecretName, SecretName)> {
         .collect()
 }
 
-/// A resource that still runs under its old name needs its secrets for the stop.
+/// Returns whether the resource is active. One that still runs under its old name needs its secrets for the stop.
 pub fn is_in_use(cib: &Cib, name: &SecretName) -> bool {
     let status = rhapsody_status::Status::new(cib, rhapsody_host::unix_seconds() as i64);
-    status.resources.iter().flat_map(|entry| entry.primitives()).any(|it| it.id == name.resource && it.active)
+    status
+        .resources
+        .iter()
+        .flat_map(|entry| entry.primitives())
+        .any(|primitive| primitive.id == name.resource && primitive.active)
 }
 
 fn by_id(cib: &Cib) -> BTreeMap<&str, SecretName> {

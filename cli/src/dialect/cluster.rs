@@ -147,6 +147,7 @@ pub fn recipient_value(line: &mut Line) -> Option<Change> {
     if has_value || value.contains('=') || value == "options" || value == "meta" {
         return None;
     }
+    // The value follows the three words of the command and the alert's id.
     line.words[4].insert_str(0, "value=");
     Some(("recipient add <alert> <value>", "recipient add <alert> value=<value>"))
 }

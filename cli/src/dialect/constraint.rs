@@ -19,6 +19,7 @@ pub fn colocation_without_with(line: &mut Line) -> Option<Change> {
     if !is_id(resource) || !is_id(other) || !rest.iter().all(is_option) {
         return None;
     }
+    // The first resource follows the three words of the command.
     line.words.insert(4, "with".to_owned());
     Some(("colocation add <resource> <resource>", "colocation add <resource> with <resource>"))
 }

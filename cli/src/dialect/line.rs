@@ -21,7 +21,7 @@ const FORMER_WITH_VALUE: &[&str] = &[
     "--watchdog",
 ];
 
-struct Given {
+struct GivenOption {
     name: String,
     value: Option<String>,
     /// The number of words before the option.
@@ -32,7 +32,7 @@ struct Given {
 
 pub struct Line {
     pub words: Vec<String>,
-    options: Vec<Given>,
+    options: Vec<GivenOption>,
 }
 
 impl Line {
@@ -57,14 +57,15 @@ impl Line {
                 value = arguments.next();
                 raw.extend(value.clone());
             }
-            line.options.push(Given { name, value, position: line.words.len(), raw });
+            line.options.push(GivenOption { name, value, position: line.words.len(), raw });
         }
         line
     }
 
+    /// Returns the arguments: the options first, and the words after `--`.
     pub fn join(self) -> Vec<String> {
         // An option that lacks its value comes last, where the parser reports it.
-        let (incomplete, complete): (Vec<Given>, Vec<Given>) =
+        let (incomplete, complete): (Vec<GivenOption>, Vec<GivenOption>) =
             self.options.into_iter().partition(|option| option.value.is_none() && takes_value(&option.name));
         let options = complete.into_iter().flat_map(|option| option.raw);
         match incomplete.into_iter().next() {
@@ -121,7 +122,7 @@ impl Line {
     pub fn add(&mut self, name: &str, value: Option<&str>) {
         if !self.has(name) {
             let raw = [name].into_iter().chain(value).map(str::to_owned).collect();
-            self.options.push(Given {
+            self.options.push(GivenOption {
                 name: name.to_owned(),
                 value: value.map(str::to_owned),
                 position: 0,

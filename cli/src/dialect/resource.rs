@@ -137,6 +137,7 @@ pub fn bundle_reset_type(line: &mut Line) -> Option<Change> {
     if keyword != "container" || !["docker", "podman", "rkt"].contains(&kind.as_str()) {
         return None;
     }
+    // The type follows the three words of the command, the bundle's id and `container`.
     line.words.remove(5);
     Some(("bundle reset ... container <type>", "bundle reset ... container"))
 }

@@ -16,7 +16,7 @@ pub struct Page {
 /// Runs `rhapsody man ...` and returns the exit code.
 pub fn run(words: &[String]) -> u8 {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let done = match words[..] {
+    let result = match words[..] {
         [] => print("rhapsody"),
         ["--help" | "-h"] => {
             say_part!("{}", super::text::help(&["man"]));
@@ -26,7 +26,7 @@ pub fn run(words: &[String]) -> u8 {
         [name] => print(name),
         _ => Err("give one page, or --install and a directory".to_owned()),
     };
-    done.map_or_else(|problem| crate::failure::Failure::Message(problem).report(), |()| 0)
+    result.map_or_else(|problem| crate::failure::Failure::Message(problem).report(), |()| 0)
 }
 
 fn print(name: &str) -> Result<(), String> {

@@ -31,6 +31,7 @@ pub struct Topic {
 }
 
 impl Topic {
+    /// Returns the help of a verb. An alias gets the text of its command, with its own name in the examples.
     pub fn of(noun: &Noun, verb: &Verb) -> Topic {
         let mut file = File::of(noun.name);
         let command = command_of(noun.name, verb.words);
@@ -46,8 +47,8 @@ impl Topic {
         });
         let mut topic = Topic::new(command, &entry, file, verb.options);
         if let Some(other) = &same_as {
-            let own = first_spelling(&topic.command);
-            topic.examples = topic.examples.iter().map(|line| line.replace(other, own)).collect();
+            let alias = first_spelling(&topic.command);
+            topic.examples = topic.examples.iter().map(|line| line.replace(other, alias)).collect();
         }
         Topic { same_as, ..topic }
     }

@@ -45,16 +45,16 @@ fn commands() -> String {
     terms(&mut text, &global_options());
     for noun in NOUNS {
         let _ = writeln!(text, "\n## {}\n\n{}.", noun.name, about(noun));
-        topics(noun).iter().for_each(|one| topic(&mut text, "###", one));
+        topics(noun).iter().for_each(|entry| topic(&mut text, "###", entry));
     }
     text.push_str("\n## Commands with their own options\n");
-    others().iter().for_each(|(_, one)| topic(&mut text, "###", one));
+    others().iter().for_each(|(_, entry)| topic(&mut text, "###", entry));
     text
 }
 
 fn daemons() -> String {
     let mut text = page("Daemons and pcsd.toml");
-    programs().iter().for_each(|(_, one)| topic(&mut text, "##", one));
+    programs().iter().for_each(|(_, entry)| topic(&mut text, "##", entry));
     text
 }
 
@@ -63,10 +63,10 @@ fn report_codes() -> String {
     text.push_str("\nEvery report of the REST API has one of these codes. `rhapsody explain CODE` prints the same text.\n");
     text.push_str("\n| code | what happened | why | what to do |\n|---|---|---|---|\n");
     let mut all: Vec<_> = crate::explain::all().collect();
-    all.sort_by_key(|one| one.code);
-    for one in all {
-        let cells = [one.what, one.why, one.todo].map(escaped).join(" | ");
-        let _ = writeln!(text, "| `{}` | {cells} |", one.code);
+    all.sort_by_key(|entry| entry.code);
+    for entry in all {
+        let cells = [entry.what, entry.why, entry.todo].map(escaped).join(" | ");
+        let _ = writeln!(text, "| `{}` | {cells} |", entry.code);
     }
     text
 }
@@ -78,7 +78,7 @@ fn the_checked_in_reference_is_current() {
         if std::env::var_os("UPDATE").is_some() {
             std::fs::write(&path, &text).unwrap();
         }
-        let there = std::fs::read_to_string(&path).unwrap_or_default();
-        assert!(there == text, "docs/reference/{name}.md is out of date; run: make reference");
+        let checked_in = std::fs::read_to_string(&path).unwrap_or_default();
+        assert!(checked_in == text, "docs/reference/{name}.md is out of date; run: make reference");
     }
 }

@@ -39,7 +39,7 @@ pub fn help(words: &[&str]) -> String {
         Some(verb) => {
             let topic = Topic::of(noun, verb);
             let mut text = command(&topic);
-            section(&mut text, "Related commands", &below(noun, &topic.command));
+            section(&mut text, "Related commands", &subcommands(noun, &topic.command));
             text
         }
         None => list(noun, words),
@@ -70,12 +70,12 @@ fn overview() -> String {
 
 fn list(noun: &Noun, words: &[&str]) -> String {
     let mut prefix = format!("rhapsody {}", words.join(" "));
-    if below(noun, &prefix).is_empty() {
+    if subcommands(noun, &prefix).is_empty() {
         prefix = format!("rhapsody {}", noun.name);
     }
     let mut text = usage_line(&format!("{prefix} <command> ..."));
     let _ = write!(text, "\n{}", fill(&format!("{}.", about(noun)), "", ""));
-    section(&mut text, "Commands", &below(noun, &prefix));
+    section(&mut text, "Commands", &subcommands(noun, &prefix));
     let _ = write!(
         text,
         "\n{}",
@@ -88,7 +88,7 @@ fn list(noun: &Noun, words: &[&str]) -> String {
 }
 
 /// The commands that continue a prefix, with their summaries.
-fn below(noun: &Noun, prefix: &str) -> Vec<(String, String)> {
+fn subcommands(noun: &Noun, prefix: &str) -> Vec<(String, String)> {
     let row = |topic: Topic| {
         let words = topic.command.strip_prefix(prefix)?.strip_prefix(' ')?.to_owned();
         let same = topic.same_as.as_deref().map(|other| other.trim_start_matches("rhapsody "));
@@ -150,11 +150,11 @@ fn fill(text: &str, first: &str, rest: &str) -> String {
 
 /// Wraps at spaces only, and not between a pair of `brackets`.
 fn wrap(text: &str, width: usize, first: &str, rest: &str, brackets: &[(char, char)]) -> Vec<String> {
-    const KEPT_SPACE: char = '\u{a0}';
+    const NO_BREAK_SPACE: char = '\u{a0}';
     let mut closing = None;
     let mut joined = String::new();
     for (at, letter) in text.char_indices() {
-        joined.push(if letter == ' ' && closing.is_some() { KEPT_SPACE } else { letter });
+        joined.push(if letter == ' ' && closing.is_some() { NO_BREAK_SPACE } else { letter });
         closing = match closing {
             Some(end) => (letter != end).then_some(end),
             // `< <file>` has a redirection before its placeholder.
@@ -168,5 +168,5 @@ fn wrap(text: &str, width: usize, first: &str, rest: &str, brackets: &[(char, ch
         .break_words(false)
         .word_separator(WordSeparator::AsciiSpace)
         .word_splitter(WordSplitter::NoHyphenation);
-    textwrap::wrap(&joined, options).iter().map(|line| line.replace(KEPT_SPACE, " ")).collect()
+    textwrap::wrap(&joined, options).iter().map(|line| line.replace(NO_BREAK_SPACE, " ")).collect()
 }

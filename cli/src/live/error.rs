@@ -55,7 +55,7 @@ pub enum LiveError {
     Refused { host: String, status: u16, text: String },
 
     #[error("an answer of rhapsody-pcsd could not be read: {text}")]
-    BadAnswer { text: String },
+    BadResponse { text: String },
 
     #[error("{text}")]
     KnownHosts { text: String },

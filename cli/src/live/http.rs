@@ -16,12 +16,12 @@ use ureq::{Agent, Error};
 const BODY_BYTES_MAX: u64 = 256 << 20;
 
 #[derive(Debug)]
-pub struct Answer {
+pub struct Response {
     pub status: u16,
     pub body: Vec<u8>,
 }
 
-impl Answer {
+impl Response {
     /// Returns the server's error message from a JSON body, or else the beginning of the body.
     pub fn message(&self) -> String {
         if let Ok(value) = serde_json::from_slice::<serde_json::Value>(&self.body) {
@@ -57,14 +57,14 @@ pub trait Stream: Read + Write + Debug + Send + Sync + 'static {}
 impl<S: Read + Write + Debug + Send + Sync + 'static> Stream for S {}
 
 /// Sends a POST request and reads the whole response.
-pub fn post(stream: impl Stream, post: &Post) -> io::Result<Answer> {
+pub fn post(stream: impl Stream, post: &Post) -> io::Result<Response> {
     exchange(Box::new(stream), post).map_err(|error| match error {
         Error::Io(error) => error,
         other => io::Error::new(io::ErrorKind::InvalidData, other.to_string()),
     })
 }
 
-fn exchange(stream: Box<dyn Stream>, post: &Post) -> Result<Answer, Error> {
+fn exchange(stream: Box<dyn Stream>, post: &Post) -> Result<Response, Error> {
     let config = Config::builder().http_status_as_error(false).max_redirects(0).proxy(None).build();
     let agent = Agent::with_parts(config, Connected(Mutex::new(Some(stream))), NoLookup);
     let mut request = agent
@@ -76,7 +76,7 @@ fn exchange(stream: Box<dyn Stream>, post: &Post) -> Result<Answer, Error> {
     }
     let mut response = request.send(post.body)?;
     let body = response.body_mut().with_config().limit(BODY_BYTES_MAX).read_to_vec()?;
-    Ok(Answer { status: response.status().as_u16(), body })
+    Ok(Response { status: response.status().as_u16(), body })
 }
 
 #[derive(Debug)]
@@ -139,7 +139,7 @@ impl Transport for Connection {
 mod tests {
     use super::*;
 
-    fn parse(text: &str) -> io::Result<Answer> {
+    fn parse(text: &str) -> io::Result<Response> {
         let (client, mut server) = std::os::unix::net::UnixStream::pair()?;
         server.write_all(text.as_bytes())?;
         server.shutdown(std::net::Shutdown::Write)?;

@@ -1,6 +1,6 @@
 //! pcsd over HTTPS. [`rhapsody_tls`] verifies its certificate.
 
-use super::http::{self, Answer, Post};
+use super::http::{self, Post, Response};
 use super::known_hosts::{Destination, Host};
 use super::{LiveError, PORT};
 use rustls::pki_types::ServerName;
@@ -33,10 +33,10 @@ impl Peer {
         Ok(Peer { name: name.to_owned(), destinations, token: host.token.clone(), pin })
     }
 
-    pub fn post(&self, path: &str, body: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
+    pub fn post(&self, path: &str, body: &[u8], timeout: Duration) -> Result<Response, LiveError> {
         let (stream, _) = connect(&self.name, &self.destinations, Some(&self.pin), timeout)?;
         let request = Post { token: Some(&self.token), ..Post::json(path, body) };
-        http::post(stream, &request).map_err(|e| failed(&self.name, timeout, &e))
+        http::post(stream, &request).map_err(|e| request_error(&self.name, timeout, &e))
     }
 }
 
@@ -50,7 +50,7 @@ pub fn login(
     password: &str,
 ) -> Result<(String, Option<String>), LiveError> {
     let timeout = Duration::from_secs(60);
-    let (stream, shown) = connect(name, destinations, pin, timeout)?;
+    let (stream, fingerprint) = connect(name, destinations, pin, timeout)?;
     let form = login_form(user, password);
     let request = Post {
         path: "/remote/auth",
@@ -58,16 +58,16 @@ pub fn login(
         token: None,
         body: form.as_bytes(),
     };
-    let answer = http::post(stream, &request).map_err(|e| failed(name, timeout, &e))?;
-    if answer.status != 200 {
-        let text = answer.message();
-        return Err(LiveError::Refused { host: name.to_owned(), status: answer.status, text });
+    let response = http::post(stream, &request).map_err(|e| request_error(name, timeout, &e))?;
+    if response.status != 200 {
+        let text = response.message();
+        return Err(LiveError::Refused { host: name.to_owned(), status: response.status, text });
     }
-    let token = String::from_utf8_lossy(&answer.body).trim().to_owned();
+    let token = String::from_utf8_lossy(&response.body).trim().to_owned();
     if token.is_empty() {
         return Err(LiveError::WrongPassword { host: name.to_owned() });
     }
-    Ok((token, shown))
+    Ok((token, fingerprint))
 }
 
 type Stream = StreamOwned<ClientConnection, TcpStream>;
@@ -80,17 +80,18 @@ fn connect(
     pin: Option<&str>,
     timeout: Duration,
 ) -> Result<(Stream, Option<String>), LiveError> {
-    let bad = |e: &dyn std::fmt::Display| LiveError::BadAnswer { text: format!("TLS cannot be set up: {e}") };
-    let mut last = LiveError::NotAuthenticated { host: name.to_owned() };
+    let setup_error =
+        |e: &dyn std::fmt::Display| LiveError::BadResponse { text: format!("TLS cannot be set up: {e}") };
+    let mut last_error = LiveError::NotAuthenticated { host: name.to_owned() };
     for destination in destinations {
         let authorities = rhapsody_host::Paths::from_env().site_authorities();
         let trust = rhapsody_tls::Trust::new(pin, authorities, name, &destination.addr);
-        let (config, seen) = trust.client_config().map_err(|e| bad(&e))?;
+        let (config, seen) = trust.client_config().map_err(|e| setup_error(&e))?;
         // The verifier has its own list of names, so the server name does not matter here.
         let server = ServerName::try_from(destination.addr.clone())
             .or_else(|_| ServerName::try_from("localhost"))
-            .map_err(|e| bad(&e))?;
-        let tls = ClientConnection::new(Arc::new(config), server).map_err(|e| bad(&e))?;
+            .map_err(|e| setup_error(&e))?;
+        let tls = ClientConnection::new(Arc::new(config), server).map_err(|e| setup_error(&e))?;
         let handshake = tcp(destination, timeout).and_then(|stream| {
             let mut stream = StreamOwned::new(tls, stream);
             while stream.conn.is_handshaking() {
@@ -101,8 +102,9 @@ fn connect(
         match handshake {
             Ok(stream) => return Ok((stream, seen.take())),
             Err(e) if rhapsody_tls::is_wrong_pin(&e) => {
-                let (known, shown) = (pin.unwrap_or_default().to_owned(), seen.take().unwrap_or_default());
-                return Err(LiveError::WrongCertificate { host: name.to_owned(), known, shown });
+                let (known, fingerprint) =
+                    (pin.unwrap_or_default().to_owned(), seen.take().unwrap_or_default());
+                return Err(LiveError::WrongCertificate { host: name.to_owned(), known, shown: fingerprint });
             }
             Err(e) => {
                 if let Some(reason) = rhapsody_tls::untrusted(&e) {
@@ -110,7 +112,7 @@ fn connect(
                         text: format!("nothing was sent to {name}: {reason}"),
                     });
                 }
-                last = LiveError::Unreachable {
+                last_error = LiveError::Unreachable {
                     host: name.to_owned(),
                     address: format!("{}:{}", destination.addr, destination.port),
                     port: destination.port,
@@ -119,7 +121,7 @@ fn connect(
             }
         }
     }
-    Err(last)
+    Err(last_error)
 }
 
 fn tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpStream> {
@@ -140,12 +142,12 @@ fn tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpStream> {
 }
 
 /// Converts an error that occurred during a request. The request may have arrived, so it is not retried.
-fn failed(name: &str, timeout: Duration, error: &io::Error) -> LiveError {
+fn request_error(name: &str, timeout: Duration, error: &io::Error) -> LiveError {
     match error.kind() {
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => {
             LiveError::TimedOut { host: name.to_owned(), seconds: timeout.as_secs() }
         }
-        _ => LiveError::BadAnswer { text: format!("{name}: {error}") },
+        _ => LiveError::BadResponse { text: format!("{name}: {error}") },
     }
 }
 

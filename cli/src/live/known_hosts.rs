@@ -8,7 +8,7 @@ use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 
-fn own_path() -> Result<PathBuf, LiveError> {
+fn file_path() -> Result<PathBuf, LiveError> {
     if is_root() {
         return Ok(Paths::from_env().known_hosts());
     }
@@ -21,7 +21,7 @@ fn own_path() -> Result<PathBuf, LiveError> {
 }
 
 pub fn load() -> Result<HostsFile, LiveError> {
-    let path = own_path()?;
+    let path = file_path()?;
     HostsFile::read(&path).map_err(|e| LiveError::KnownHosts {
         text: format!("cannot use {}: {e}; move it away and authenticate again", path.display()),
     })
@@ -29,7 +29,7 @@ pub fn load() -> Result<HostsFile, LiveError> {
 
 /// Writes the file, and creates its directory with access for the owner only.
 pub fn save(mut file: HostsFile) -> Result<(), LiveError> {
-    let path = own_path()?;
+    let path = file_path()?;
     file.data_version += 1;
     let directory = path
         .parent()

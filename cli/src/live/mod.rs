@@ -84,17 +84,18 @@ impl Live {
         timeout: Duration,
     ) -> Result<TaskResult, LiveError> {
         let envelope = Command { command_name: command.to_owned(), params, options };
-        let body = serde_json::to_vec(&envelope).map_err(|e| LiveError::BadAnswer { text: e.to_string() })?;
-        let answer = match self {
+        let body =
+            serde_json::to_vec(&envelope).map_err(|e| LiveError::BadResponse { text: e.to_string() })?;
+        let response = match self {
             Live::Socket(path) => unix::post(path, "/api/v2/task/run", &body, timeout)?,
             Live::Https(peer) => peer.post("/api/v2/task/run", &body, timeout)?,
         };
-        match answer.status {
-            200 => serde_json::from_slice(&answer.body)
-                .map_err(|e| LiveError::BadAnswer { text: format!("not a task result: {e}") }),
+        match response.status {
+            200 => serde_json::from_slice(&response.body)
+                .map_err(|e| LiveError::BadResponse { text: format!("not a task result: {e}") }),
             401 => Err(LiveError::NotAuthenticated { host: self.name() }),
             403 => Err(LiveError::NotPermitted { host: self.name() }),
-            status => Err(LiveError::Refused { host: self.name(), status, text: answer.message() }),
+            status => Err(LiveError::Refused { host: self.name(), status, text: response.message() }),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Runs pcsd as a child of this process, for a cluster that runs without our pcsd, such as one that pcs has set up.
 
 use super::LiveError;
-use super::http::Answer;
+use super::http::Response;
 use rhapsody_engine::{Capabilities, programs};
 use rhapsody_host::Paths;
 use std::io::{self, BufRead, BufReader, Write};
@@ -21,12 +21,13 @@ struct Server {
     stream: BufReader<UnixStream>,
 }
 
+/// Returns whether a child pcsd can be used: for root, and only if the engine does not depend on the pcsd service.
 pub fn is_possible() -> bool {
     super::is_root() && !Capabilities::of(rhapsody_engine::detect(&Paths::from_env())).needs_pcsd
 }
 
 /// Runs a task in a child pcsd. `command` is the task's JSON.
-pub fn run(command: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
+pub fn run(command: &[u8], timeout: Duration) -> Result<Response, LiveError> {
     let idle = || IDLE.lock().unwrap_or_else(PoisonError::into_inner);
     let exchange = || {
         let reused = idle().pop();
@@ -39,7 +40,7 @@ pub fn run(command: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
         io::ErrorKind::WouldBlock => {
             LiveError::TimedOut { host: "rhapsody-pcsd".to_owned(), seconds: timeout.as_secs() }
         }
-        _ => LiveError::BadAnswer { text: error.to_string() },
+        _ => LiveError::BadResponse { text: error.to_string() },
     })
 }
 
@@ -57,12 +58,12 @@ impl Server {
         Ok(Server { child, stream: BufReader::new(ours) })
     }
 
-    fn call(&mut self, command: &[u8], timeout: Duration) -> io::Result<Answer> {
+    fn call(&mut self, command: &[u8], timeout: Duration) -> io::Result<Response> {
         self.stream.get_ref().set_read_timeout(Some(timeout))?;
         let mut line = String::new();
         let sent = self.stream.get_mut().write_all(&[command, b"\n"].concat());
         match sent.and_then(|()| self.stream.read_line(&mut line)) {
-            Ok(1..) => Ok(Answer { status: 200, body: line.into_bytes() }),
+            Ok(1..) => Ok(Response { status: 200, body: line.into_bytes() }),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(error),
             _ => {
                 self.stream.get_ref().shutdown(std::net::Shutdown::Both)?;

@@ -1,20 +1,20 @@
 //! Requests to the local pcsd over its unix socket.
 
-use super::http::{self, Answer, Post};
+use super::http::{self, Post, Response};
 use super::{LiveError, private};
 use std::io;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
-pub fn post(socket: &Path, path: &str, body: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
+pub fn post(socket: &Path, path: &str, body: &[u8], timeout: Duration) -> Result<Response, LiveError> {
     match post_to_daemon(socket, path, body, timeout) {
         Err(LiveError::NotRunning { .. }) if private::is_possible() => private::run(body, timeout),
-        answer => answer,
+        response => response,
     }
 }
 
-fn post_to_daemon(socket: &Path, path: &str, body: &[u8], timeout: Duration) -> Result<Answer, LiveError> {
+fn post_to_daemon(socket: &Path, path: &str, body: &[u8], timeout: Duration) -> Result<Response, LiveError> {
     let stream = UnixStream::connect(socket).map_err(|e| match e.kind() {
         io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused => {
             LiveError::NotRunning { socket: socket.to_owned() }
@@ -25,7 +25,7 @@ fn post_to_daemon(socket: &Path, path: &str, body: &[u8], timeout: Duration) -> 
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => {
             LiveError::TimedOut { host: "rhapsody-pcsd".to_owned(), seconds: timeout.as_secs() }
         }
-        io::ErrorKind::InvalidData => LiveError::BadAnswer { text: e.to_string() },
+        io::ErrorKind::InvalidData => LiveError::BadResponse { text: e.to_string() },
         _ => LiveError::Socket { socket: socket.to_owned(), text: e.to_string() },
     };
     stream.set_read_timeout(Some(timeout)).map_err(failed)?;

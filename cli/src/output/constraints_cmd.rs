@@ -8,91 +8,91 @@ use rhapsody_ops::dto::constraints::{Constraints, Set};
 /// Returns the commands for all constraints. A constraint that no command can express is left out with a warning.
 pub fn all(constraints: &Constraints) -> Commands {
     let mut out = Commands::default();
-    for found in &constraints.location {
-        location(&mut out, found);
+    for constraint in &constraints.location {
+        location(&mut out, constraint);
     }
-    for found in &constraints.location_set {
-        let id = &found.attributes.constraint_id;
+    for constraint in &constraints.location_set {
+        let id = &constraint.attributes.constraint_id;
         out.warnings.push(format!(
             "Constraint '{id}' is left out: no command creates a location constraint with sets"
         ));
     }
-    for found in &constraints.colocation {
-        colocation(&mut out, found);
+    for constraint in &constraints.colocation {
+        colocation(&mut out, constraint);
     }
-    for found in &constraints.colocation_set {
-        let id = &found.attributes.constraint_id;
+    for constraint in &constraints.colocation_set {
+        let id = &constraint.attributes.constraint_id;
         let mut options: Options = Vec::new();
         push(&mut options, "id", Some(id.clone()));
-        push(&mut options, "score", found.attributes.score.clone());
-        if found.attributes.influence.is_some() {
-            unsupported(&mut out, "Option 'influence'", id);
+        push(&mut options, "score", constraint.attributes.score.clone());
+        if constraint.attributes.influence.is_some() {
+            warn_unsupported(&mut out, "Option 'influence'", id);
             continue;
         }
-        if !found.attributes.lifetime.is_empty() {
-            unsupported(&mut out, "Lifetime configuration", id);
+        if !constraint.attributes.lifetime.is_empty() {
+            warn_unsupported(&mut out, "Lifetime configuration", id);
             continue;
         }
-        sets(&mut out, "rhapsody -- constraint colocation", &found.resource_sets, options);
+        sets(&mut out, "rhapsody -- constraint colocation", &constraint.resource_sets, options);
     }
-    for found in &constraints.order {
-        order(&mut out, found);
+    for constraint in &constraints.order {
+        order(&mut out, constraint);
     }
-    for found in &constraints.order_set {
+    for constraint in &constraints.order_set {
         let mut options: Options = Vec::new();
-        push(&mut options, "id", Some(found.attributes.constraint_id.clone()));
-        options.extend(order_options(&found.attributes));
-        if found.attributes.require_all.is_some() {
-            unsupported(&mut out, "Option 'require-all'", &found.attributes.constraint_id);
+        push(&mut options, "id", Some(constraint.attributes.constraint_id.clone()));
+        options.extend(order_options(&constraint.attributes));
+        if constraint.attributes.require_all.is_some() {
+            warn_unsupported(&mut out, "Option 'require-all'", &constraint.attributes.constraint_id);
             continue;
         }
-        sets(&mut out, "rhapsody -- constraint order", &found.resource_sets, options);
+        sets(&mut out, "rhapsody -- constraint order", &constraint.resource_sets, options);
     }
-    for found in &constraints.ticket {
-        let role = found.role.as_ref().map(|role| format!("{} ", quote(role))).unwrap_or_default();
+    for constraint in &constraints.ticket {
+        let role = constraint.role.as_ref().map(|role| format!("{} ", quote(role))).unwrap_or_default();
         let mut options: Options = Vec::new();
-        push(&mut options, "id", Some(found.attributes.constraint_id.clone()));
-        push(&mut options, "loss-policy", found.attributes.loss_policy.clone());
+        push(&mut options, "id", Some(constraint.attributes.constraint_id.clone()));
+        push(&mut options, "loss-policy", constraint.attributes.loss_policy.clone());
         out.commands.push(vec![
             format!(
                 "rhapsody -- constraint ticket add {} {role}{}",
-                quote(&found.attributes.ticket),
-                quote(&found.resource_id)
+                quote(&constraint.attributes.ticket),
+                quote(&constraint.resource_id)
             ),
-            format!("  {}", line(&options)),
+            format!("  {}", options_line(&options)),
         ]);
     }
-    for found in &constraints.ticket_set {
+    for constraint in &constraints.ticket_set {
         let mut options: Options = Vec::new();
-        push(&mut options, "id", Some(found.attributes.constraint_id.clone()));
-        push(&mut options, "loss-policy", found.attributes.loss_policy.clone());
-        push(&mut options, "ticket", Some(found.attributes.ticket.clone()));
-        sets(&mut out, "rhapsody -- constraint ticket", &found.resource_sets, options);
+        push(&mut options, "id", Some(constraint.attributes.constraint_id.clone()));
+        push(&mut options, "loss-policy", constraint.attributes.loss_policy.clone());
+        push(&mut options, "ticket", Some(constraint.attributes.ticket.clone()));
+        sets(&mut out, "rhapsody -- constraint ticket", &constraint.resource_sets, options);
     }
     out
 }
 
-fn line(options: &Options) -> String {
+fn options_line(options: &Options) -> String {
     options.iter().map(|(name, value)| pair(name, value)).collect::<Vec<_>>().join(" ")
 }
 
-fn unsupported(out: &mut Commands, what: &str, id: &str) {
+fn warn_unsupported(out: &mut Commands, what: &str, id: &str) {
     out.warnings
         .push(format!("Constraint '{id}' is left out, because no command sets this part of it: {what}"));
 }
 
-fn location(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Location) {
-    let attributes = &found.attributes;
+fn location(out: &mut Commands, constraint: &rhapsody_ops::dto::constraints::Location) {
+    let attributes = &constraint.attributes;
     let id = &attributes.constraint_id;
-    let target = match (&found.resource_id, &found.resource_pattern) {
+    let target = match (&constraint.resource_id, &constraint.resource_pattern) {
         (Some(id), _) => format!("resource%{id}"),
         (None, pattern) => format!("regexp%{}", pattern.as_deref().unwrap_or("")),
     };
     if !attributes.lifetime.is_empty() {
-        return unsupported(out, "Lifetime configuration", id);
+        return warn_unsupported(out, "Lifetime configuration", id);
     }
-    if found.role.is_some() {
-        return unsupported(out, "Option 'role'", id);
+    if constraint.role.is_some() {
+        return warn_unsupported(out, "Option 'role'", id);
     }
     if let Some(node) = &attributes.node {
         let score = attributes.score.as_deref().unwrap_or("INFINITY");
@@ -123,9 +123,10 @@ fn location(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Location
         if let Some(discovery) = &attributes.resource_discovery {
             options.push(pair("resource-discovery", discovery));
         }
-        let mut more: Vec<_> = rule.options.iter().filter(|(name, _)| *name != "boolean-op").collect();
-        more.sort();
-        options.extend(more.iter().map(|(name, value)| pair(name, value)));
+        let mut rule_options: Vec<_> =
+            rule.options.iter().filter(|(name, _)| *name != "boolean-op").collect();
+        rule_options.sort();
+        options.extend(rule_options.iter().map(|(name, value)| pair(name, value)));
         out.commands.push(vec![
             format!("rhapsody -- constraint location {} rule", quote(&target)),
             format!("  {}", options.join(" ")),
@@ -134,19 +135,19 @@ fn location(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Location
     }
 }
 
-fn colocation(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Colocation) {
-    let id = &found.attributes.constraint_id;
-    if found.attributes.influence.is_some() {
-        return unsupported(out, "Option 'influence'", id);
+fn colocation(out: &mut Commands, constraint: &rhapsody_ops::dto::constraints::Colocation) {
+    let id = &constraint.attributes.constraint_id;
+    if constraint.attributes.influence.is_some() {
+        return warn_unsupported(out, "Option 'influence'", id);
     }
-    if !found.attributes.lifetime.is_empty() {
-        return unsupported(out, "Lifetime configuration", id);
+    if !constraint.attributes.lifetime.is_empty() {
+        return warn_unsupported(out, "Lifetime configuration", id);
     }
-    if found.node_attribute.is_some() {
-        return unsupported(out, "Option 'node-attribute'", id);
+    if constraint.node_attribute.is_some() {
+        return warn_unsupported(out, "Option 'node-attribute'", id);
     }
-    if found.resource_instance.is_some() || found.with_resource_instance.is_some() {
-        return unsupported(out, "Resource instance", id);
+    if constraint.resource_instance.is_some() || constraint.with_resource_instance.is_some() {
+        return warn_unsupported(out, "Resource instance", id);
     }
     let side = |role: &Option<String>, id: &str| match role {
         Some(role) => format!("{} {}", quote(role), quote(id)),
@@ -154,21 +155,21 @@ fn colocation(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Coloca
     };
     let mut options: Options = Vec::new();
     push(&mut options, "id", Some(id.clone()));
-    push(&mut options, "score", found.attributes.score.clone());
+    push(&mut options, "score", constraint.attributes.score.clone());
     out.commands.push(vec![
         format!(
             "rhapsody -- constraint colocation add {} with {}",
-            side(&found.resource_role, &found.resource_id),
-            side(&found.with_resource_role, &found.with_resource_id)
+            side(&constraint.resource_role, &constraint.resource_id),
+            side(&constraint.with_resource_role, &constraint.with_resource_id)
         ),
-        format!("  {}", line(&options)),
+        format!("  {}", options_line(&options)),
     ]);
 }
 
-fn order(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Order) {
-    let id = &found.attributes.constraint_id;
-    if found.first_resource_instance.is_some() || found.then_resource_instance.is_some() {
-        return unsupported(out, "Resource instance", id);
+fn order(out: &mut Commands, constraint: &rhapsody_ops::dto::constraints::Order) {
+    let id = &constraint.attributes.constraint_id;
+    if constraint.first_resource_instance.is_some() || constraint.then_resource_instance.is_some() {
+        return warn_unsupported(out, "Resource instance", id);
     }
     let side = |action: &Option<String>, id: &str| match action {
         Some(action) => format!("{} {}", quote(action), quote(id)),
@@ -176,14 +177,17 @@ fn order(out: &mut Commands, found: &rhapsody_ops::dto::constraints::Order) {
     };
     let mut options: Options = Vec::new();
     push(&mut options, "id", Some(id.clone()));
-    options.extend(order_options(&found.attributes));
+    options.extend(order_options(&constraint.attributes));
     out.commands.push(vec![
         format!(
             "rhapsody -- constraint order {} then {}",
-            side(&found.first_action, &found.first_resource_id),
-            side(&found.then_action.clone().or(found.first_action.clone()), &found.then_resource_id)
+            side(&constraint.first_action, &constraint.first_resource_id),
+            side(
+                &constraint.then_action.clone().or(constraint.first_action.clone()),
+                &constraint.then_resource_id
+            )
         ),
-        format!("  {}", line(&options)),
+        format!("  {}", options_line(&options)),
     ]);
 }
 
@@ -203,7 +207,7 @@ fn sets(out: &mut Commands, head: &str, sets: &[Set], options: Options) {
         lines.push(format!("  set {}", words.join(" ")));
     }
     if !options.is_empty() {
-        lines.push(format!("  setoptions {}", line(&options)));
+        lines.push(format!("  setoptions {}", options_line(&options)));
     }
     out.commands.push(lines);
 }

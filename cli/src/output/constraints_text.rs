@@ -28,17 +28,20 @@ pub fn all(constraints: &Constraints, full: Full) -> Vec<String> {
             lines.extend(indent(items.into_iter().flatten().collect()));
         }
     };
-    section("Location Constraints", constraints.location.iter().map(|found| location(found, full)).collect());
+    section(
+        "Location Constraints",
+        constraints.location.iter().map(|constraint| location(constraint, full)).collect(),
+    );
     section(
         "Location Set Constraints",
         constraints
             .location_set
             .iter()
-            .map(|found| {
+            .map(|constraint| {
                 set_constraint(
-                    &found.attributes.constraint_id,
-                    location_options(&found.attributes),
-                    &found.resource_sets,
+                    &constraint.attributes.constraint_id,
+                    location_options(&constraint.attributes),
+                    &constraint.resource_sets,
                     full,
                 )
             })
@@ -46,56 +49,66 @@ pub fn all(constraints: &Constraints, full: Full) -> Vec<String> {
     );
     section(
         "Colocation Constraints",
-        constraints.colocation.iter().map(|found| colocation(found, full)).collect(),
+        constraints.colocation.iter().map(|constraint| colocation(constraint, full)).collect(),
     );
     section(
         "Colocation Set Constraints",
         constraints
             .colocation_set
             .iter()
-            .map(|found| {
+            .map(|constraint| {
                 let mut options = Vec::new();
-                push(&mut options, "score", found.attributes.score.clone());
-                push(&mut options, "influence", found.attributes.influence.clone());
+                push(&mut options, "score", constraint.attributes.score.clone());
+                push(&mut options, "influence", constraint.attributes.influence.clone());
                 // Without a score there is an empty line where options would be.
                 let blank = options.is_empty();
-                let mut lines =
-                    set_constraint(&found.attributes.constraint_id, options, &found.resource_sets, full);
+                let mut lines = set_constraint(
+                    &constraint.attributes.constraint_id,
+                    options,
+                    &constraint.resource_sets,
+                    full,
+                );
                 if blank {
                     lines.insert(1, String::new());
                 }
-                lines.extend(indent(lifetime(&found.attributes.lifetime, full)));
+                lines.extend(indent(lifetime(&constraint.attributes.lifetime, full)));
                 lines
             })
             .collect(),
     );
-    section("Order Constraints", constraints.order.iter().map(|found| order(found, full)).collect());
+    section(
+        "Order Constraints",
+        constraints.order.iter().map(|constraint| order(constraint, full)).collect(),
+    );
     section(
         "Order Set Constraints",
         constraints
             .order_set
             .iter()
-            .map(|found| {
+            .map(|constraint| {
                 set_constraint(
-                    &found.attributes.constraint_id,
-                    order_options(&found.attributes),
-                    &found.resource_sets,
+                    &constraint.attributes.constraint_id,
+                    order_options(&constraint.attributes),
+                    &constraint.resource_sets,
                     full,
                 )
             })
             .collect(),
     );
-    section("Ticket Constraints", constraints.ticket.iter().map(|found| ticket(found, full)).collect());
+    section(
+        "Ticket Constraints",
+        constraints.ticket.iter().map(|constraint| ticket(constraint, full)).collect(),
+    );
     section(
         "Ticket Set Constraints",
         constraints
             .ticket_set
             .iter()
-            .map(|found| {
+            .map(|constraint| {
                 let mut options = Vec::new();
-                push(&mut options, "ticket", Some(found.attributes.ticket.clone()));
-                push(&mut options, "loss-policy", found.attributes.loss_policy.clone());
-                set_constraint(&found.attributes.constraint_id, options, &found.resource_sets, full)
+                push(&mut options, "ticket", Some(constraint.attributes.ticket.clone()));
+                push(&mut options, "loss-policy", constraint.attributes.loss_policy.clone());
+                set_constraint(&constraint.attributes.constraint_id, options, &constraint.resource_sets, full)
             })
             .collect(),
     );
@@ -125,7 +138,7 @@ fn location_options(attributes: &LocationAttributes) -> Options {
 
 pub fn location(location: &Location, full: Full) -> Vec<String> {
     let role = location.role.as_ref().map(|role| format!("{role} ")).unwrap_or_default();
-    let what = match (&location.resource_id, &location.resource_pattern) {
+    let subject = match (&location.resource_id, &location.resource_pattern) {
         (Some(id), _) => format!("{role}resource '{id}'"),
         (None, pattern) => format!("{role}resource pattern '{}'", pattern.as_deref().unwrap_or("")),
     };
@@ -134,10 +147,10 @@ pub fn location(location: &Location, full: Full) -> Vec<String> {
     let head = match (&attributes.node, &attributes.score) {
         (Some(node), Some(score)) => {
             let (word, score) = preference(score);
-            format!("{what} {word} node '{node}' with score {score}{id}")
+            format!("{subject} {word} node '{node}' with score {score}{id}")
         }
-        (Some(node), None) => format!("{what} node '{node}'{id}"),
-        _ => format!("{what}{id}"),
+        (Some(node), None) => format!("{subject} node '{node}'{id}"),
+        _ => format!("{subject}{id}"),
     };
     let mut lines = vec![head];
     let mut options = Vec::new();
@@ -145,8 +158,8 @@ pub fn location(location: &Location, full: Full) -> Vec<String> {
     lines.extend(indent(options_line(&options)));
     if !attributes.rules.is_empty() {
         lines.push("  Rules:".to_owned());
-        for found in &attributes.rules {
-            lines.extend(indent(indent(rule(found, full.0))));
+        for expression in &attributes.rules {
+            lines.extend(indent(indent(rule(expression, full.0))));
         }
     }
     lines.extend(indent(lifetime(&attributes.lifetime, full)));
@@ -166,21 +179,24 @@ fn lifetime(rules: &[rhapsody_ops::dto::rule::Expression], full: Full) -> Vec<St
         return Vec::new();
     }
     let mut lines = vec!["Lifetime:".to_owned()];
-    for found in rules {
-        lines.extend(indent(rule(found, full.0)));
+    for expression in rules {
+        lines.extend(indent(rule(expression, full.0)));
     }
     lines
 }
 
 pub fn colocation(colocation: &Colocation, full: Full) -> Vec<String> {
-    let what = |role: &Option<String>, id: &str, instance: Option<i64>| {
+    let subject = |role: &Option<String>, id: &str, instance: Option<i64>| {
         let role = role.as_ref().map(|role| format!("{role} ")).unwrap_or_default();
         let instance = instance.map(|n| format!(":{n}")).unwrap_or_default();
         format!("{role}resource '{id}{instance}'")
     };
-    let left = what(&colocation.resource_role, &colocation.resource_id, colocation.resource_instance);
-    let right =
-        what(&colocation.with_resource_role, &colocation.with_resource_id, colocation.with_resource_instance);
+    let left = subject(&colocation.resource_role, &colocation.resource_id, colocation.resource_instance);
+    let right = subject(
+        &colocation.with_resource_role,
+        &colocation.with_resource_id,
+        colocation.with_resource_instance,
+    );
     let mut lines = vec![format!("{left} with {right}{}", full.id(&colocation.attributes.constraint_id))];
     let mut options = Vec::new();
     push(&mut options, "score", colocation.attributes.score.clone());
@@ -201,13 +217,13 @@ pub fn order_options(attributes: &OrderAttributes) -> Options {
 }
 
 pub fn order(order: &Order, full: Full) -> Vec<String> {
-    let what = |action: &Option<String>, id: &str, instance: Option<i64>| {
+    let subject = |action: &Option<String>, id: &str, instance: Option<i64>| {
         let action = action.as_ref().map(|action| format!("{action} ")).unwrap_or_default();
         let instance = instance.map(|n| format!(":{n}")).unwrap_or_default();
         format!("{action}resource '{id}{instance}'")
     };
-    let first = what(&order.first_action, &order.first_resource_id, order.first_resource_instance);
-    let then = what(&order.then_action, &order.then_resource_id, order.then_resource_instance);
+    let first = subject(&order.first_action, &order.first_resource_id, order.first_resource_instance);
+    let then = subject(&order.then_action, &order.then_resource_id, order.then_resource_instance);
     let mut lines = vec![format!("{first} then {then}{}", full.id(&order.attributes.constraint_id))];
     lines.extend(indent(options_line(&order_options(&order.attributes))));
     lines
@@ -265,28 +281,28 @@ fn target_of(location: &Location) -> String {
 pub fn by_resource(constraints: &Constraints, ids: &[String], full: Full) -> Vec<String> {
     let mut targets: Vec<String> = Vec::new();
     let (plain, patterns): (Vec<&Location>, Vec<&Location>) =
-        constraints.location.iter().partition(|found| found.resource_id.is_some());
-    for found in plain.iter().chain(&patterns) {
-        let name = found.resource_id.as_ref().or(found.resource_pattern.as_ref());
-        let wanted = ids.is_empty()
+        constraints.location.iter().partition(|constraint| constraint.resource_id.is_some());
+    for constraint in plain.iter().chain(&patterns) {
+        let name = constraint.resource_id.as_ref().or(constraint.resource_pattern.as_ref());
+        let is_selected = ids.is_empty()
             || name.is_some_and(|name| {
                 ids.iter().any(|id| id == name || id.split_once('%').is_some_and(|(_, rest)| rest == name))
             });
-        let target = target_of(found);
-        if wanted && !targets.contains(&target) {
+        let target = target_of(constraint);
+        if is_selected && !targets.contains(&target) {
             targets.push(target);
         }
     }
     let mut lines = Vec::new();
     for target in targets {
-        let all: Vec<&Location> =
-            constraints.location.iter().filter(|found| target_of(found) == target).collect();
+        let matching: Vec<&Location> =
+            constraints.location.iter().filter(|constraint| target_of(constraint) == target).collect();
         let mut inner = Vec::new();
         for (title, word) in [("Prefers:", "prefers"), ("Avoids:", "avoids")] {
-            let nodes: Vec<String> = all
+            let nodes: Vec<String> = matching
                 .iter()
-                .filter_map(|found| {
-                    let attributes = &found.attributes;
+                .filter_map(|constraint| {
+                    let attributes = &constraint.attributes;
                     let (verb, score) = preference(attributes.score.as_deref()?);
                     let node = attributes.node.as_deref()?;
                     (verb == word).then(|| {
@@ -299,15 +315,15 @@ pub fn by_resource(constraints: &Constraints, ids: &[String], full: Full) -> Vec
                 inner.extend(nodes);
             }
         }
-        for found in all.iter().filter(|found| !found.attributes.rules.is_empty()) {
+        for constraint in matching.iter().filter(|constraint| !constraint.attributes.rules.is_empty()) {
             inner.push(if full.0 {
-                format!("Constraint: {}", found.attributes.constraint_id)
+                format!("Constraint: {}", constraint.attributes.constraint_id)
             } else {
                 "Constraint:".to_owned()
             });
             inner.push("  Rules:".to_owned());
-            for one in &found.attributes.rules {
-                inner.extend(indent(indent(rule(one, full.0))));
+            for expression in &constraint.attributes.rules {
+                inner.extend(indent(indent(rule(expression, full.0))));
             }
         }
         lines.push(target);
@@ -328,7 +344,7 @@ fn titled(lines: Vec<String>) -> Vec<String> {
 /// Formats the location constraints, grouped by node. The flag is true if constraints with rules were left out.
 pub fn by_node(constraints: &Constraints, ids: &[String], full: Full) -> (Vec<String>, bool) {
     let mut nodes: Vec<&String> = Vec::new();
-    for node in constraints.location.iter().filter_map(|found| found.attributes.node.as_ref()) {
+    for node in constraints.location.iter().filter_map(|constraint| constraint.attributes.node.as_ref()) {
         if !nodes.contains(&node) && (ids.is_empty() || ids.contains(node)) {
             nodes.push(node);
         }
@@ -337,27 +353,30 @@ pub fn by_node(constraints: &Constraints, ids: &[String], full: Full) -> (Vec<St
     for node in nodes {
         lines.push(format!("Node: {node}"));
         for (title, word) in [("Preferred by:", "prefers"), ("Avoided by:", "avoids")] {
-            let found: Vec<String> = constraints
+            let entries: Vec<String> = constraints
                 .location
                 .iter()
-                .filter(|found| found.attributes.node.as_ref() == Some(node))
-                .filter_map(|found| {
-                    let (verb, score) = preference(found.attributes.score.as_deref()?);
-                    let what = match (&found.resource_id, &found.resource_pattern) {
+                .filter(|constraint| constraint.attributes.node.as_ref() == Some(node))
+                .filter_map(|constraint| {
+                    let (verb, score) = preference(constraint.attributes.score.as_deref()?);
+                    let subject = match (&constraint.resource_id, &constraint.resource_pattern) {
                         (Some(id), _) => format!("resource '{id}'"),
                         (None, pattern) => format!("resource pattern '{}'", pattern.as_deref().unwrap_or("")),
                     };
                     (verb == word).then(|| {
-                        format!("    {what} with score {score}{}", full.id(&found.attributes.constraint_id))
+                        format!(
+                            "    {subject} with score {score}{}",
+                            full.id(&constraint.attributes.constraint_id)
+                        )
                     })
                 })
                 .collect();
-            if !found.is_empty() {
+            if !entries.is_empty() {
                 lines.push(format!("  {title}"));
-                lines.extend(found);
+                lines.extend(entries);
             }
         }
     }
-    let has_rules = constraints.location.iter().any(|found| !found.attributes.rules.is_empty());
+    let has_rules = constraints.location.iter().any(|constraint| !constraint.attributes.rules.is_empty());
     (titled(lines), has_rules)
 }

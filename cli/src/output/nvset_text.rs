@@ -1,5 +1,6 @@
 //! Blocks of name-value pairs and rules as text.
 
+use rhapsody_agents_run::local_secrets::PLACEHOLDER;
 use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::dto::rule::{DatePart, Expression, Options};
 use rhapsody_ops::values::quoted_word;
@@ -27,26 +28,27 @@ pub fn block(title: &str, block: &Nvset) -> Vec<String> {
         head.push_str(&options_line(&block.options));
     }
     let mut lines = vec![head];
-    let (secret, open): (Vec<_>, Vec<_>) = block.nvpairs.iter().partition(|pair| pair.value == "lrm://");
-    let mut open = open;
-    open.sort_by(|left, right| left.name.cmp(&right.name));
-    lines.extend(indent(open.iter().map(|found| pair(&found.name, &found.value)).collect()));
+    let (secret, mut plain): (Vec<_>, Vec<_>) =
+        block.nvpairs.iter().partition(|pair| pair.value == PLACEHOLDER);
+
+    plain.sort_by(|left, right| left.name.cmp(&right.name));
+    lines.extend(indent(plain.iter().map(|item| pair(&item.name, &item.value)).collect()));
     if !secret.is_empty() {
-        let mut names: Vec<String> = secret.iter().map(|found| quoted_word(&found.name)).collect();
+        let mut names: Vec<String> = secret.iter().map(|item| quoted_word(&item.name)).collect();
         names.sort();
-        lines.push(format!("  {} {title}:", "Secret"));
+        lines.push(format!("  Secret {title}:"));
         lines.extend(indent(indent(names)));
     }
-    if let Some(found) = &block.rule {
-        lines.extend(indent(rule(found, true)));
+    if let Some(item) = &block.rule {
+        lines.extend(indent(rule(item, true)));
     }
     lines
 }
 
 /// Formats each block that has attributes or a rule below a title.
-pub fn blocks(title: &str, all: &[Nvset]) -> Vec<String> {
-    let shown = |found: &&Nvset| !found.nvpairs.is_empty() || found.rule.is_some();
-    all.iter().filter(shown).flat_map(|found| block(title, found)).collect()
+pub fn blocks(title: &str, sets: &[Nvset]) -> Vec<String> {
+    let shown = |set: &&Nvset| !set.nvpairs.is_empty() || set.rule.is_some();
+    sets.iter().filter(shown).flat_map(|set| block(title, set)).collect()
 }
 
 /// Formats a rule, with its ids if `ids` is true.
@@ -74,11 +76,11 @@ pub fn rule(rule: &Expression, ids: bool) -> Vec<String> {
 
 fn expression(part: &Expression, ids: bool) -> Vec<String> {
     let id = if ids { format!(" (id: {})", part.id) } else { String::new() };
-    let date_part = |title: &str, found: &DatePart| {
-        let mut options: Vec<_> = found.options.iter().collect();
+    let date_part = |title: &str, date: &DatePart| {
+        let mut options: Vec<_> = date.options.iter().collect();
         options.sort();
         let options: Vec<String> = options.iter().map(|(name, value)| pair(name, value)).collect();
-        let id = if ids { format!(" (id: {})", found.id) } else { String::new() };
+        let id = if ids { format!(" (id: {})", date.id) } else { String::new() };
         format!("  {title}: {}{id}", options.join(" "))
     };
     if let Some(spec) = &part.date_spec {

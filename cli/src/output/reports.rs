@@ -67,7 +67,7 @@ pub fn drop_force_hint(report: &mut Report) {
 
 /// Formats one report.
 pub fn line(report: &Report) -> String {
-    let word = match report.severity.level {
+    let prefix = match report.severity.level {
         Level::Error => "Error: ",
         Level::Warning => "Warning: ",
         Level::Deprecation => "Deprecation Warning: ",
@@ -84,8 +84,8 @@ pub fn line(report: &Report) -> String {
     };
     // The hint goes after the first line, before any list that follows it.
     let (sentence, list) = report.message.message.split_once('\n').unwrap_or((&report.message.message, ""));
-    let break_ = if list.is_empty() { "" } else { "\n" };
-    format!("{word}{node}{sentence}{hint}{break_}{list}")
+    let separator = if list.is_empty() { "" } else { "\n" };
+    format!("{prefix}{node}{sentence}{hint}{separator}{list}")
 }
 
 #[cfg(test)]

@@ -16,9 +16,9 @@ pub struct Commands {
 }
 
 impl Commands {
-    pub fn extend(&mut self, more: Commands) {
-        self.commands.extend(more.commands);
-        self.warnings.extend(more.warnings);
+    pub fn extend(&mut self, other: Commands) {
+        self.commands.extend(other.commands);
+        self.warnings.extend(other.warnings);
     }
 
     fn describe(&mut self, id: &str, text: Option<&str>) {
@@ -137,7 +137,7 @@ fn block_line(blocks: &[Nvset]) -> Option<String> {
     if pairs.is_empty() {
         return None;
     }
-    Some(pairs.iter().map(|found| pair(&found.name, &found.value)).collect::<Vec<_>>().join(" "))
+    Some(pairs.iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect::<Vec<_>>().join(" "))
 }
 
 /// Returns the commands for a set of resources, in dependency order.
@@ -174,15 +174,15 @@ pub fn all(resources: &Resources) -> Commands {
         let (stonith, members): (Vec<String>, Vec<String>) =
             group.member_ids.iter().cloned().partition(|id| is_stonith(id));
         if !stonith.is_empty() {
-            let all = members.is_empty();
+            let has_only_devices = members.is_empty();
             let names = stonith.iter().map(|id| format!("'{id}'")).collect::<Vec<_>>().join(", ");
             let s = if stonith.len() == 1 { "" } else { "s" };
-            let what = if all { "group".to_owned() } else { format!("stonith resource{s}") };
+            let what = if has_only_devices { "group".to_owned() } else { format!("stonith resource{s}") };
             out.warnings.push(format!(
                 "No command can give group '{}' its fence device{s} {names}, so the {what} is left out",
                 group.id
             ));
-            if all {
+            if has_only_devices {
                 omitted.push(&group.id);
                 continue;
             }

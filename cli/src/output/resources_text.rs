@@ -12,10 +12,15 @@ impl Printer<'_> {
     /// The lines of the resource with this id.
     pub fn resource(&self, id: &str) -> Option<Vec<String>> {
         let all = self.all;
-        let primitive = all.primitives.iter().find(|found| found.id == id).map(|found| self.primitive(found));
-        let group = || all.groups.iter().find(|found| found.id == id).map(|found| self.group(found));
-        let clone = || all.clones.iter().find(|found| found.id == id).map(|found| self.clone(found));
-        let bundle = || all.bundles.iter().find(|found| found.id == id).map(|found| self.bundle(found));
+        let primitive = all
+            .primitives
+            .iter()
+            .find(|primitive| primitive.id == id)
+            .map(|resource| self.primitive(resource));
+        let group = || all.groups.iter().find(|group| group.id == id).map(|resource| self.group(resource));
+        let clone = || all.clones.iter().find(|clone| clone.id == id).map(|resource| self.clone(resource));
+        let bundle =
+            || all.bundles.iter().find(|bundle| bundle.id == id).map(|resource| self.bundle(resource));
         primitive.or_else(group).or_else(clone).or_else(bundle)
     }
 
@@ -141,7 +146,7 @@ fn operation(op: &Op) -> Vec<String> {
 /// Formats one option: as text or as the word of a command.
 type Pair = fn(&str, &str) -> String;
 
-fn list(pair: Pair, options: &[(&str, Option<String>)]) -> Vec<String> {
+fn format_options(pair: Pair, options: &[(&str, Option<String>)]) -> Vec<String> {
     options.iter().filter_map(|(name, value)| value.as_ref().map(|value| pair(name, value))).collect()
 }
 
@@ -152,7 +157,7 @@ fn number(value: Option<i64>) -> Option<String> {
 /// Returns the container's options, such as `image=...` and `replicas=...`.
 pub fn container_options(bundle: &Bundle, pair: Pair) -> Vec<String> {
     let Some(container) = &bundle.container_options else { return Vec::new() };
-    list(
+    format_options(
         pair,
         &[
             ("image", Some(container.image.clone())),
@@ -168,7 +173,7 @@ pub fn container_options(bundle: &Bundle, pair: Pair) -> Vec<String> {
 
 pub fn network_options(bundle: &Bundle, pair: Pair) -> Vec<String> {
     let Some(network) = &bundle.network else { return Vec::new() };
-    list(
+    format_options(
         pair,
         &[
             ("ip-range-start", network.ip_range_start.clone()),
@@ -181,7 +186,7 @@ pub fn network_options(bundle: &Bundle, pair: Pair) -> Vec<String> {
 }
 
 pub fn port_options(port: &rhapsody_ops::dto::resources::Port, pair: Pair) -> Vec<String> {
-    list(
+    format_options(
         pair,
         &[
             ("port", number(port.port)),
@@ -192,7 +197,7 @@ pub fn port_options(port: &rhapsody_ops::dto::resources::Port, pair: Pair) -> Ve
 }
 
 pub fn storage_options(storage: &rhapsody_ops::dto::resources::Storage, pair: Pair) -> Vec<String> {
-    list(
+    format_options(
         pair,
         &[
             ("source-dir", storage.source_dir.clone()),

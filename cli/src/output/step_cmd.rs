@@ -25,6 +25,7 @@ pub fn command(step: &Step, force: bool) -> String {
     }
 }
 
+/// A command line under construction. Its methods append quoted words.
 struct Line(String);
 
 impl Line {
@@ -90,162 +91,193 @@ fn line(step: &Step) -> Line {
     let noun = if step.subject.section == Section::FenceDevices { "stonith" } else { "resource" };
     let (new, of_noun) = (Line::new, |words: &str| Line::new(noun).raw(words));
     match &step.request {
-        Request::SetProperties(it) => new("property set --").pairs(&it.cluster_properties),
-        Request::CreateResourceDefaults(it) => defaults("-- resource defaults set create", it),
-        Request::RemoveResourceDefaults(it) => new("resource defaults set delete").words(&it.nvset_id_list),
-        Request::CreateOperationDefaults(it) => defaults("-- resource op defaults set create", it),
-        Request::RemoveOperationDefaults(it) => {
-            new("resource op defaults set delete").words(&it.nvset_id_list)
+        Request::SetProperties(request) => new("property set --").pairs(&request.cluster_properties),
+        Request::CreateResourceDefaults(request) => defaults("-- resource defaults set create", request),
+        Request::RemoveResourceDefaults(request) => {
+            new("resource defaults set delete").words(&request.nvset_id_list)
         }
-        Request::SetNodeAttributes(it) => new("-- node attribute").word(&it.name).pairs(&it.attributes),
-        Request::SetNodeUtilization(it) => new("-- node utilization").word(&it.name).pairs(&it.attributes),
+        Request::CreateOperationDefaults(request) => defaults("-- resource op defaults set create", request),
+        Request::RemoveOperationDefaults(request) => {
+            new("resource op defaults set delete").words(&request.nvset_id_list)
+        }
+        Request::SetNodeAttributes(request) => {
+            new("-- node attribute").word(&request.name).pairs(&request.attributes)
+        }
+        Request::SetNodeUtilization(request) => {
+            new("-- node utilization").word(&request.name).pairs(&request.attributes)
+        }
 
-        Request::CreateResource(it) => primitive(it),
-        Request::CreateFenceDevice(it) => new("stonith create --no-default-ops --")
-            .words([&it.stonith_id, &it.stonith_agent_name])
-            .resource(&it.instance_attributes, &it.operations, &it.meta_attributes),
-        Request::CreateInBundle(it) => primitive(&it.primitive).raw("bundle").word(&it.bundle_id),
-        Request::CreateBundle(it) => bundle(it),
-        Request::CreateClone(it) => {
-            new("resource clone").word(&it.resource_id).words(&it.clone_id).group("meta", &it.meta_attributes)
+        Request::CreateResource(request) => primitive(request),
+        Request::CreateFenceDevice(request) => new("stonith create --no-default-ops --")
+            .words([&request.stonith_id, &request.stonith_agent_name])
+            .resource(&request.instance_attributes, &request.operations, &request.meta_attributes),
+        Request::CreateInBundle(request) => {
+            primitive(&request.primitive).raw("bundle").word(&request.bundle_id)
         }
-        Request::Unclone(it) => new("resource unclone").word(&it.resource_id),
-        Request::AddToGroup(it) => {
-            let side = if it.put_after_adjacent == Some(false) { "--before" } else { "--after" };
-            let line = new("resource group add").word(&it.group_id).words(&it.resource_id_list);
-            line.list(side, it.adjacent_resource_id.as_slice())
+        Request::CreateBundle(request) => bundle(request),
+        Request::CreateClone(request) => new("resource clone")
+            .word(&request.resource_id)
+            .words(&request.clone_id)
+            .group("meta", &request.meta_attributes),
+        Request::Unclone(request) => new("resource unclone").word(&request.resource_id),
+        Request::AddToGroup(request) => {
+            let side = if request.put_after_adjacent == Some(false) { "--before" } else { "--after" };
+            let line = new("resource group add").word(&request.group_id).words(&request.resource_id_list);
+            line.list(side, request.adjacent_resource_id.as_slice())
         }
-        Request::Ungroup(it) if it.resource_ids.is_empty() => new("resource ungroup").word(&it.group_id),
-        Request::Ungroup(it) => new("resource group remove").word(&it.group_id).words(&it.resource_ids),
-        Request::RemoveResources(it) => {
-            of_noun(if it.force_flags.force() { "remove --force --" } else { "remove --" }).words(&it.ids)
+        Request::Ungroup(request) if request.resource_ids.is_empty() => {
+            new("resource ungroup").word(&request.group_id)
         }
-        Request::SetParameters(it) => {
-            of_noun("update --").word(&it.resource_id).pairs(&it.instance_attributes)
+        Request::Ungroup(request) => {
+            new("resource group remove").word(&request.group_id).words(&request.resource_ids)
         }
-        Request::SetMeta(it) if step.subject.is_new => {
-            of_noun("meta").word(&it.resource_id).pairs(&it.meta_attrs)
+        Request::RemoveResources(request) => {
+            of_noun(if request.force_flags.force() { "remove --force --" } else { "remove --" })
+                .words(&request.ids)
         }
-        Request::SetMeta(it) => of_noun("meta").word(&it.resource_id).group("--", &it.meta_attrs),
-        Request::SetUtilization(it) => {
+        Request::SetParameters(request) => {
+            of_noun("update --").word(&request.resource_id).pairs(&request.instance_attributes)
+        }
+        Request::SetMeta(request) if step.subject.is_new => {
+            of_noun("meta").word(&request.resource_id).pairs(&request.meta_attrs)
+        }
+        Request::SetMeta(request) => {
+            of_noun("meta").word(&request.resource_id).group("--", &request.meta_attrs)
+        }
+        Request::SetUtilization(request) => {
             let words = if step.subject.is_new { "resource utilization" } else { "-- resource utilization" };
-            new(words).word(&it.name).pairs(&it.attributes)
+            new(words).word(&request.name).pairs(&request.attributes)
         }
-        Request::SetDescription(it) => {
-            Line(super::resources_cmd::description(&it.element_id, &it.description))
+        Request::SetDescription(request) => {
+            Line(super::resources_cmd::description(&request.element_id, &request.description))
         }
-        Request::AddOperation(it) => of_noun("op add --").word(&it.resource_id).operation(&it.operation),
-        Request::RemoveOperation(it) => of_noun("op delete").word(&it.id),
+        Request::AddOperation(request) => {
+            of_noun("op add --").word(&request.resource_id).operation(&request.operation)
+        }
+        Request::RemoveOperation(request) => of_noun("op delete").word(&request.id),
 
-        Request::AddLevel(it) => new("stonith level add --")
-            .word(&it.level)
-            .raw(&quote_but_patterns(&target(&it.target)))
-            .words(&it.devices)
-            .pair("id", it.level_id.as_ref()),
-        Request::RemoveLevel(it) => new("stonith level delete")
-            .words(&it.level)
-            .list("target", it.target.as_ref().map(target).as_slice())
-            .list("stonith", &it.devices),
+        Request::AddLevel(request) => new("stonith level add --")
+            .word(&request.level)
+            .raw(&quote_but_patterns(&target(&request.target)))
+            .words(&request.devices)
+            .pair("id", request.level_id.as_ref()),
+        Request::RemoveLevel(request) => new("stonith level delete")
+            .words(&request.level)
+            .list("target", request.target.as_ref().map(target).as_slice())
+            .list("stonith", &request.devices),
 
-        Request::AddLocation(it) => {
-            let line =
-                new("-- constraint location add").words(&it.id).word(&located(it.is_pattern, &it.resource));
-            let line = it
-                .preferences
-                .iter()
-                .fold(line, |line, it| line.word(&it.node).pair("score", Some(&it.score)));
-            line.pair("resource-discovery", it.resource_discovery.as_ref())
+        Request::AddLocation(request) => {
+            let line = new("-- constraint location add")
+                .words(&request.id)
+                .word(&location_subject(request.is_pattern, &request.resource));
+            let line = request.preferences.iter().fold(line, |line, preference| {
+                line.word(&preference.node).pair("score", Some(&preference.score))
+            });
+            line.pair("resource-discovery", request.resource_discovery.as_ref())
         }
-        Request::AddLocationRule(it) => location_rule(it),
-        Request::AddColocation(it) => new("-- constraint colocation add")
-            .words(&it.role)
-            .word(&it.resource)
+        Request::AddLocationRule(request) => location_rule(request),
+        Request::AddColocation(request) => new("-- constraint colocation add")
+            .words(&request.role)
+            .word(&request.resource)
             .raw("with")
-            .words(&it.with_role)
-            .word(&it.with)
-            .pairs(&it.options),
-        Request::AddOrder(it) => new("-- constraint order")
-            .words(&it.first_action)
-            .word(&it.first)
+            .words(&request.with_role)
+            .word(&request.with)
+            .pairs(&request.options),
+        Request::AddOrder(request) => new("-- constraint order")
+            .words(&request.first_action)
+            .word(&request.first)
             .raw("then")
-            .words(&it.then_action)
-            .word(&it.then)
-            .pairs(&it.options),
-        Request::AddTicket(it) => new("-- constraint ticket add")
-            .word(&it.ticket_key)
-            .words(it.options.get("rsc-role"))
-            .word(&it.resource_id)
-            .pairs(it.options.iter().filter(|(name, _)| *name != "rsc-role")),
-        Request::AddColocationSet(it) => sets("-- constraint colocation", it),
-        Request::AddOrderSet(it) => sets("-- constraint order", it),
-        Request::AddTicketSet(it) => sets("-- constraint ticket", it),
-        Request::RemoveConstraints(it) => new("constraint delete").words(&it.ids),
+            .words(&request.then_action)
+            .word(&request.then)
+            .pairs(&request.options),
+        Request::AddTicket(request) => new("-- constraint ticket add")
+            .word(&request.ticket_key)
+            .words(request.options.get("rsc-role"))
+            .word(&request.resource_id)
+            .pairs(request.options.iter().filter(|(name, _)| *name != "rsc-role")),
+        Request::AddColocationSet(request) => sets("-- constraint colocation", request),
+        Request::AddOrderSet(request) => sets("-- constraint order", request),
+        Request::AddTicketSet(request) => sets("-- constraint ticket", request),
+        Request::RemoveConstraints(request) => new("constraint delete").words(&request.ids),
 
-        Request::CreateTag(it) => new("-- tag create").word(&it.tag_id).words(&it.idref_list),
-        Request::UpdateTag(it) => {
-            new("tag update").word(&it.tag_id).list("add", &it.idref_add).list("remove", &it.idref_remove)
-        }
-        Request::RemoveTags(it) => new("tag delete").words(&it.tag_ids),
+        Request::CreateTag(request) => new("-- tag create").word(&request.tag_id).words(&request.idref_list),
+        Request::UpdateTag(request) => new("tag update")
+            .word(&request.tag_id)
+            .list("add", &request.idref_add)
+            .list("remove", &request.idref_remove),
+        Request::RemoveTags(request) => new("tag delete").words(&request.tag_ids),
 
-        Request::CreateAlert(it) => new("-- alert create")
-            .pair("path", it.path.as_ref())
-            .pair("id", it.alert_id.as_ref())
-            .alert(it.description.as_ref(), &it.instance_attribute_dict, &it.meta_attribute_dict),
-        Request::AddRecipient(it) => new("-- alert recipient add")
-            .word(&it.alert_id)
-            .pair("value", it.recipient_value.as_ref())
-            .pair("id", it.recipient_id.as_ref())
-            .alert(it.description.as_ref(), &it.instance_attribute_dict, &it.meta_attribute_dict),
-        Request::RemoveAlerts(it) => new("alert delete").words(&it.alert_id_list),
+        Request::CreateAlert(request) => new("-- alert create")
+            .pair("path", request.path.as_ref())
+            .pair("id", request.alert_id.as_ref())
+            .alert(
+                request.description.as_ref(),
+                &request.instance_attribute_dict,
+                &request.meta_attribute_dict,
+            ),
+        Request::AddRecipient(request) => new("-- alert recipient add")
+            .word(&request.alert_id)
+            .pair("value", request.recipient_value.as_ref())
+            .pair("id", request.recipient_id.as_ref())
+            .alert(
+                request.description.as_ref(),
+                &request.instance_attribute_dict,
+                &request.meta_attribute_dict,
+            ),
+        Request::RemoveAlerts(request) => new("alert delete").words(&request.alert_id_list),
 
-        Request::CreateRole(it) => new("-- acl role create")
-            .word(&it.role_id)
-            .pair("description", it.description.as_ref())
-            .permissions(&it.permission_info_list),
-        Request::AddPermissions(it) => {
-            new("-- acl permission add").word(&it.role_id).permissions(&it.permission_info_list)
+        Request::CreateRole(request) => new("-- acl role create")
+            .word(&request.role_id)
+            .pair("description", request.description.as_ref())
+            .permissions(&request.permission_info_list),
+        Request::AddPermissions(request) => {
+            new("-- acl permission add").word(&request.role_id).permissions(&request.permission_info_list)
         }
-        Request::RemoveRole(it) => new("acl role delete").word(&it.role_id),
-        Request::CreateUser(it) => new("-- acl user create").word(&it.target_id).words(&it.role_list),
-        Request::RemoveUser(it) => new("acl user delete").word(&it.target_id),
-        Request::AssignToUser(it) => {
-            new("acl role assign").word(&it.role_id).raw("to user").word(&it.target_id)
+        Request::RemoveRole(request) => new("acl role delete").word(&request.role_id),
+        Request::CreateUser(request) => {
+            new("-- acl user create").word(&request.target_id).words(&request.role_list)
         }
-        Request::UnassignFromUser(it) => {
-            new("acl role unassign").word(&it.role_id).raw("from user").word(&it.target_id)
+        Request::RemoveUser(request) => new("acl user delete").word(&request.target_id),
+        Request::AssignToUser(request) => {
+            new("acl role assign").word(&request.role_id).raw("to user").word(&request.target_id)
         }
-        Request::CreateAclGroup(it) => new("-- acl group create").word(&it.group_id).words(&it.role_list),
-        Request::RemoveAclGroup(it) => new("acl group delete").word(&it.group_id),
-        Request::AssignToGroup(it) => {
-            new("acl role assign").word(&it.role_id).raw("to group").word(&it.group_id)
+        Request::UnassignFromUser(request) => {
+            new("acl role unassign").word(&request.role_id).raw("from user").word(&request.target_id)
         }
-        Request::UnassignFromGroup(it) => {
-            new("acl role unassign").word(&it.role_id).raw("from group").word(&it.group_id)
+        Request::CreateAclGroup(request) => {
+            new("-- acl group create").word(&request.group_id).words(&request.role_list)
+        }
+        Request::RemoveAclGroup(request) => new("acl group delete").word(&request.group_id),
+        Request::AssignToGroup(request) => {
+            new("acl role assign").word(&request.role_id).raw("to group").word(&request.group_id)
+        }
+        Request::UnassignFromGroup(request) => {
+            new("acl role unassign").word(&request.role_id).raw("from group").word(&request.group_id)
         }
     }
 }
 
-fn defaults(words: &str, it: &CreateRequest) -> Line {
+fn defaults(words: &str, request: &CreateRequest) -> Line {
     Line::new(words)
-        .pairs(&it.nvset_options)
-        .group("meta", &it.nvpairs)
-        .list("rule", it.nvset_rule.as_slice())
+        .pairs(&request.nvset_options)
+        .group("meta", &request.nvpairs)
+        .list("rule", request.nvset_rule.as_slice())
 }
 
-fn primitive(it: &create::Request) -> Line {
+fn primitive(request: &create::Request) -> Line {
     Line::new("resource create --no-default-ops --")
-        .words([&it.resource_id, &it.resource_agent_name])
-        .resource(&it.instance_attributes, &it.operation_list, &it.meta_attributes)
+        .words([&request.resource_id, &request.resource_agent_name])
+        .resource(&request.instance_attributes, &request.operation_list, &request.meta_attributes)
 }
 
-fn bundle(it: &bundle_config::Request) -> Line {
+fn bundle(request: &bundle_config::Request) -> Line {
     let line = Line::new("resource bundle create")
-        .word(&it.bundle_id)
-        .list("container", it.container_type.as_slice());
-    let line = line.pairs(&it.container_options).group("network", &it.network_options);
-    let line = it.port_map_add.iter().fold(line, |line, map| line.group("port-map", map));
-    let line = it.storage_map_add.iter().fold(line, |line, map| line.group("storage-map", map));
-    line.group("meta", &it.meta_attributes)
+        .word(&request.bundle_id)
+        .list("container", request.container_type.as_slice());
+    let line = line.pairs(&request.container_options).group("network", &request.network_options);
+    let line = request.port_map_add.iter().fold(line, |line, map| line.group("port-map", map));
+    let line = request.storage_map_add.iter().fold(line, |line, map| line.group("storage-map", map));
+    line.group("meta", &request.meta_attributes)
 }
 
 fn target(target: &Target) -> String {
@@ -256,22 +288,26 @@ fn target(target: &Target) -> String {
     }
 }
 
-fn located(is_pattern: bool, resource: &str) -> String {
+fn location_subject(is_pattern: bool, resource: &str) -> String {
     format!("{}%{resource}", if is_pattern { "regexp" } else { "resource" })
 }
 
-fn location_rule(it: &rule::Request) -> Line {
+fn location_rule(request: &rule::Request) -> Line {
     Line::new("-- constraint location")
-        .word(&located(it.resource_id_type == "REGEX", &it.resource_id))
+        .word(&location_subject(request.resource_id_type == "REGEX", &request.resource_id))
         .raw("rule")
-        .pair("id", it.rule_options.get("id"))
-        .pair("constraint-id", it.constraint_options.get("id"))
-        .pair("resource-discovery", it.constraint_options.get("resource-discovery"))
-        .pairs(it.rule_options.iter().filter(|(name, _)| *name != "id"))
-        .word(&it.rule)
+        .pair("id", request.rule_options.get("id"))
+        .pair("constraint-id", request.constraint_options.get("id"))
+        .pair("resource-discovery", request.constraint_options.get("resource-discovery"))
+        .pairs(request.rule_options.iter().filter(|(name, _)| *name != "id"))
+        .word(&request.rule)
 }
 
-fn sets(words: &str, it: &set::Request) -> Line {
+fn sets(words: &str, request: &set::Request) -> Line {
     let set = |line: Line, set: &set::Set| line.list("set", &set.ids).pairs(&set.options);
-    it.resource_set_list.iter().fold(Line::new(words), set).group("setoptions", &it.constraint_options)
+    request
+        .resource_set_list
+        .iter()
+        .fold(Line::new(words), set)
+        .group("setoptions", &request.constraint_options)
 }

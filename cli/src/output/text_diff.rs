@@ -8,7 +8,7 @@ pub fn lines(before: &str, after: &str) -> Vec<String> {
     let mut out = Vec::new();
     // The sections that are open, and whether their first lines were shown.
     let mut open: Vec<(&str, bool)> = Vec::new();
-    for (sign, line) in script(&before, &after) {
+    for (sign, line) in edit_script(&before, &after) {
         if sign != ' ' {
             for (head, shown) in open.iter_mut().filter(|(_, shown)| !shown) {
                 out.push(format!("  {head}"));
@@ -25,7 +25,7 @@ pub fn lines(before: &str, after: &str) -> Vec<String> {
 }
 
 /// Returns a shortest edit script: every line of both texts, marked as unchanged (' '), removed ('-') or added ('+').
-fn script<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
+fn edit_script<'a>(before: &[&'a str], after: &[&'a str]) -> Vec<(char, &'a str)> {
     // `common[i][j]` is the length of the longest common subsequence of `before[i..]` and `after[j..]`.
     let mut common = vec![vec![0_usize; after.len() + 1]; before.len() + 1];
     for i in (0..before.len()).rev() {

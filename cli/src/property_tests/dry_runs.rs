@@ -222,23 +222,23 @@ fn every_changing_command_has_a_dry_run_or_a_reason() {
             let line = format!("{} {words}", noun.name);
             let kinds =
                 [verb.options.contains(&"--dry-run"), is_read_only(noun.name, &words), is_exempt(&line)];
-            if kinds.iter().filter(|is| **is).count() != 1 {
+            if kinds.iter().filter(|applies| **applies).count() != 1 {
                 wrong.push(line);
             }
         }
     }
     assert!(wrong.is_empty(), "in no list, or in two: {wrong:#?}");
     // Every listed command exists.
-    let is = |noun: &str, verb: &str| {
+    let exists = |noun: &str, verb: &str| {
         NOUNS.iter().any(|n| {
             n.name == noun && n.verbs.iter().flat_map(Verb::spellings).any(|words| words.join(" ") == verb)
         })
     };
     for (noun, verbs) in READ_ONLY {
-        verbs.iter().for_each(|verb| assert!(is(noun, verb), "there is no '{noun} {verb}'"));
+        verbs.iter().for_each(|verb| assert!(exists(noun, verb), "there is no '{noun} {verb}'"));
     }
     for (line, why) in WITHOUT_DRY_RUN {
         let (noun, verb) = line.split_once(' ').expect("a noun and a verb");
-        assert!(is(noun, verb) && !why.is_empty(), "there is no '{line}'");
+        assert!(exists(noun, verb) && !why.is_empty(), "there is no '{line}'");
     }
 }

@@ -5,7 +5,7 @@ use super::Runner;
 use rhapsody_cib::Cib;
 
 /// A manually edited CIB with irregular formatting.
-const ODD: &str = r##"<?xml version="1.0"?>
+const IRREGULAR_CIB: &str = r##"<?xml version="1.0"?>
 <!-- made by hand -->
 <cib validate-with='pacemaker-3.9'   epoch="7"  num_updates="0" admin_epoch="0" x-note="ours">
 	<configuration>
@@ -39,7 +39,7 @@ const ODD: &str = r##"<?xml version="1.0"?>
 "##;
 
 /// Returns the lines of `before` that `after` lacks, or has in a different order.
-fn lost<'a>(before: &'a str, after: &str) -> Vec<&'a str> {
+fn lost_lines<'a>(before: &'a str, after: &str) -> Vec<&'a str> {
     let mut after = after.lines();
     let mut lost = Vec::new();
     for line in before.lines() {
@@ -72,12 +72,12 @@ fn untouched_lines_keep_their_formatting() {
         ("alert create path=/x id=x", &[]),
         ("acl role create r", &[]),
     ] {
-        let mut runner = Runner::new(Cib::parse(ODD).unwrap());
-        assert_eq!(runner.text(), ODD, "writing what was read changes it");
+        let mut runner = Runner::new(Cib::parse(IRREGULAR_CIB).unwrap());
+        assert_eq!(runner.text(), IRREGULAR_CIB, "writing what was read changes it");
         runner.line(command).unwrap_or_else(|()| panic!("{command}"));
         let after = runner.text();
-        assert_ne!(after, ODD, "{command}");
-        let lost: Vec<&str> = lost(ODD, &after)
+        assert_ne!(after, IRREGULAR_CIB, "{command}");
+        let lost: Vec<&str> = lost_lines(IRREGULAR_CIB, &after)
             .into_iter()
             .filter(|line| !line.starts_with("<cib ") && !rewritten.iter().any(|part| line.contains(part)))
             .collect();
@@ -109,8 +109,8 @@ fn a_refused_command_changes_no_byte() {
         "acl user create u nobody",
         "resource update b port=81 nothing=1",
     ] {
-        let mut runner = Runner::new(Cib::parse(ODD).unwrap());
+        let mut runner = Runner::new(Cib::parse(IRREGULAR_CIB).unwrap());
         assert!(runner.line(command).is_err(), "{command}");
-        assert_eq!(runner.text(), ODD, "{command}");
+        assert_eq!(runner.text(), IRREGULAR_CIB, "{command}");
     }
 }

@@ -41,15 +41,15 @@ impl Runner {
     /// Runs a command and returns its output. A failure is printed on stderr.
     fn run(&mut self, words: &[String]) -> Result<String, ()> {
         let before = self.cib().clone();
-        let done = batch::command(&mut self.context, words.to_vec());
+        let result = batch::command(&mut self.context, words.to_vec());
         // Each command is a batch of its own: one that leaves the CIB invalid is not committed.
         let is_valid = self.context.verify_held().is_ok();
         let printed = self.context.take_out();
         if !is_valid {
             *self = Runner::new(before);
         }
-        let done = done.and(if is_valid { Ok(()) } else { Err(Failure::Reported) });
-        match done {
+        let result = result.and(if is_valid { Ok(()) } else { Err(Failure::Reported) });
+        match result {
             Ok(()) => Ok(printed),
             Err(failure) => {
                 failure.report();
@@ -66,12 +66,12 @@ impl Runner {
     /// Runs `apply --force` on a file with this text, and returns the plan's commands.
     fn apply(&mut self, text: &str) -> Result<Vec<String>, Failure> {
         let wanted = rhapsody_ops::plan::Wanted::parse(text).map_err(Failure::Message)?;
-        crate::commands::plan::carry_out(&mut self.context, &wanted, "".as_ref(), true)
+        crate::commands::plan::apply_to_copy(&mut self.context, &wanted, "".as_ref(), true)
     }
 
     fn cib(&self) -> &Cib {
-        let (_, now) = self.context.held().expect("the CIB is in memory");
-        now
+        let (_, current) = self.context.held().expect("the CIB is in memory");
+        current
     }
 
     fn text(&self) -> String {

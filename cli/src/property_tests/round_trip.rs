@@ -75,17 +75,17 @@ fn check(noun: &str, command: &str) -> Result<bool, String> {
     if lines.is_empty() {
         return Err(format!("{command}: the rich CIB has nothing for it to print"));
     }
-    let mut again = Runner::new(without(noun));
+    let mut rebuilt = Runner::new(without(noun));
     for line in lines {
         let text = line.words.join(" ");
-        again.run(&line.words).map_err(|()| format!("{command}: refused: {text}"))?;
+        rebuilt.run(&line.words).map_err(|()| format!("{command}: refused: {text}"))?;
     }
     let json = format!("{command} --output-format json");
-    let (wanted, found) = (original.line(&json), again.line(&json));
-    let (wanted, found) = (wanted.unwrap_or_default(), found.unwrap_or_default());
+    let (expected, actual) = (original.line(&json), rebuilt.line(&json));
+    let (expected, actual) = (expected.unwrap_or_default(), actual.unwrap_or_default());
     let value = |text: &str| -> Value { serde_json::from_str(text).unwrap_or_default() };
-    let differences = differences(&value(&wanted), &value(&found), command);
-    match differences.is_empty() && !wanted.is_empty() {
+    let differences = differences(&value(&expected), &value(&actual), command);
+    match differences.is_empty() && !expected.is_empty() {
         true => Ok(true),
         false => Err(format!("{command} makes something else:\n  {}", differences.join("\n  "))),
     }
@@ -93,8 +93,8 @@ fn check(noun: &str, command: &str) -> Result<bool, String> {
 
 /// Returns the paths at which two values differ. It ignores what commands cannot express: the ids of sets and pairs,
 /// the order of kinds of resources, and properties that the cluster sets itself.
-fn differences(wanted: &Value, found: &Value, path: &str) -> Vec<String> {
-    match (wanted, found) {
+fn differences(expected: &Value, actual: &Value, path: &str) -> Vec<String> {
+    match (expected, actual) {
         (Object(left), Object(right)) => {
             let names: BTreeSet<&String> = left.keys().chain(right.keys()).collect();
             let in_pairs = left.contains_key("scope")
@@ -114,7 +114,7 @@ fn differences(wanted: &Value, found: &Value, path: &str) -> Vec<String> {
         // A new resource always gets a monitor operation.
         (Array(left), Array(right)) if path.ends_with(".operations") && !left.iter().any(is_monitor) => {
             let right = right.iter().filter(|op| !is_monitor(op)).cloned().collect();
-            differences(wanted, &Array(right), path.trim_end_matches("s"))
+            differences(expected, &Array(right), path.trim_end_matches("s"))
         }
         (Array(left), Array(right)) => {
             let (left, right) = (sorted(left), sorted(right));
@@ -141,10 +141,11 @@ fn sorted(values: &[Value]) -> Vec<Value> {
         let name = value.get("name").or_else(|| value.get("id"))?.as_str()?;
         Some(format!("{name} {}", value.get("interval").unwrap_or_default()))
     };
-    let own = |value: &&Value| value["name"].as_str().is_none_or(|name| !NOT_IN_COMMANDS.contains(&name));
+    let is_user_set =
+        |value: &&Value| value["name"].as_str().is_none_or(|name| !NOT_IN_COMMANDS.contains(&name));
     // An empty set of attributes has no effect.
-    let filled = |value: &&Value| value["nvpairs"].as_array().is_none_or(|pairs| !pairs.is_empty());
-    let mut values: Vec<Value> = values.iter().filter(own).filter(filled).cloned().collect();
+    let is_not_empty = |value: &&Value| value["nvpairs"].as_array().is_none_or(|pairs| !pairs.is_empty());
+    let mut values: Vec<Value> = values.iter().filter(is_user_set).filter(is_not_empty).cloned().collect();
     if values.iter().all(|value| key(value).is_some()) {
         values.sort_by_key(key);
     }
@@ -156,24 +157,24 @@ fn sorted(values: &[Value]) -> Vec<Value> {
 pub fn whole(original: &mut Runner) -> Result<(), String> {
     let json = "config --output-format json";
     let read = |text: String| -> Value { serde_json::from_str(&text).unwrap_or_default() };
-    let wanted = original.line(json).map_err(|()| "no JSON".to_owned())?;
-    let made = export::commands(&serde_json::from_str(&wanted).map_err(|error| error.to_string())?);
-    if !made.warnings.is_empty() {
+    let expected = original.line(json).map_err(|()| "no JSON".to_owned())?;
+    let exported = export::commands(&serde_json::from_str(&expected).map_err(|error| error.to_string())?);
+    if !exported.warnings.is_empty() {
         return Ok(());
     }
-    let mut again = Runner::new(without("config"));
-    for lines in &made.commands {
+    let mut rebuilt = Runner::new(without("config"));
+    for lines in &exported.commands {
         let text = lines.join("\n").replace('\n', " ");
         for line in shell::commands(&text).map_err(|(_, problem)| problem)? {
             // A command that needed `--force` originally needs it again.
             let forced: Vec<String> =
                 std::iter::once("--force".to_owned()).chain(line.words.iter().skip(1).cloned()).collect();
-            let done = again.run(&line.words).or_else(|()| again.run(&forced));
+            let done = rebuilt.run(&line.words).or_else(|()| rebuilt.run(&forced));
             done.map_err(|()| format!("refused: {text}"))?;
         }
     }
-    let found = again.line(json).map_err(|()| "no JSON".to_owned())?;
-    let differences = differences(&read(wanted), &read(found), "config");
+    let actual = rebuilt.line(json).map_err(|()| "no JSON".to_owned())?;
+    let differences = differences(&read(expected), &read(actual), "config");
     if differences.is_empty() { Ok(()) } else { Err(differences.join("\n")) }
 }
 
@@ -205,14 +206,14 @@ fn printed_commands_rebuild_the_same_configuration() {
 #[test]
 fn applying_an_export_is_idempotent() {
     let mut original = Runner::rich();
-    let wanted = original.line("config --output-format json").unwrap();
-    let commands = original.apply(&wanted).unwrap();
+    let expected = original.line("config --output-format json").unwrap();
+    let commands = original.apply(&expected).unwrap();
     assert!(commands.is_empty(), "{commands:#?}");
     // Applying the export to an empty CIB creates everything, and a second run changes nothing.
     let mut empty = Runner::new(without("config"));
-    let commands = empty.apply(&wanted).unwrap();
+    let commands = empty.apply(&expected).unwrap();
     assert!(!commands.is_empty());
-    let commands = empty.apply(&wanted).unwrap();
+    let commands = empty.apply(&expected).unwrap();
     assert!(commands.is_empty(), "{commands:#?}");
     // Applying an empty configuration removes everything again.
     let mut runner = Runner::new(without("config"));

@@ -25,7 +25,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 /// Returns the commands that create the roles, and then the users and groups.
 pub fn commands(acls: &Acls) -> Vec<Vec<String>> {
     let mut commands = Vec::new();
-    let mut later = Vec::new();
+    let mut deferred = Vec::new();
     for role in &acls.roles {
         let mut head = format!("rhapsody -- acl role create {}", quote(&role.id));
         if let Some(text) = &role.description {
@@ -33,18 +33,22 @@ pub fn commands(acls: &Acls) -> Vec<Vec<String>> {
         }
         let mut lines = vec![head];
         // A permission that refers to a role can be added only after all roles exist.
-        let on_role = |value: &str| acls.roles.iter().any(|role| role.id == value);
-        match role.permissions.iter().any(|found| found.scope.as_ref().is_some_and(|(_, v)| on_role(v))) {
+        let is_role = |value: &str| acls.roles.iter().any(|role| role.id == value);
+        match role
+            .permissions
+            .iter()
+            .any(|permission| permission.scope.as_ref().is_some_and(|(_, v)| is_role(v)))
+        {
             true => {
                 let mut lines = vec![format!("rhapsody -- acl permission add {}", quote(&role.id))];
                 lines.extend(permissions(role));
-                later.push(lines);
+                deferred.push(lines);
             }
             false => lines.extend(permissions(role)),
         }
         commands.push(lines);
     }
-    commands.extend(later);
+    commands.extend(deferred);
     for (kind, members) in [("user", &acls.users), ("group", &acls.groups)] {
         for member in members {
             let mut words = vec![format!("rhapsody -- acl {kind} create"), quote(&member.id)];

@@ -27,22 +27,37 @@ pub const NOUN: Noun = Noun {
         },
         Verb { words: "role assign", options: CHANGE, run: role::assign },
         Verb { words: "role unassign", options: &["-f", "--autodelete", "--dry-run"], run: role::unassign },
-        Verb { words: "user create", options: CHANGE, run: |context, words| create(context, words, false) },
+        Verb {
+            words: "user create",
+            options: CHANGE,
+            run: |context, words| create(context, words, Subject::User),
+        },
         Verb {
             words: "user delete|remove",
             options: CHANGE,
-            run: |context, words| remove(context, words, false),
+            run: |context, words| remove(context, words, Subject::User),
         },
-        Verb { words: "group create", options: CHANGE, run: |context, words| create(context, words, true) },
+        Verb {
+            words: "group create",
+            options: CHANGE,
+            run: |context, words| create(context, words, Subject::Group),
+        },
         Verb {
             words: "group delete|remove",
             options: CHANGE,
-            run: |context, words| remove(context, words, true),
+            run: |context, words| remove(context, words, Subject::Group),
         },
         Verb { words: "permission add", options: CHANGE, run: role::add_permission },
         Verb { words: "permission delete|remove", options: CHANGE, run: remove_permission },
     ],
 };
+
+/// The kind of account that roles are assigned to.
+#[derive(Clone, Copy)]
+enum Subject {
+    User,
+    Group,
+}
 
 fn set_enabled(context: &mut Context, words: &[String], on: bool) -> Done {
     if !words.is_empty() {
@@ -53,21 +68,25 @@ fn set_enabled(context: &mut Context, words: &[String], on: bool) -> Done {
     context.change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &request)
 }
 
-fn create(context: &mut Context, words: &[String], group: bool) -> Done {
+fn create(context: &mut Context, words: &[String], subject: Subject) -> Done {
     let [id, roles @ ..] = words else { return Err(usage()) };
     let (id, role_list) = (id.clone(), roles.to_vec());
-    match group {
-        true => context.change(table::ACL_CREATE_GROUP, &GroupRequest { group_id: id, role_list })?,
-        false => context.change(table::ACL_CREATE_TARGET, &TargetRequest { target_id: id, role_list })?,
+    match subject {
+        Subject::Group => {
+            context.change(table::ACL_CREATE_GROUP, &GroupRequest { group_id: id, role_list })?
+        }
+        Subject::User => {
+            context.change(table::ACL_CREATE_TARGET, &TargetRequest { target_id: id, role_list })?
+        }
     };
     Ok(())
 }
 
-fn remove(context: &mut Context, words: &[String], group: bool) -> Done {
+fn remove(context: &mut Context, words: &[String], subject: Subject) -> Done {
     let [id] = words else { return Err(usage()) };
-    match group {
-        true => context.change(table::ACL_REMOVE_GROUP, &RemoveGroup { group_id: id.clone() })?,
-        false => context.change(table::ACL_REMOVE_TARGET, &RemoveTarget { target_id: id.clone() })?,
+    match subject {
+        Subject::Group => context.change(table::ACL_REMOVE_GROUP, &RemoveGroup { group_id: id.clone() })?,
+        Subject::User => context.change(table::ACL_REMOVE_TARGET, &RemoveTarget { target_id: id.clone() })?,
     };
     Ok(())
 }

@@ -16,7 +16,7 @@ fn permissions(words: &[String]) -> Result<Vec<PermissionInfo>, Failure> {
     }
     Ok(words
         .chunks(3)
-        .map(|part| (part[0].to_lowercase(), part[1].to_lowercase(), part[2].clone()))
+        .map(|triple| (triple[0].to_lowercase(), triple[1].to_lowercase(), triple[2].clone()))
         .collect())
 }
 
@@ -41,7 +41,8 @@ pub fn add_permission(context: &mut Context, words: &[String]) -> Done {
     context.change(table::ACL_ADD_PERMISSION, &request)
 }
 
-fn warn_autodelete(context: &Context) -> bool {
+/// Returns whether `--autodelete` was given, and warns that it is deprecated.
+fn autodelete_option(context: &Context) -> bool {
     let given = context.options.has("--autodelete");
     if given {
         deprecated!("'--autodelete' is deprecated");
@@ -51,7 +52,7 @@ fn warn_autodelete(context: &Context) -> bool {
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     let [id] = words else { return Err(usage()) };
-    let autodelete = warn_autodelete(context);
+    let autodelete = autodelete_option(context);
     let request = RemoveRoleRequest { role_id: id.clone(), autodelete_users_groups: autodelete };
     context.change(table::ACL_REMOVE_ROLE, &request)
 }
@@ -75,24 +76,25 @@ const UNASSIGN: Operations = Operations {
 };
 
 pub fn assign(context: &mut Context, words: &[String]) -> Done {
-    run(context, words, "to", false, &ASSIGN)
+    change_assignment(context, words, "to", false, &ASSIGN)
 }
 
 pub fn unassign(context: &mut Context, words: &[String]) -> Done {
-    let autodelete = warn_autodelete(context);
-    run(context, words, "from", autodelete, &UNASSIGN)
+    let autodelete = autodelete_option(context);
+    change_assignment(context, words, "from", autodelete, &UNASSIGN)
 }
 
-fn run(
+/// Parses `ROLE [PREPOSITION] [user|group] NAME`, and runs the one of `operations` that fits.
+fn change_assignment(
     context: &mut Context,
     words: &[String],
-    word: &str,
+    preposition: &str,
     autodelete: bool,
     operations: &Operations,
 ) -> Done {
     let [role, rest @ ..] = words else { return Err(usage()) };
     let rest = match rest {
-        [first, rest @ ..] if first == word && !rest.is_empty() => rest,
+        [first, rest @ ..] if first == preposition && !rest.is_empty() => rest,
         _ => rest,
     };
     let role_id = role.clone();

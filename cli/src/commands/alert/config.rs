@@ -15,23 +15,23 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let format = context.format(&["cmd", "json", "text"])?;
-    let found: Alerts = context.run_for_display(table::ALERT_GET_CONFIG_DTO, &ConfigRequest::default())?;
+    let config: Alerts = context.run_for_display(table::ALERT_GET_CONFIG_DTO, &ConfigRequest::default())?;
     match format {
-        "json" => context.line(json::pretty(&found)),
-        "cmd" => context.commands(&commands(&found)),
-        _ => lines(&found).iter().for_each(|line| context.line(line)),
+        "json" => context.line(json::pretty(&config)),
+        "cmd" => context.commands(&commands(&config)),
+        _ => lines(&config).iter().for_each(|line| context.line(line)),
     }
     Ok(())
 }
 
 /// Returns the commands that create the alerts.
-pub fn commands(found: &Alerts) -> Vec<Vec<String>> {
-    found.alerts.iter().flat_map(as_commands).collect()
+pub fn commands(config: &Alerts) -> Vec<Vec<String>> {
+    config.alerts.iter().flat_map(as_commands).collect()
 }
 
 /// Formats the alerts as text.
-pub fn lines(found: &Alerts) -> Vec<String> {
-    found.alerts.iter().flat_map(text).collect()
+pub fn lines(config: &Alerts) -> Vec<String> {
+    config.alerts.iter().flat_map(text).collect()
 }
 
 fn text(alert: &Alert) -> Vec<String> {
@@ -61,14 +61,15 @@ fn text(alert: &Alert) -> Vec<String> {
     lines
 }
 
-fn non_empty(all: &[Nvset]) -> Vec<Nvset> {
-    all.iter().filter(|block| !block.nvpairs.is_empty()).cloned().collect()
+fn non_empty(sets: &[Nvset]) -> Vec<Nvset> {
+    sets.iter().filter(|block| !block.nvpairs.is_empty()).cloned().collect()
 }
 
+/// Formats `keyword` and the pairs of the first set, with a leading space. Without pairs the result is empty.
 fn options(keyword: &str, blocks: &[Nvset]) -> String {
     let pairs: Vec<String> = blocks
         .first()
-        .map(|block| block.nvpairs.iter().map(|found| pair(&found.name, &found.value)).collect())
+        .map(|block| block.nvpairs.iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect())
         .unwrap_or_default();
     if pairs.is_empty() { String::new() } else { format!(" {keyword} {}", pairs.join(" ")) }
 }

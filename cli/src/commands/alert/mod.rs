@@ -31,19 +31,21 @@ pub const NOUN: Noun = Noun {
     ],
 };
 
-struct Words {
+/// The pairs before any keyword, after `options`, and after `meta`.
+struct Arguments {
     main: Pairs,
     options: Pairs,
     meta: Pairs,
 }
 
-fn parse(words: &[String], allowed: &[&str]) -> Result<Words, Failure> {
+/// Parses the arguments. `allowed` lists the names that may appear before the first keyword.
+fn parse(words: &[String], allowed: &[&str]) -> Result<Arguments, Failure> {
     let parts = Groups::split(words, &["options", "meta"]);
     let main = grammar::pairs(&parts.head)?;
     if let Some((name, value)) = main.iter().find(|(name, _)| !allowed.contains(&name.as_str())) {
         return Err(Failure::Message(format!("Unexpected parameter '{name}={value}'")));
     }
-    Ok(Words {
+    Ok(Arguments {
         main,
         options: grammar::pairs(&parts.flat("options"))?,
         meta: grammar::pairs(&parts.flat("meta"))?,

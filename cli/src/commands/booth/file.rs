@@ -26,7 +26,7 @@ pub fn setup(context: &mut Context, words: &[String]) -> Done {
     if sites.is_empty() || !groups.head.is_empty() {
         return Err(usage());
     }
-    let paths = Files::of(context)?;
+    let paths = Files::from_options(context)?;
     let request =
         setup::Request { sites, arbitrators: groups.flat("arbitrators"), authfile: paths.key.clone() };
     let conf = with_reports(context, |reports| setup::run(&request, reports))?;
@@ -107,13 +107,14 @@ pub fn instance(context: &Context) -> Result<String, Failure> {
     Ok(name.to_owned())
 }
 
+/// The paths of an instance's configuration and key.
 struct Files {
     conf: String,
     key: String,
 }
 
 impl Files {
-    fn of(context: &Context) -> Result<Files, Failure> {
+    fn from_options(context: &Context) -> Result<Files, Failure> {
         let named = |option| context.options.value(option).map(str::to_owned);
         match (named("--booth-conf"), named("--booth-key")) {
             (Some(conf), Some(key)) => Ok(Files { conf, key }),
@@ -132,13 +133,14 @@ impl Files {
     }
 }
 
+/// Runs an operation of `rhapsody_ops::booth` in this process, and prints its reports.
 fn with_reports<T>(
     context: &Context,
     run: impl FnOnce(&mut Reports) -> Result<T, Stop>,
 ) -> Result<T, Failure> {
-    let mut gathered = Reports::default();
-    let result = run(&mut gathered);
-    reports::print(gathered.list(), context.options.has("--debug"));
+    let mut collected = Reports::default();
+    let result = run(&mut collected);
+    reports::print(collected.list(), context.options.has("--debug"));
     result.map_err(|Stop| Failure::Reported)
 }
 
@@ -147,7 +149,7 @@ fn edit(
     context: &mut Context,
     change: impl FnOnce(&mut BoothConf, &mut Reports) -> Result<(), Stop>,
 ) -> Done {
-    let paths = Files::of(context)?;
+    let paths = Files::from_options(context)?;
     let mut conf = read(&paths.conf)?;
     let before = conf.to_text();
     with_reports(context, |reports| change(&mut conf, reports))?;

@@ -40,11 +40,11 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
     }
     let name = instance(context)?;
     let resources = export::get(context)?.resources.unwrap_or_default();
-    let found: Vec<&Primitive> = daemons(&resources, &name).collect();
-    if found.is_empty() {
+    let instances: Vec<&Primitive> = daemons(&resources, &name).collect();
+    if instances.is_empty() {
         return Err(Failure::Message(format!("booth instance '{name}' not found in cib")));
     }
-    for daemon in found {
+    for daemon in instances {
         // Restart the whole group, so that the address before the daemon is restarted too.
         let id = group_of(&resources, &daemon.id).map_or(&daemon.id, |(id, _)| id);
         context.run(rest::RESOURCE_RESTART, &Restart { resource_id: id.clone(), ..Restart::default() })?;
@@ -62,34 +62,35 @@ pub fn site_address(context: &mut Context) -> Result<String, Failure> {
 
 /// Returns whether a cluster resource uses the instance. It is false if no cluster runs here.
 pub fn is_used(context: &mut Context, name: &str) -> bool {
-    let answer = context.run_raw(table::CONFIGURATION_GET, &Default::default());
-    let all = answer.ok().and_then(|answer| table::CONFIGURATION_GET.answer(answer.result).ok());
-    let resources = all.and_then(|all| all.resources).unwrap_or_default();
+    let response = context.run_raw(table::CONFIGURATION_GET, &Default::default());
+    let config = response.ok().and_then(|response| table::CONFIGURATION_GET.answer(response.result).ok());
+    let resources = config.and_then(|config| config.resources).unwrap_or_default();
     daemons(&resources, name).next().is_some()
 }
 
 /// Returns the `booth-site` resources that use the instance's configuration.
-fn daemons<'a>(all: &'a Resources, name: &str) -> impl Iterator<Item = &'a Primitive> {
+fn daemons<'a>(resources: &'a Resources, name: &str) -> impl Iterator<Item = &'a Primitive> {
     let config = config_path(name);
-    all.primitives.iter().filter(move |found| {
-        found.agent_name.kind == "booth-site" && value(found, "config") == Some(config.as_str())
+    resources.primitives.iter().filter(move |primitive| {
+        primitive.agent_name.kind == "booth-site" && parameter(primitive, "config") == Some(config.as_str())
     })
 }
 
 /// The group that a resource is in, and its members.
-fn group_of<'a>(all: &'a Resources, id: &str) -> Option<(&'a String, &'a [String])> {
-    let group = all.groups.iter().find(|group| group.member_ids.iter().any(|member| member == id))?;
+fn group_of<'a>(resources: &'a Resources, id: &str) -> Option<(&'a String, &'a [String])> {
+    let group = resources.groups.iter().find(|group| group.member_ids.iter().any(|member| member == id))?;
     Some((&group.id, &group.member_ids))
 }
 
-fn address_of<'a>(all: &'a Resources, name: &str) -> Option<&'a str> {
-    let daemon = daemons(all, name).next()?;
-    let (_, members) = group_of(all, &daemon.id)?;
-    let mut others = all.primitives.iter().filter(|found| members.contains(&found.id));
-    others.find(|found| found.agent_name.kind == "IPaddr2").and_then(|found| value(found, "ip"))
+/// Returns the `ip` of the `IPaddr2` resource in the group of the instance's daemon.
+fn address_of<'a>(resources: &'a Resources, name: &str) -> Option<&'a str> {
+    let daemon = daemons(resources, name).next()?;
+    let (_, members) = group_of(resources, &daemon.id)?;
+    let mut others = resources.primitives.iter().filter(|primitive| members.contains(&primitive.id));
+    others.find(|member| member.agent_name.kind == "IPaddr2").and_then(|member| parameter(member, "ip"))
 }
 
-fn value<'a>(resource: &'a Primitive, name: &str) -> Option<&'a str> {
+fn parameter<'a>(resource: &'a Primitive, name: &str) -> Option<&'a str> {
     let mut pairs = resource.instance_attributes.iter().flat_map(|block: &Nvset| &block.nvpairs);
     pairs.find(|pair| pair.name == name).map(|pair| pair.value.as_str())
 }
@@ -111,7 +112,7 @@ mod tests {
             </resources><constraints/></configuration><status/></cib>"#;
         let mut context = Context::new(Options::default());
         let cib = rhapsody_cib::Cib::parse(cib).unwrap();
-        context.target = Some(Target::File(Box::new(FileTarget::to_be_read(cib))));
+        context.target = Some(Target::File(Box::new(FileTarget::read_only(cib))));
         assert_eq!(site_address(&mut context).unwrap(), "10.0.0.9");
         assert!(is_used(&mut context, "booth") && !is_used(&mut context, "other"));
         let all = export::get(&mut context).unwrap().resources.unwrap();

@@ -15,8 +15,8 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let conf = config_path(&instance(context)?);
-    for (title, what) in [("DAEMON STATUS:", "status"), ("TICKETS:", "list"), ("PEERS:", "peers")] {
-        let output = booth(&[what, "-c", &conf])
+    for (title, subcommand) in [("DAEMON STATUS:", "status"), ("TICKETS:", "list"), ("PEERS:", "peers")] {
+        let output = booth(&[subcommand, "-c", &conf])
             .map_err(|error| Failure::Message(format!("unable to get status of booth daemon: {error}")))?;
         context.line(format!("{title}\n{}\n", output.trim_end()));
     }
@@ -62,14 +62,15 @@ pub fn switch(context: &mut Context, words: &[String], action: &str) -> Done {
         return Err(failed("booth's arbitrator is a unit of systemd, which does not run on this host"));
     }
     run("systemctl", &[action, &unit]).map_err(|error| failed(&error))?;
+    // `systemctl` changes links there, and does not flush them to disk.
     let links = Path::new(rhapsody_host::system::ADMIN_UNITS);
     rhapsody_host::files::sync_tree(links).map_err(|error| failed(&error.to_string()))?;
-    let done = match action {
+    let past_tense = match action {
         "enable" => "enabled",
         "disable" => "disabled",
         "start" => "started",
         _ => "stopped",
     };
-    eprintln!("{unit} {done}");
+    eprintln!("{unit} {past_tense}");
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! `client local-auth`: authenticates a user other than root to the local rhapsody-pcsd.
 
-use super::host::auth::{Hosts, as_user, ask_name, ask_password};
+use super::host::auth::{Hosts, log_in_as_user, prompt_password, prompt_username};
 use super::{Noun, Verb, usage};
 use crate::Done;
 use crate::context::Context;
@@ -26,10 +26,10 @@ fn local_auth(context: &mut Context, words: &[String]) -> Done {
             "root speaks to the local rhapsody-pcsd as it is; run this command as the user who is to be authenticated",
         ));
     }
-    let username = context.options.value("-u").map(str::to_owned).map_or_else(ask_name, Ok)?;
-    let password = context.options.value("-p").map(str::to_owned).map_or_else(ask_password, Ok)?;
+    let username = context.options.value("-u").map(str::to_owned).map_or_else(prompt_username, Ok)?;
+    let password = context.options.value("-p").map(str::to_owned).map_or_else(prompt_password, Ok)?;
     let here = Destination { addr: "localhost".to_owned(), port };
-    as_user(
+    log_in_as_user(
         &Hosts::from([("localhost".to_owned(), vec![here])]),
         &username,
         &password,

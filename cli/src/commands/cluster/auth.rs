@@ -18,14 +18,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let conf = Conf::parse(&text)
         .map_err(|error| Failure::Message(format!("Unable to parse the Corosync configuration: {error}")))?;
     let nodes: Vec<String> = conf.settings().nodes.into_iter().map(|node| node.name).collect();
-    let known = context.run(rest::HOST_LIST, &Nothing {})?;
-    let username = context.options.value("-u").map(str::to_owned).map_or_else(auth::ask_name, Ok)?;
-    let password = context.options.value("-p").map(str::to_owned).map_or_else(auth::ask_password, Ok)?;
+    let known_hosts = context.run(rest::HOST_LIST, &Nothing {})?;
+    let username = context.options.value("-u").map(str::to_owned).map_or_else(auth::prompt_username, Ok)?;
+    let password = context.options.value("-p").map(str::to_owned).map_or_else(auth::prompt_password, Ok)?;
     let hosts = nodes
         .into_iter()
         .map(|name| {
             // A known node keeps its addresses. With an empty list, pcsd connects to the node's name.
-            let dest_list = known.get(&name).map(|host| host.dest_list.clone()).unwrap_or_default();
+            let dest_list = known_hosts.get(&name).map(|host| host.dest_list.clone()).unwrap_or_default();
             let host = Credentials { username: username.clone(), password: password.clone(), dest_list };
             (name, host)
         })

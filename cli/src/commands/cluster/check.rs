@@ -15,6 +15,7 @@ use rhapsody_readiness::{Readiness, Scope, Site, Verdict, acknowledged, text, un
 use rhapsody_rest::readiness::{Check, CheckChange, ReadinessAnswer};
 use rhapsody_rest::{CLUSTER_CHECK, CLUSTER_CHECK_CHANGE};
 
+/// The exit code for a cluster that does not pass the check.
 const NOT_READY: u8 = 2;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
@@ -41,6 +42,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if passes { Ok(()) } else { Err(Failure::Code(NOT_READY)) }
 }
 
+/// Runs the check in pcsd, or with `-f` in this process.
 fn get_readiness(context: &mut Context, request: Check) -> Result<Readiness, Failure> {
     let conf = context.options.value("--corosync_conf").map(target_conf::read).transpose()?;
     if !context.options.has("-f") {
@@ -62,16 +64,16 @@ pub fn acknowledge(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("give the reason why it is acceptable"));
     }
     if !context.options.force() {
-        let known = acknowledged::candidates(&get_readiness(context, Check::default())?);
-        if !known.contains(id) {
-            let known = if known.is_empty() { "nothing".to_owned() } else { known.join(", ") };
+        let reported = acknowledged::candidates(&get_readiness(context, Check::default())?);
+        if !reported.contains(id) {
+            let reported = if reported.is_empty() { "nothing".to_owned() } else { reported.join(", ") };
             return Err(Failure::Message(format!(
-                "the check does not report '{}', use --force to override; it reports {known}",
+                "the check does not report '{}', use --force to override; it reports {reported}",
                 id.escape_debug()
             )));
         }
     }
-    set(context, id, reason)
+    set_acknowledgement(context, id, reason)
 }
 
 pub fn unacknowledge(context: &mut Context, words: &[String]) -> Done {
@@ -79,10 +81,11 @@ pub fn unacknowledge(context: &mut Context, words: &[String]) -> Done {
     if !acknowledged::all(&model::cib(context)?).contains_key(id) {
         return Err(Failure::Message(format!("'{}' is not acknowledged", id.escape_debug())));
     }
-    set(context, id, "")
+    set_acknowledgement(context, id, "")
 }
 
-fn set(context: &mut Context, id: &str, reason: &str) -> Done {
+/// Stores the reason in a cluster property. An empty reason removes the acknowledgement.
+fn set_acknowledgement(context: &mut Context, id: &str, reason: &str) -> Done {
     let cluster_properties = [(acknowledged::property(id), reason.to_owned())].into();
     context
         .change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &Request { cluster_properties, ..Request::default() })
@@ -90,18 +93,18 @@ fn set(context: &mut Context, id: &str, reason: &str) -> Done {
 
 /// Returns, for a dry run, the lines about failures that lose a service after the change but not before it.
 pub fn regressions(context: &Context, before: &Cib, after: &Cib) -> Vec<String> {
-    let found = match context.origin {
+    let lines = match context.origin {
         // Errors are ignored: an older pcsd lacks this command, and a user who is subject to ACLs gets no result.
         Some(_) => LiveTarget::new(&context.options)
             .and_then(|mut live| live.run_raw(CLUSTER_CHECK_CHANGE, &CheckChange { cib: after.to_xml() }))
             .ok()
-            .and_then(|answer| CLUSTER_CHECK_CHANGE.answer(answer.result).ok())
+            .and_then(|response| CLUSTER_CHECK_CHANGE.answer(response.result).ok())
             .unwrap_or_default(),
         None if before.status().is_some_and(|status| before.child(status, "node_state").is_some()) => {
             rhapsody_readiness::regressions(before, after, &Site::new(model::now(), None))
         }
         None => Vec::new(),
     };
-    let heading = [String::new(), "After this change:".to_owned()].into_iter().filter(|_| !found.is_empty());
-    heading.chain(found.iter().map(|line| format!("  * {}", rhapsody_text::printable::line(line)))).collect()
+    let heading = [String::new(), "After this change:".to_owned()].into_iter().filter(|_| !lines.is_empty());
+    heading.chain(lines.iter().map(|line| format!("  * {}", rhapsody_text::printable::line(line)))).collect()
 }

@@ -1,7 +1,7 @@
 //! `cluster cib`, `cib-push` and `cib-upgrade`: read, replace or upgrade the CIB as XML.
 
 use crate::Done;
-use crate::commands::wait;
+use crate::commands::{usage, wait};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar;
@@ -12,8 +12,8 @@ use rhapsody_rest as rest;
 use rhapsody_rest::state::CibOf;
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
-    let (file, scope, _) = parse(context, words, &["scope"])?;
-    let text = text_by(context, scope.as_deref(), Context::run_for_copy)?;
+    let Arguments { file, scope, .. } = parse(context, words, &["scope"])?;
+    let text = read_cib(context, scope.as_deref(), Context::run_for_copy)?;
     let Some(path) = file else {
         context.line(text.trim_end());
         return Ok(());
@@ -29,12 +29,13 @@ pub fn whole_text(context: &mut Context) -> Result<String, Failure> {
 
 /// Returns the section `scope` of the CIB, or the whole CIB for `None`.
 pub fn text(context: &mut Context, scope: Option<&str>) -> Result<String, Failure> {
-    text_by(context, scope, Context::run)
+    read_cib(context, scope, Context::run)
 }
 
 type Run = fn(&mut Context, rest::Call<CibOf, String>, &CibOf) -> Result<String, Failure>;
 
-fn text_by(context: &mut Context, scope: Option<&str>, run: Run) -> Result<String, Failure> {
+/// Reads the held copy, or else the file of `-f`, or else the live CIB through `run`.
+fn read_cib(context: &mut Context, scope: Option<&str>, run: Run) -> Result<String, Failure> {
     if let Some((_, held)) = context.held() {
         let text = held.to_xml();
         return match scope {
@@ -46,15 +47,15 @@ fn text_by(context: &mut Context, scope: Option<&str>, run: Run) -> Result<Strin
         let text = read(path)?;
         return match scope {
             Some(scope) => section(&text, path, scope),
-            None => whole(&text, path),
+            None => normalized(&text, path),
         };
     }
     run(context, rest::CLUSTER_CIB, &CibOf { scope: scope.map(str::to_owned) })
 }
 
 pub fn push(context: &mut Context, words: &[String]) -> Done {
-    let (file, scope, against) = parse(context, words, &["scope", "diff-against"])?;
-    let Some(path) = file else { return Err(super::super::usage()) };
+    let Arguments { file, scope, diff_against: against } = parse(context, words, &["scope", "diff-against"])?;
+    let Some(path) = file else { return Err(usage()) };
     if scope.is_some() && against.is_some() {
         return Err(Failure::message("Cannot use both scope and diff-against"));
     }
@@ -67,7 +68,7 @@ pub fn push(context: &mut Context, words: &[String]) -> Done {
     }
     let diff_against = against.map(|path| read(&path)).transpose()?;
     let request = Request { cib, scope, diff_against, force_flags: context.force_flags() };
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let pushed = context.change(table::CLUSTER_CIB_PUSH, &request)?;
     if pushed && !context.options.has("--dry-run") {
         eprintln!("CIB updated");
@@ -77,19 +78,24 @@ pub fn push(context: &mut Context, words: &[String]) -> Done {
 
 pub fn upgrade(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     context.change(table::CLUSTER_CIB_UPGRADE, &Default::default())
 }
 
-/// The file name, and the values of `scope` and `diff-against`.
-pub type Words = (Option<String>, Option<String>, Option<String>);
+/// The arguments of `cib`, `cib-push` and `edit`.
+pub struct Arguments {
+    pub file: Option<String>,
+    pub scope: Option<String>,
+    pub diff_against: Option<String>,
+}
 
-pub fn parse(context: &Context, words: &[String], known: &[&str]) -> Result<Words, Failure> {
+/// Parses an optional file name and `name=value` pairs whose names are in `allowed`.
+pub fn parse(context: &Context, words: &[String], allowed: &[&str]) -> Result<Arguments, Failure> {
     let (named, files): (Vec<String>, Vec<String>) = words.iter().cloned().partition(|w| w.contains('='));
     let mut pairs = grammar::pairs(&named)?;
-    if files.len() > 1 || pairs.keys().any(|name| !known.contains(&name.as_str())) {
-        return Err(super::super::usage());
+    if files.len() > 1 || pairs.keys().any(|name| !allowed.contains(&name.as_str())) {
+        return Err(usage());
     }
     let mut scope = pairs.shift_remove("scope");
     if context.options.has("--config") {
@@ -106,7 +112,7 @@ pub fn parse(context: &Context, words: &[String], known: &[&str]) -> Result<Word
             SCOPES.join(", ")
         )));
     }
-    Ok((files.into_iter().next(), scope, pairs.shift_remove("diff-against")))
+    Ok(Arguments { file: files.into_iter().next(), scope, diff_against: pairs.shift_remove("diff-against") })
 }
 
 fn read(path: &str) -> Result<String, Failure> {
@@ -115,7 +121,7 @@ fn read(path: &str) -> Result<String, Failure> {
 }
 
 /// Parses and serializes the file, so that it is shown as a change would write it.
-fn whole(text: &str, path: &str) -> Result<String, Failure> {
+fn normalized(text: &str, path: &str) -> Result<String, Failure> {
     let cib = rhapsody_xml::Document::parse(text)
         .map_err(|e| Failure::Message(format!("'{path}' is not a CIB: {e}")))?;
     Ok(cib.write(cib.root()))
@@ -124,8 +130,8 @@ fn whole(text: &str, path: &str) -> Result<String, Failure> {
 fn section(text: &str, path: &str, scope: &str) -> Result<String, Failure> {
     let cib = rhapsody_xml::Document::parse(text)
         .map_err(|e| Failure::Message(format!("'{path}' is not a CIB: {e}")))?;
-    let found = cib.descendants(cib.root()).find(|e| cib.name(*e) == scope);
-    let found =
-        found.ok_or_else(|| Failure::Message(format!("there is no section '{scope}' in '{path}'")))?;
-    Ok(cib.write(found))
+    let element = cib.descendants(cib.root()).find(|e| cib.name(*e) == scope);
+    let element =
+        element.ok_or_else(|| Failure::Message(format!("there is no section '{scope}' in '{path}'")))?;
+    Ok(cib.write(element))
 }

@@ -1,6 +1,7 @@
 //! `cluster config`: shows corosync.conf as text, JSON or a `cluster setup` command, and updates its options.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::grammar::{self, Groups};
 use crate::output::{cmd, json};
@@ -15,7 +16,7 @@ const GROUPS: &[&str] = &["transport", "compression", "crypto", "totem"];
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let format = context.format(&["cmd", "json", "text"])?;
     let conf = target_conf::run(context, conf::CLUSTER_GET_COROSYNC_CONF_STRUCT, &Default::default())?;
@@ -27,9 +28,9 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
         if conf.quorum_device.is_some() {
             eprintln!("Warning: The quorum device is left out of this output");
         }
-        context.line(command(&conf));
+        context.line(setup_command(&conf));
     } else {
-        text(context, &conf);
+        print_text(context, &conf);
     }
     Ok(())
 }
@@ -37,34 +38,34 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
 pub fn update(context: &mut Context, words: &[String]) -> Done {
     let groups = Groups::split(words, GROUPS);
     if !groups.head.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
-    let of = |group| grammar::pairs(&groups.flat(group));
+    let pairs_of = |group| grammar::pairs(&groups.flat(group));
     let request = config_update::Request {
-        transport_options: of("transport")?,
-        compression_options: of("compression")?,
-        crypto_options: of("crypto")?,
-        totem_options: of("totem")?,
+        transport_options: pairs_of("transport")?,
+        compression_options: pairs_of("compression")?,
+        crypto_options: pairs_of("crypto")?,
+        totem_options: pairs_of("totem")?,
     };
     target_conf::run(context, conf::CLUSTER_CONFIG_UPDATE, &request)
 }
 
 pub fn write(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     context.run(rest::CLUSTER_CONFIG_WRITE, &Nothing {})
 }
 
 pub fn uuid_generate(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let request = uuid::Request { force_flags: context.force_flags() };
     target_conf::run(context, conf::CLUSTER_GENERATE_CLUSTER_UUID, &request)
 }
 
-fn text(context: &mut Context, conf: &CorosyncConf) {
+fn print_text(context: &mut Context, conf: &CorosyncConf) {
     context.line(format!("Cluster Name: {}", conf.cluster_name));
     if let Some(uuid) = &conf.cluster_uuid {
         context.line(format!("Cluster UUID: {uuid}"));
@@ -82,7 +83,7 @@ fn text(context: &mut Context, conf: &CorosyncConf) {
         context.line("Links:");
         for (number, options) in sorted_links(conf) {
             context.line(format!("  Link {number}:"));
-            lines(context, 4, options);
+            print_options(context, 4, options);
         }
     }
     for (title, options) in [
@@ -92,25 +93,25 @@ fn text(context: &mut Context, conf: &CorosyncConf) {
         ("Totem Options:", &conf.totem_options),
         ("Quorum Options:", &conf.quorum_options),
     ] {
-        titled(context, 0, title, options);
+        print_section(context, 0, title, options);
     }
     if let Some(device) = &conf.quorum_device {
         context.line(format!("Quorum Device: {}", device.model));
-        titled(context, 2, "Options:", &device.generic_options);
-        titled(context, 2, "Model Options:", &device.model_options);
-        titled(context, 2, "Heuristics:", &device.heuristics_options);
+        print_section(context, 2, "Options:", &device.generic_options);
+        print_section(context, 2, "Model Options:", &device.model_options);
+        print_section(context, 2, "Heuristics:", &device.heuristics_options);
     }
 }
 
-fn titled(context: &mut Context, indent: usize, title: &str, options: &Options) {
+fn print_section(context: &mut Context, indent: usize, title: &str, options: &Options) {
     if !options.is_empty() {
         context.line(format!("{:indent$}{title}", ""));
-        lines(context, indent + 2, options);
+        print_options(context, indent + 2, options);
     }
 }
 
 /// Prints one option on each line, sorted by name.
-fn lines(context: &mut Context, indent: usize, options: &Options) {
+fn print_options(context: &mut Context, indent: usize, options: &Options) {
     for (name, value) in sorted(options) {
         context.line(format!("{:indent$}{name}: {value}", ""));
     }
@@ -135,7 +136,7 @@ fn sorted_links(conf: &CorosyncConf) -> Vec<(&String, &Options)> {
 }
 
 /// Returns the `cluster setup` command that would create this configuration.
-fn command(conf: &CorosyncConf) -> String {
+fn setup_command(conf: &CorosyncConf) -> String {
     let mut out = vec![format!("pcs cluster setup {}", cmd::quote(&conf.cluster_name))];
     for node in sorted_nodes(conf) {
         let addresses: String =
@@ -144,28 +145,28 @@ fn command(conf: &CorosyncConf) -> String {
     }
     out.push("  transport".to_owned());
     out.push(format!("  {}", conf.transport.to_lowercase()));
-    pairs(&mut out, 6, &conf.transport_options);
+    push_pairs(&mut out, 6, &conf.transport_options);
     for (_, options) in sorted_links(conf) {
-        keyword(&mut out, 4, "link", options);
+        push_group(&mut out, 4, "link", options);
     }
-    keyword(&mut out, 4, "compression", &conf.compression_options);
-    keyword(&mut out, 4, "crypto", &conf.crypto_options);
-    keyword(&mut out, 2, "totem", &conf.totem_options);
-    keyword(&mut out, 2, "quorum", &conf.quorum_options);
+    push_group(&mut out, 4, "compression", &conf.compression_options);
+    push_group(&mut out, 4, "crypto", &conf.crypto_options);
+    push_group(&mut out, 2, "totem", &conf.totem_options);
+    push_group(&mut out, 2, "quorum", &conf.quorum_options);
     if conf.cluster_uuid.is_none() {
         out.push("  --no-cluster-uuid".to_owned());
     }
     cmd::join_lines(&out)
 }
 
-fn keyword(out: &mut Vec<String>, indent: usize, word: &str, options: &Options) {
+fn push_group(out: &mut Vec<String>, indent: usize, word: &str, options: &Options) {
     if !options.is_empty() {
         out.push(format!("{:indent$}{word}", ""));
-        pairs(out, indent + 2, options);
+        push_pairs(out, indent + 2, options);
     }
 }
 
-fn pairs(out: &mut Vec<String>, indent: usize, options: &Options) {
+fn push_pairs(out: &mut Vec<String>, indent: usize, options: &Options) {
     for (name, value) in sorted(options) {
         out.push(format!("{:indent$}{}", "", cmd::pair(name, value)));
     }

@@ -1,6 +1,6 @@
 //! `cluster config get`, `set` and `edit`: read and change corosync.conf by key path or in an editor.
 
-use super::edit::{edited, editor, remove, write_copy};
+use super::edit::{edit_copy, editor, remove_copy, write_copy};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
@@ -21,10 +21,10 @@ pub fn get(context: &mut Context, words: &[String]) -> Done {
 
 pub fn set(context: &mut Context, words: &[String]) -> Done {
     let [path, value] = words else { return Err(usage()) };
-    let was = target_conf::text_of(context)?;
-    let mut conf = parse(&was)?;
+    let original = target_conf::text_of(context)?;
+    let mut conf = parse(&original)?;
     conf.set_value(path, value).map_err(Failure::Message)?;
-    replace(context, was, conf.to_text())
+    replace(context, original, conf.to_text())
 }
 
 pub fn edit(context: &mut Context, words: &[String]) -> Done {
@@ -32,25 +32,25 @@ pub fn edit(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let editor = editor()?;
-    let was = target_conf::text_of(context)?;
-    let copy = write_copy(&was, "corosync", "conf")?;
-    let text = edited(&editor, &copy).inspect_err(|_| remove(&copy))?;
-    if text == was {
-        remove(&copy);
+    let original = target_conf::text_of(context)?;
+    let copy = write_copy(&original, "corosync", "conf")?;
+    let text = edit_copy(&editor, &copy).inspect_err(|_| remove_copy(&copy))?;
+    if text == original {
+        remove_copy(&copy);
         eprintln!("corosync.conf not updated, no changes detected");
         return Ok(());
     }
-    let replaced = replace(context, was, text);
+    let replaced = replace(context, original, text);
     match &replaced {
-        Ok(()) => remove(&copy),
+        Ok(()) => remove_copy(&copy),
         Err(_) => eprintln!("The edited copy is kept in '{}'", copy.display()),
     }
     replaced
 }
 
 /// Replaces the file on all nodes, as every change of it does. A running cluster applies the new file.
-fn replace(context: &mut Context, was: String, text: String) -> Done {
-    let request = config_replace::Request { text, was };
+fn replace(context: &mut Context, original: String, text: String) -> Done {
+    let request = config_replace::Request { text, was: original };
     target_conf::run(context, conf::CLUSTER_CONFIG_REPLACE, &request)
 }
 

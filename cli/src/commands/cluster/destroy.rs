@@ -1,7 +1,7 @@
 //! `cluster destroy`: stops the cluster and removes its configuration, after a confirmation.
 
 use crate::Done;
-use crate::commands::confirm;
+use crate::commands::{confirm, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_rest as rest;
@@ -10,17 +10,17 @@ use std::io::IsTerminal;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let all = context.options.has("--all");
-    let where_ = if all { "all nodes" } else { "the local node" };
-    let sure = context.options.force() || context.options.has("--yes");
+    let scope = if all { "all nodes" } else { "the local node" };
+    let is_confirmed = context.options.force() || context.options.has("--yes");
     // Like pcs, ask only on a terminal, so that scripts need no `--yes`.
     let warning = format!(
-        "WARNING: the cluster will be stopped on {where_} and its configuration removed \
+        "WARNING: the cluster will be stopped on {scope} and its configuration removed \
                  permanently."
     );
-    if !sure && std::io::stdin().is_terminal() && !confirm::prompt(&warning)? {
+    if !is_confirmed && std::io::stdin().is_terminal() && !confirm::prompt(&warning)? {
         return Err(Failure::message("destroy was not confirmed, nothing was changed"));
     }
     context.run(rest::CLUSTER_DESTROY, &Where { all, ..Where::default() })

@@ -1,6 +1,7 @@
 //! `cluster link`: adds, removes and updates the links between the nodes.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
@@ -11,7 +12,7 @@ use rhapsody_ops::conf;
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let (addresses, options) = parse_link(words)?;
     if addresses.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let request =
         link::Add { node_addr_map: addresses, link_options: options, force_flags: context.force_flags() };
@@ -20,17 +21,17 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let request = link::Remove { linknumber_list: words.to_vec() };
     target_conf::run(context, conf::CLUSTER_LINK_REMOVE, &request)
 }
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
-    let [number, words @ ..] = words else { return Err(super::super::usage()) };
+    let [number, words @ ..] = words else { return Err(usage()) };
     let (addresses, options) = parse_link(words)?;
     if addresses.is_empty() && options.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let request = link::Update {
         linknumber: number.clone(),

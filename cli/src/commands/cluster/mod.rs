@@ -24,7 +24,7 @@ use super::{Noun, Verb, pcsd, status};
 
 pub use check::regressions;
 pub use cib::whole_text as cib_text;
-pub use verify::{dropped, problems, warn_of_misread};
+pub use verify::{problems, upgrade_warnings, warn_of_misread};
 
 pub const NOUN: Noun = Noun {
     name: "cluster",

@@ -28,7 +28,7 @@ pub fn add_remote(context: &mut Context, words: &[String]) -> Done {
         use_default_operations: Some(!context.options.has("--no-default-ops")),
         force_flags: context.force_flags(),
     };
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     context.change(table::CLUSTER_NODE_ADD_REMOTE, &request)
 }
 
@@ -46,14 +46,14 @@ pub fn add_guest(context: &mut Context, words: &[String]) -> Done {
         options: grammar::pairs(options)?,
         force_flags: context.force_flags(),
     };
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     context.change(table::CLUSTER_NODE_ADD_GUEST, &request)
 }
 
 pub fn remove_guest(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
     let request = node_guest::Remove { node_identifier: node.clone(), force_flags: context.force_flags() };
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     context.change(table::CLUSTER_NODE_REMOVE_GUEST, &request)
 }
 

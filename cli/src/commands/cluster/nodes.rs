@@ -21,6 +21,7 @@ pub fn stop(context: &mut Context, words: &[String]) -> Done {
     if (pacemaker || corosync) && (request.all || !request.nodes.is_empty()) {
         return Err(Failure::message("--pacemaker and --corosync act only on this node"));
     }
+    // `--pacemaker` alone stops the resources, and leaves the node a member.
     request.force_flags.0.extend((pacemaker && !corosync).then(|| "KEEP_MEMBERSHIP".to_owned()));
     crate::dry_run::run_or_preview(context, rest::CLUSTER_STOP, &request)
 }

@@ -13,7 +13,8 @@ use rhapsody_text::printable;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// These make ssh fail instead of prompting, or of hanging on an unreachable node.
 const SSH_OPTIONS: [&str; 4] =
     ["-oBatchMode=yes", "-oConnectTimeout=10", "-oServerAliveInterval=5", "-oServerAliveCountMax=6"];
 
@@ -21,22 +22,23 @@ const SSH_OPTIONS: [&str; 4] =
 struct Script {
     text: String,
     /// The node on which this process runs as root.
-    here: Option<String>,
+    local_node: Option<String>,
 }
 
 impl Script {
-    fn of(context: &mut Context) -> Result<Option<Script>, Failure> {
+    fn from_options(context: &mut Context) -> Result<Option<Script>, Failure> {
         let Some(text) = context.options.value("--run").map(str::to_owned) else { return Ok(None) };
         if text.trim().is_empty() {
             return Err(Failure::message("--run needs a command"));
         }
-        Ok(Some(Script { text, here: own_node(context)?.filter(|_| crate::live::is_root()) }))
+        Ok(Some(Script { text, local_node: local_node(context)?.filter(|_| crate::live::is_root()) }))
     }
 
+    /// Runs `text` on `node`: in a local shell if possible, or else through ssh.
     fn execute(&self, node: &str, text: &str) -> Result<(), String> {
-        let is_here = self.here.as_deref() == Some(node);
-        let mut command = Command::new(if is_here { "/bin/sh" } else { "ssh" });
-        match is_here {
+        let is_local = self.local_node.as_deref() == Some(node);
+        let mut command = Command::new(if is_local { "/bin/sh" } else { "ssh" });
+        match is_local {
             true => command.args(["-c", text]),
             false => command.args(SSH_OPTIONS).args(["--", node, text]),
         };
@@ -48,7 +50,8 @@ impl Script {
     }
 }
 
-fn own_node(context: &mut Context) -> Result<Option<String>, Failure> {
+/// Returns the name of this node, or `None` with `--host`.
+fn local_node(context: &mut Context) -> Result<Option<String>, Failure> {
     match context.options.has("--host") {
         true => Ok(None),
         false => Ok(Some(context.run(rest::CORE_MEMBERS, &Nothing {})?.local)),
@@ -59,10 +62,10 @@ pub fn start(context: &mut Context, words: &[String]) -> Done {
     let mut request = RebootRequest::default();
     (request.nodes, request.wait_timeout) = (words.to_vec(), timeout(context)?);
     (request.force_flags, request.dry_run) = (context.force_flags(), true);
-    let script = Script::of(context)?;
+    let script = Script::from_options(context)?;
     if script.is_some() {
         // Only this process has the command and the user's ssh keys, so it must outlive the other nodes' reboots.
-        (request.runs_command, request.last) = (true, own_node(context)?);
+        (request.runs_command, request.last) = (true, local_node(context)?);
     }
     let plan = context.run(rest::CLUSTER_REBOOT, &request)?;
     print_plan(context, &plan)?;
@@ -96,7 +99,7 @@ fn print_plan(context: &mut Context, plan: &[NodeReboot]) -> Done {
 
 pub fn resume(context: &mut Context, words: &[String]) -> Done {
     let [] = words else { return Err(usage()) };
-    let script = Script::of(context)?;
+    let script = Script::from_options(context)?;
     let run = context.run(rest::CLUSTER_REBOOT_STATUS, &Nothing {})?.filter(|run| run.node().is_some());
     let needs_command = |run: &RollingReboot| {
         run.done + 1 < run.nodes.len() || matches!(run.step, RebootStep::Drain | RebootStep::Command)
@@ -127,33 +130,35 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
     let run = context.run(rest::CLUSTER_REBOOT_STATUS, &Nothing {})?;
     match run {
         _ if is_json => context.line(json::line(&run)),
-        Some(run) => context.line(line(&run)),
+        Some(run) => context.line(progress_line(&run)),
         None => context.line("No rolling reboot has been started."),
     }
     Ok(())
 }
 
-fn line(run: &RollingReboot) -> String {
+fn progress_line(run: &RollingReboot) -> String {
     printable::line(&format!("{} {}", rhapsody_cib::time::format_local(run.step_since), run.progress()))
         .into_owned()
 }
 
-/// pcsd and the cluster may be down for a while, as the node reboots or the command upgrades them.
+/// Polls until the state can be read. pcsd and the cluster may be down for a while, as the node reboots or the command
+/// upgrades them.
 fn await_state(context: &mut Context, timeout_s: u64) -> Result<RollingReboot, Failure> {
     let since = Instant::now();
     while since.elapsed().as_secs() < timeout_s {
-        if let Ok(answer) = context.run_raw(rest::CLUSTER_REBOOT_STATUS, &Nothing {})
-            && answer.done
+        if let Ok(response) = context.run_raw(rest::CLUSTER_REBOOT_STATUS, &Nothing {})
+            && response.succeeded
         {
-            let run = rest::CLUSTER_REBOOT_STATUS.answer(answer.result).map_err(Failure::Message)?;
+            let run = rest::CLUSTER_REBOOT_STATUS.answer(response.result).map_err(Failure::Message)?;
             return run
                 .ok_or_else(|| Failure::message("the rolling reboot was removed from the configuration"));
         }
-        std::thread::sleep(POLL);
+        std::thread::sleep(POLL_INTERVAL);
     }
     Err(Failure::message("the cluster does not answer; run 'rhapsody cluster reboot status' on another node"))
 }
 
+/// Prints each step until the rolling reboot ends, and runs `script` whenever a node reaches the command step.
 fn follow(context: &mut Context, script: Option<&Script>) -> Done {
     let (mut shown, mut timeout_s) = (String::new(), rest::rolling::TIMEOUT_S);
     loop {
@@ -168,7 +173,7 @@ fn follow(context: &mut Context, script: Option<&Script>) -> Done {
             return Err(Failure::Message(format!("{}{hint}", printable::line(&run.progress()))));
         }
         if std::mem::replace(&mut shown, run.progress()) != shown {
-            context.line(line(&run));
+            context.line(progress_line(&run));
             context.flush()?;
         }
         match (run.node(), script) {
@@ -176,6 +181,7 @@ fn follow(context: &mut Context, script: Option<&Script>) -> Done {
             (Some(node), Some(script)) if run.step == RebootStep::Command => {
                 let mut ended = CommandEnded::default();
                 (ended.node, ended.error) = (node.to_owned(), script.execute(node, &script.text).err());
+                // Report the result only if the rolling reboot is still at the same step.
                 if await_state(context, timeout_s)? == run {
                     context.run(rest::CLUSTER_REBOOT_COMMAND_ENDED, &ended)?;
                 }
@@ -185,7 +191,7 @@ fn follow(context: &mut Context, script: Option<&Script>) -> Done {
                     "this rolling reboot runs a command on each node; give it with --run",
                 ));
             }
-            _ => std::thread::sleep(POLL),
+            _ => std::thread::sleep(POLL_INTERVAL),
         }
     }
 }

@@ -15,6 +15,7 @@ use rhapsody_rest::state::CibOf;
 use rhapsody_text::printable;
 use serde::Serialize;
 
+/// The exit code for a rehearsal that has failed or is incomplete.
 const NOT_PASSED: u8 = 2;
 
 #[derive(Serialize)]
@@ -51,25 +52,29 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             return Err(Failure::message("cancelled; nothing was changed"));
         }
         began_at = unix_seconds() as i64;
-        moves = carry_out(context, planned, wait_timeout);
+        moves = perform_moves(context, planned, wait_timeout);
         // Run the readiness check again, so that the status includes the results of the rehearsal.
         let _ = context.run_raw(rest::CLUSTER_CHECK, &Check { probe: true, ..Check::default() });
     }
-    let result = if request.dry_run { "planned" } else { result(&moves) };
+    let result = if request.dry_run { "planned" } else { overall_result(&moves) };
     let report = Report { cluster, began_at, ended_at: unix_seconds() as i64, result, moves };
     match is_json {
         true => context.line(json::line(&report)),
-        false => text(&report).iter().for_each(|line| context.line(printable::line(line))),
+        false => report_lines(&report).iter().for_each(|line| context.line(printable::line(line))),
     }
     context.flush()?;
     if ["planned", "passed"].contains(&result) { Ok(()) } else { Err(Failure::Code(NOT_PASSED)) }
 }
 
 /// Performs the moves in order. After a failure the remaining moves are left as planned.
-fn carry_out(context: &mut Context, planned: Vec<RehearsedMove>, wait_timeout: u64) -> Vec<RehearsedMove> {
+fn perform_moves(
+    context: &mut Context,
+    planned: Vec<RehearsedMove>,
+    wait_timeout: u64,
+) -> Vec<RehearsedMove> {
     let mut moves: Vec<RehearsedMove> = Vec::new();
     for mut next in planned {
-        if next.result != MoveResult::Planned || result(&moves) == "failed" {
+        if next.result != MoveResult::Planned || overall_result(&moves) == "failed" {
             moves.push(next);
             continue;
         }
@@ -79,10 +84,14 @@ fn carry_out(context: &mut Context, planned: Vec<RehearsedMove>, wait_timeout: u
             (next.resource.clone(), next.to.clone(), wait_timeout);
         // An error is recorded instead of returned, so that the report also lists the earlier moves.
         let error = match context.run_raw(rest::CLUSTER_REHEARSE, &request) {
-            Ok(answer) if answer.done => {
-                rest::CLUSTER_REHEARSE.answer(answer.result).map(|made| moves.extend(made)).err()
+            Ok(response) if response.succeeded => {
+                rest::CLUSTER_REHEARSE.answer(response.result).map(|performed| moves.extend(performed)).err()
             }
-            Ok(answer) => answer.reports.into_iter().find(|it| it.is_error()).map(|it| it.message.message),
+            Ok(response) => response
+                .reports
+                .into_iter()
+                .find(|report| report.is_error())
+                .map(|report| report.message.message),
             Err(Failure::Message(text)) => Some(text),
             Err(_) => Some("the request has failed".to_owned()),
         };
@@ -94,12 +103,14 @@ fn carry_out(context: &mut Context, planned: Vec<RehearsedMove>, wait_timeout: u
     moves
 }
 
-fn result(moves: &[RehearsedMove]) -> &'static str {
-    let has = |result| moves.iter().any(|it| it.result == result);
-    match () {
-        () if has(MoveResult::Failed) => "failed",
-        () if has(MoveResult::Skipped) => "incomplete",
-        () => "passed",
+fn overall_result(moves: &[RehearsedMove]) -> &'static str {
+    let has = |result| moves.iter().any(|step| step.result == result);
+    if has(MoveResult::Failed) {
+        "failed"
+    } else if has(MoveResult::Skipped) {
+        "incomplete"
+    } else {
+        "passed"
     }
 }
 
@@ -113,32 +124,36 @@ fn plan_line(planned: &RehearsedMove) -> String {
     printable::line(&line).into_owned()
 }
 
-fn text(report: &Report) -> Vec<String> {
-    let row = |it: &RehearsedMove| {
-        let result = match it.result {
+fn report_lines(report: &Report) -> Vec<String> {
+    let row = |step: &RehearsedMove| {
+        let result = match step.result {
             MoveResult::Proved => "proved",
             MoveResult::Returned => "returned",
             MoveResult::Failed => "FAILED",
             MoveResult::Skipped => "skipped",
             _ => "not run",
         };
-        let services: Vec<&str> = [&it.resource].into_iter().chain(&it.with).map(String::as_str).collect();
+        let services: Vec<&str> =
+            [&step.resource].into_iter().chain(&step.with).map(String::as_str).collect();
         [
-            it.at.map_or_else(|| "-".to_owned(), format_utc),
+            step.at.map_or_else(|| "-".to_owned(), format_utc),
             services.join(", "),
-            format!("{} -> {}", it.from, it.to),
-            it.outage_ms.map_or_else(|| "-".to_owned(), |ms| format!("{:.1} s", ms as f64 / 1000.0)),
-            it.reason.as_ref().map_or_else(|| result.to_owned(), |reason| format!("{result}: {reason}")),
+            format!("{} -> {}", step.from, step.to),
+            step.outage_ms.map_or_else(|| "-".to_owned(), |ms| format!("{:.1} s", ms as f64 / 1000.0)),
+            step.reason.as_ref().map_or_else(|| result.to_owned(), |reason| format!("{result}: {reason}")),
         ]
     };
     let header = ["Time", "Services", "Move", "Outage", "Result"].map(str::to_owned);
     let rows: Vec<[String; 5]> = [header].into_iter().chain(report.moves.iter().map(row)).collect();
-    let [a, b, c, d] =
+    let [time_width, services_width, move_width, outage_width] =
         [0, 1, 2, 3].map(|at| rows.iter().map(|row| row[at].chars().count()).max().unwrap_or(0));
     let (began, ended) = (format_utc(report.began_at), format_utc(report.ended_at));
     let mut lines = vec![format!("Rehearsal of cluster {}, from {began} to {ended}", report.cluster)];
-    lines.extend(rows.iter().map(|[time, services, way, outage, result]| {
-        format!("{time:a$}  {services:b$}  {way:c$}  {outage:>d$}  {result}")
+    lines.extend(rows.iter().map(|[time, services, route, outage, result]| {
+        format!(
+            "{time:time_width$}  {services:services_width$}  {route:move_width$}  \
+             {outage:>outage_width$}  {result}"
+        )
     }));
     lines.push(format!("Result: {}", report.result));
     lines

@@ -2,7 +2,7 @@
 
 use crate::Done;
 use crate::commands::config::tarball;
-use crate::commands::log::since_1970;
+use crate::commands::log::to_timestamp;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -28,15 +28,15 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let path = format!("{}.tar.bz2", destination.trim_end_matches(".tar.bz2"));
     let force = context.options.force() || context.options.has("--overwrite");
-    tarball::check_free(&path, force)?;
+    tarball::refuse_overwrite(&path, force)?;
     let top_directory = Path::new(path.trim_end_matches(".tar.bz2")).file_name().unwrap_or_default();
     let request = ReportOf {
-        from: since_1970(from),
-        to: since_1970(to),
+        from: to_timestamp(from),
+        to: to_timestamp(to),
         folder: top_directory.to_string_lossy().into_owned(),
     };
-    let answer = context.run(rest::CLUSTER_REPORT, &request)?;
-    tarball::write(&path, &tarball::decode(&answer)?, force)?;
+    let response = context.run(rest::CLUSTER_REPORT, &request)?;
+    tarball::write(&path, &tarball::decode(&response)?, force)?;
     eprintln!("The report is in '{path}'; its configuration is shown without passwords and keys");
     Ok(())
 }

@@ -2,6 +2,7 @@
 //! values.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups};
@@ -83,9 +84,9 @@ fn to_file(context: &mut Context, request: &Request, path: &str) -> Done {
 fn request(words: &[String]) -> Result<Setup, Failure> {
     let groups = Groups::split(words, &["transport", "totem", "quorum"]);
     groups.once(&["transport", "totem", "quorum"])?;
-    let [name, nodes @ ..] = groups.head.as_slice() else { return Err(super::super::usage()) };
+    let [name, nodes @ ..] = groups.head.as_slice() else { return Err(usage()) };
     if nodes.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let mut request = Setup { cluster_name: name.clone(), nodes: parse_nodes(nodes)?, ..Setup::default() };
     if groups.has("transport") {
@@ -130,7 +131,7 @@ fn parse_nodes(words: &[String]) -> Result<Vec<Node>, Failure> {
                      cluster follow one of the words 'transport', 'totem', 'quorum'"
                 )));
             }
-            (Some(_), None) => return Err(super::super::usage()),
+            (Some(_), None) => return Err(usage()),
         }
     }
     Ok(nodes

@@ -54,15 +54,15 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     let entry = Entry::parse(words)?;
-    let found: Vec<PathBuf> =
+    let paths: Vec<PathBuf> =
         entries()?.into_iter().filter(|(_, existing)| *existing == entry).map(|(path, _)| path).collect();
-    if found.is_empty() {
+    if paths.is_empty() {
         return Err(Failure::Message(format!(
             "no uidgid files with uid={} and gid={} found",
             entry.uid, entry.gid
         )));
     }
-    for path in found {
+    for path in paths {
         if context.options.has("--dry-run") {
             context.line(format!("'{}' would be removed.", path.display()));
             continue;
@@ -113,14 +113,14 @@ impl Entry {
 /// if the directory does not exist, or if a test has disabled it.
 fn entries() -> Result<Vec<(PathBuf, Entry)>, Failure> {
     let Some(directory) = settings::corosync_uidgid() else { return Ok(Vec::new()) };
-    let list = match fs::read_dir(&directory) {
-        Ok(list) => list,
+    let listing = match fs::read_dir(&directory) {
+        Ok(listing) => listing,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => {
             return Err(Failure::Message(format!("unable to read '{}': {error}", directory.display())));
         }
     };
-    let mut paths: Vec<PathBuf> = list.filter_map(|entry| Some(entry.ok()?.path())).collect();
+    let mut paths: Vec<PathBuf> = listing.filter_map(|entry| Some(entry.ok()?.path())).collect();
     paths.sort();
     let entry = |path: PathBuf| {
         let conf = Conf::parse(&rhapsody_host::text_file::read_settings(&path).ok()?).ok()?;

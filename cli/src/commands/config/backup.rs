@@ -1,6 +1,6 @@
 //! `config backup`: writes a tarball of this node's cluster configuration.
 
-use super::tarball::{check_free, decode, write};
+use super::tarball::{decode, refuse_overwrite, write};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
@@ -20,14 +20,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     };
     let force = context.options.force();
     match &path {
-        Some(path) => check_free(path, force)?,
+        Some(path) => refuse_overwrite(path, force)?,
         None if io::stdout().is_terminal() => {
             return Err(Failure::message("refusing to write a tarball to a terminal, name a file"));
         }
         None => {}
     }
-    let answer = context.run(rest::CONFIG_BACKUP, &Nothing {})?;
-    let bytes = decode(&answer)?;
+    let response = context.run(rest::CONFIG_BACKUP, &Nothing {})?;
+    let bytes = decode(&response)?;
     match path {
         Some(path) => write(&path, &bytes, force),
         None => io::stdout()

@@ -24,8 +24,8 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let found = context.run(rest::CONFIG_CHECKPOINTS, &Nothing {})?;
-    if found.checkpoints.is_empty() {
+    let listing = context.run(rest::CONFIG_CHECKPOINTS, &Nothing {})?;
+    if listing.checkpoints.is_empty() {
         eprintln!("No checkpoints available");
     }
     // Each description takes a request for a whole CIB. Under the name pcs, programs read these lines.
@@ -34,13 +34,14 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
         false if crate::version::is_called_pcs() => 0,
         false => DESCRIBED,
     };
-    let (first, mut previous) = (found.checkpoints.len().saturating_sub(described), None);
-    for (index, Checkpoint { number, written }) in found.checkpoints.into_iter().enumerate() {
+    let (first, mut previous) = (listing.checkpoints.len().saturating_sub(described), None);
+    for (index, Checkpoint { number, written }) in listing.checkpoints.into_iter().enumerate() {
         let mut line =
             format!("checkpoint {number}: date {}", rhapsody_cib::time::format_local(written as i64));
+        // The checkpoint before the first described one is read too, as the base of the comparison.
         if described > 0 && index + 1 >= first {
-            let answer = context.run_raw(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
-            let cib = answer.result.as_str().and_then(|text| Cib::parse(text).ok());
+            let response = context.run_raw(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
+            let cib = response.result.as_str().and_then(|text| Cib::parse(text).ok());
             if let Some(cib) = cib.as_ref().filter(|_| index >= first) {
                 line += &describe(previous.as_ref(), cib);
             }
@@ -55,16 +56,16 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
 fn describe(before: Option<&Cib>, after: &Cib) -> String {
     const NAMED_MAX: usize = 4;
     let objects = |cib: &Cib| -> BTreeMap<String, String> {
-        let sections = cib.configuration().into_iter().flat_map(|all| cib.children(all));
+        let sections = cib.configuration().into_iter().flat_map(|configuration| cib.children(configuration));
         let name = |object| match cib.name(object) {
             "cluster_property_set" => "properties".to_owned(),
             _ => cib.attr(object, "uname").or(cib.attr(object, "id")).unwrap_or_default().to_owned(),
         };
-        let mut found: BTreeMap<String, String> = BTreeMap::new();
+        let mut xml_by_id: BTreeMap<String, String> = BTreeMap::new();
         for object in sections.flat_map(|section| cib.children(section)) {
-            found.entry(name(object)).or_default().push_str(&cib.write(object));
+            xml_by_id.entry(name(object)).or_default().push_str(&cib.write(object));
         }
-        found
+        xml_by_id
     };
     let mut changes = Vec::new();
     if let Some((old, new)) = before.map(|before| (objects(before), objects(after))) {
@@ -76,8 +77,8 @@ fn describe(before: Option<&Cib>, after: &Cib) -> String {
         changes.extend(old.keys().filter(|id| !new.contains_key(*id)).map(|id| format!("{id} removed")));
     }
     if changes.len() > NAMED_MAX {
-        let more = changes.split_off(NAMED_MAX).len();
-        changes.push(format!("and {more} more"));
+        let omitted = changes.split_off(NAMED_MAX).len();
+        changes.push(format!("and {omitted} more"));
     }
     let user = after.attr(after.root(), "update-user").map(|user| format!(" by {user}")).unwrap_or_default();
     if changes.is_empty() { user } else { format!("{user}: {}", changes.join(", ")) }
@@ -125,8 +126,8 @@ pub fn restore(context: &mut Context, words: &[String]) -> Done {
             None => _ = cib.remove_attr(root, name),
         }
     }
-    let (then, now) = (cib.version(), present.version());
-    let highest = (now.admin_epoch, now.epoch).max((then.admin_epoch, then.epoch));
+    let (saved, current) = (cib.version(), present.version());
+    let highest = (current.admin_epoch, current.epoch).max((saved.admin_epoch, saved.epoch));
     cib.set_version(Version { admin_epoch: highest.0, epoch: highest.1 + 1, num_updates: 0 });
     let request = Request { cib: cib.to_xml(), ..Request::default() };
     context.change(table::CLUSTER_CIB_PUSH, &request).map(|_| ())
@@ -149,9 +150,9 @@ fn parse(text: &str) -> Result<Cib, Failure> {
 /// Formats a CIB as `config` shows it.
 fn lines(cib: &str) -> Result<Vec<String>, Failure> {
     let mut context = Context::new(Options::default());
-    context.target = Some(Target::File(Box::new(FileTarget::to_be_read(parse(cib)?))));
-    let all = export::get(&mut context)?;
-    Ok(show::join_sections(show::cib_sections(&mut context, all)?))
+    context.target = Some(Target::File(Box::new(FileTarget::read_only(parse(cib)?))));
+    let config = export::get(&mut context)?;
+    Ok(show::join_sections(show::cib_sections(&mut context, config)?))
 }
 
 /// Returns a diff with full context: each line begins with `+`, `-` or a space.

@@ -22,16 +22,16 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             return Err(Failure::message("--show-secrets needs the text format"));
         }
         "json" => {
-            let found = get_for_export(context)?;
-            context.line(json::pretty(&found));
+            let config = get_for_export(context)?;
+            context.line(json::pretty(&config));
         }
         "cmd" => {
-            let found = get_for_export(context)?;
-            let all = commands(&found);
-            for warning in &all.warnings {
+            let config = get_for_export(context)?;
+            let export = commands(&config);
+            for warning in &export.warnings {
                 eprintln!("Warning: {warning}");
             }
-            context.commands(&all.commands);
+            context.commands(&export.commands);
         }
         _ => super::show::run(context)?,
     }
@@ -40,9 +40,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 pub fn get(context: &mut Context) -> Result<Configuration, Failure> {
     if let Target::File(file) = context.target()?
-        && let Ok(found) = configuration::read(file.cib(), &file.env())
+        && let Ok(config) = configuration::read(file.cib(), &file.env())
     {
-        return Ok(found);
+        return Ok(config);
     }
     context.run(table::CONFIGURATION_GET, &Nothing::default())
 }
@@ -53,43 +53,44 @@ fn get_for_export(context: &mut Context) -> Result<Configuration, Failure> {
 }
 
 /// Returns the commands that create the configuration, in dependency order.
-pub fn commands(all: &Configuration) -> Commands {
-    let mut out = Commands { commands: Vec::new(), warnings: omissions::warnings(all) };
-    if let Some(found) = &all.properties {
-        out.commands.extend(property::config::commands(found));
+pub fn commands(config: &Configuration) -> Commands {
+    let mut out = Commands { commands: Vec::new(), warnings: omissions::warnings(config) };
+    if let Some(section) = &config.properties {
+        out.commands.extend(property::config::commands(section));
     }
-    if let Some(found) = &all.resource_defaults {
-        out.commands.extend(defaults::commands(found, Kind::Resources));
+    if let Some(section) = &config.resource_defaults {
+        out.commands.extend(defaults::commands(section, Kind::Resources));
     }
-    if let Some(found) = &all.operation_defaults {
-        out.commands.extend(defaults::commands(found, Kind::Operations));
+    if let Some(section) = &config.operation_defaults {
+        out.commands.extend(defaults::commands(section, Kind::Operations));
     }
-    if let Some(found) = &all.nodes {
-        out.commands.extend(node::attribute::commands(found, false));
-        out.commands.extend(node::attribute::commands(found, true));
+    if let Some(section) = &config.nodes {
+        out.commands.extend(node::attribute::commands(section, false));
+        out.commands.extend(node::attribute::commands(section, true));
     }
-    if let Some(found) = &all.resources {
-        for device in found.primitives.iter().filter(|found| found.agent_name.standard == "stonith") {
+    if let Some(section) = &config.resources {
+        for device in section.primitives.iter().filter(|primitive| primitive.agent_name.standard == "stonith")
+        {
             out.primitive(device, None);
         }
-        out.extend(resources_cmd::all(found));
+        out.extend(resources_cmd::all(section));
     }
-    if let Some(found) = &all.fencing_levels {
-        out.commands.extend(stonith::level::commands(found));
+    if let Some(section) = &config.fencing_levels {
+        out.commands.extend(stonith::level::commands(section));
     }
     // Tags come before constraints, which may refer to them.
-    if let Some(found) = &all.tags {
-        out.commands.extend(tag::commands(found));
+    if let Some(section) = &config.tags {
+        out.commands.extend(tag::commands(section));
     }
-    if let Some(found) = &all.constraints {
-        out.extend(constraints_cmd::all(found));
+    if let Some(section) = &config.constraints {
+        out.extend(constraints_cmd::all(section));
     }
-    if let Some(found) = &all.alerts {
-        out.commands.extend(alert::config::commands(found));
+    if let Some(section) = &config.alerts {
+        out.commands.extend(alert::config::commands(section));
     }
     // ACLs come last, because a permission may refer to any element.
-    if let Some(found) = &all.acls {
-        out.commands.extend(acl::config::commands(found));
+    if let Some(section) = &config.acls {
+        out.commands.extend(acl::config::commands(section));
     }
     out
 }

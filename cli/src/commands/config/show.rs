@@ -19,13 +19,13 @@ const QUORUM: &[&str] =
     &["auto_tie_breaker", "last_man_standing", "last_man_standing_window", "wait_for_all"];
 
 pub fn run(context: &mut Context) -> Done {
-    let conf = corosync(context)?;
-    let mut all = super::export::get(context)?;
-    if let Some(resources) = all.resources.as_mut().filter(|_| context.options.has("--show-secrets")) {
+    let conf = read_corosync_conf(context)?;
+    let mut config = super::export::get(context)?;
+    if let Some(resources) = config.resources.as_mut().filter(|_| context.options.has("--show-secrets")) {
         *resources = resource::config::with_secrets(context, "text", resources)?;
     }
-    let mut sections = vec![head(conf.as_ref(), &all)];
-    sections.extend(cib_sections(context, all)?);
+    let mut sections = vec![header_lines(conf.as_ref(), &config)];
+    sections.extend(cib_sections(context, config)?);
     sections.push(quorum(conf.as_ref()));
     join_sections(sections).iter().for_each(|line| context.line(rhapsody_text::printable::line(line)));
     Ok(())
@@ -38,26 +38,27 @@ pub fn join_sections(sections: Vec<Vec<String>>) -> Vec<String> {
 }
 
 /// Returns the lines of each section of the CIB. A section without content has no lines.
-pub fn cib_sections(context: &mut Context, all: Configuration) -> Result<Vec<Vec<String>>, Failure> {
-    let all = context.for_display(all);
+pub fn cib_sections(context: &mut Context, config: Configuration) -> Result<Vec<Vec<String>>, Failure> {
+    let config = context.for_display(config);
     let mut sections = Vec::new();
-    let resources = all.resources.clone().unwrap_or_default();
-    let devices = resource::config::stonith_alone(&resources);
-    let (mut ours, mut fencing) = (resources.clone(), Resources::default());
-    (fencing.primitives, ours.primitives) =
-        ours.primitives.into_iter().partition(|found| devices.contains(&found.id));
-    sections.push(titled("Resources:", resource::config::text(&ours, &resources, &[])));
+    let resources = config.resources.clone().unwrap_or_default();
+    let devices = resource::config::top_level_fence_devices(&resources);
+    let (mut services, mut fencing) = (resources.clone(), Resources::default());
+    (fencing.primitives, services.primitives) =
+        services.primitives.into_iter().partition(|item| devices.contains(&item.id));
+    sections.push(titled("Resources:", resource::config::text(&services, &resources, &[])));
     sections.push(titled("Stonith Devices:", resource::config::text(&fencing, &resources, &[])));
-    sections.push(titled("Fencing Levels:", stonith::level::text(&all.fencing_levels.unwrap_or_default())));
-    sections.push(constraints_text::all(&all.constraints.unwrap_or_default(), Full(true)));
-    sections.push(titled("Alerts:", alert::config::lines(&all.alerts.unwrap_or_default())));
-    let lines = |found: Option<_>| defaults::lines(&found.unwrap_or_default(), false);
-    let mut both = titled("Resources Defaults:", lines(all.resource_defaults));
-    both.extend(titled("Operations Defaults:", lines(all.operation_defaults)));
-    sections.push(both);
+    sections
+        .push(titled("Fencing Levels:", stonith::level::text(&config.fencing_levels.unwrap_or_default())));
+    sections.push(constraints_text::all(&config.constraints.unwrap_or_default(), Full(true)));
+    sections.push(titled("Alerts:", alert::config::lines(&config.alerts.unwrap_or_default())));
+    let lines = |item: Option<_>| defaults::lines(&item.unwrap_or_default(), false);
+    let mut defaults_section = titled("Resources Defaults:", lines(config.resource_defaults));
+    defaults_section.extend(titled("Operations Defaults:", lines(config.operation_defaults)));
+    sections.push(defaults_section);
     sections.push(context.captured(|context| property::config::run(context, &[]))?);
     let mut tags: Vec<String> =
-        tag::lines(&all.tags.unwrap_or_default()).iter().map(|line| format!(" {line}")).collect();
+        tag::lines(&config.tags.unwrap_or_default()).iter().map(|line| format!(" {line}")).collect();
     if !tags.is_empty() {
         tags.insert(0, "Tags:".to_owned());
     }
@@ -73,11 +74,11 @@ fn titled(title: &str, lines: Vec<String>) -> Vec<String> {
 }
 
 /// Reads the cluster's corosync.conf. When files are used, reads the `--corosync_conf` file, or else this machine's.
-fn corosync(context: &mut Context) -> Result<Option<Conf>, Failure> {
+fn read_corosync_conf(context: &mut Context) -> Result<Option<Conf>, Failure> {
     let named = context.options.value("--corosync_conf").map(str::to_owned);
     if !context.options.has("-f") && named.is_none() {
-        let answer = context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
-        return Ok(Conf::parse(&answer).ok());
+        let response = context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
+        return Ok(Conf::parse(&response).ok());
     }
     match named {
         Some(path) => target_conf::read(&path).map(Some),
@@ -85,12 +86,12 @@ fn corosync(context: &mut Context) -> Result<Option<Conf>, Failure> {
     }
 }
 
-fn head(conf: Option<&Conf>, all: &Configuration) -> Vec<String> {
+fn header_lines(conf: Option<&Conf>, config: &Configuration) -> Vec<String> {
     let in_cib =
-        all.properties.iter().flat_map(|found| &found.nvsets).find_map(|set| set.get("cluster-name"));
+        config.properties.iter().flat_map(|entry| &entry.nvsets).find_map(|set| set.get("cluster-name"));
     let value = |section: &str, name: &str| {
-        let found = conf?.root().sections(section).find_map(|found| found.get(name).map(str::to_owned));
-        found.filter(|value| !value.is_empty())
+        let entry = conf?.root().sections(section).find_map(|entry| entry.get(name).map(str::to_owned));
+        entry.filter(|value| !value.is_empty())
     };
     let name = value("totem", "cluster_name").or_else(|| in_cib.map(str::to_owned)).unwrap_or_default();
     let mut lines = vec![format!("Cluster Name: {name}").trim_end().to_owned()];
@@ -104,7 +105,7 @@ fn head(conf: Option<&Conf>, all: &Configuration) -> Vec<String> {
         })
         .unwrap_or_default();
     let pacemaker: Vec<String> =
-        all.nodes.iter().flat_map(|found| &found.nodes).map(|node| node.uname.clone()).collect();
+        config.nodes.iter().flat_map(|entry| &entry.nodes).map(|node| node.uname.clone()).collect();
     for (title, names) in [("Corosync Nodes:", corosync), ("Pacemaker Nodes:", pacemaker)] {
         lines.push(title.to_owned());
         if !names.is_empty() {
@@ -117,8 +118,8 @@ fn head(conf: Option<&Conf>, all: &Configuration) -> Vec<String> {
 fn quorum(conf: Option<&Conf>) -> Vec<String> {
     let Some(conf) = conf else { return Vec::new() };
     let options = conf.root().sections("quorum").flat_map(|section| {
-        let known = section.pairs().filter(|(name, _)| QUORUM.contains(name));
-        known.map(|(name, value)| format!("  {name}: {value}")).collect::<Vec<_>>()
+        let configured = section.pairs().filter(|(name, _)| QUORUM.contains(name));
+        configured.map(|(name, value)| format!("  {name}: {value}")).collect::<Vec<_>>()
     });
     let mut options: Vec<String> = options.collect();
     if options.is_empty() {

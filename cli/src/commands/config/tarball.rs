@@ -9,12 +9,12 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
 /// Decodes the base64 tarball in pcsd's response.
-pub fn decode(answer: &str) -> Result<Vec<u8>, Failure> {
-    BASE64_STANDARD.decode(answer).map_err(|_| Failure::message("the answer is no tarball"))
+pub fn decode(encoded: &str) -> Result<Vec<u8>, Failure> {
+    BASE64_STANDARD.decode(encoded).map_err(|_| Failure::message("the answer is no tarball"))
 }
 
 /// Refuses to overwrite an existing file without `force`.
-pub fn check_free(path: &str, force: bool) -> Done {
+pub fn refuse_overwrite(path: &str, force: bool) -> Done {
     if !force && Path::new(path).exists() {
         return Err(Failure::Message(format!("'{path}' already exists, use --force to overwrite")));
     }

@@ -1,6 +1,7 @@
 //! `constraint config`, and the listing of each kind of constraint.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::constraints_text::{self, Full};
@@ -17,61 +18,57 @@ fn get(context: &mut Context) -> Result<Constraints, Failure> {
 
 pub fn all(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(crate::commands::usage());
+        return Err(usage());
     }
     print(context, |_| {})
 }
 
-pub fn list(context: &mut Context, words: &[String]) -> Done {
-    all(context, words)
-}
-
 pub fn location(context: &mut Context, words: &[String]) -> Done {
     match words {
-        [] => print(context, |found| {
-            let location = std::mem::take(&mut found.location);
-            let location_set = std::mem::take(&mut found.location_set);
-            *found = Constraints { location, location_set, ..Constraints::default() };
+        [] => print(context, |constraints| {
+            let location = std::mem::take(&mut constraints.location);
+            let location_set = std::mem::take(&mut constraints.location_set);
+            *constraints = Constraints { location, location_set, ..Constraints::default() };
         }),
-        [by, ids @ ..] if by == "resources" || by == "nodes" => grouped(context, by == "nodes", ids),
-        _ => Err(crate::commands::usage()),
+        [by, ids @ ..] if by == "resources" || by == "nodes" => print_grouped(context, by == "nodes", ids),
+        _ => Err(usage()),
     }
 }
 
 pub fn order(context: &mut Context, words: &[String]) -> Done {
-    only(context, words, |found| Constraints {
-        order: std::mem::take(&mut found.order),
-        order_set: std::mem::take(&mut found.order_set),
+    print_kind(context, words, |constraints| Constraints {
+        order: std::mem::take(&mut constraints.order),
+        order_set: std::mem::take(&mut constraints.order_set),
         ..Constraints::default()
     })
 }
 
 pub fn colocation(context: &mut Context, words: &[String]) -> Done {
-    only(context, words, |found| Constraints {
-        colocation: std::mem::take(&mut found.colocation),
-        colocation_set: std::mem::take(&mut found.colocation_set),
+    print_kind(context, words, |constraints| Constraints {
+        colocation: std::mem::take(&mut constraints.colocation),
+        colocation_set: std::mem::take(&mut constraints.colocation_set),
         ..Constraints::default()
     })
 }
 
 pub fn ticket(context: &mut Context, words: &[String]) -> Done {
-    only(context, words, |found| Constraints {
-        ticket: std::mem::take(&mut found.ticket),
-        ticket_set: std::mem::take(&mut found.ticket_set),
+    print_kind(context, words, |constraints| Constraints {
+        ticket: std::mem::take(&mut constraints.ticket),
+        ticket_set: std::mem::take(&mut constraints.ticket_set),
         ..Constraints::default()
     })
 }
 
-fn only(context: &mut Context, words: &[String], pick: fn(&mut Constraints) -> Constraints) -> Done {
+fn print_kind(context: &mut Context, words: &[String], pick: fn(&mut Constraints) -> Constraints) -> Done {
     if !words.is_empty() {
-        return Err(crate::commands::usage());
+        return Err(usage());
     }
-    print(context, |found| *found = pick(found))
+    print(context, |constraints| *constraints = pick(constraints))
 }
 
 /// Leaves out constraints whose rules are all expired.
-fn without_expired(found: &mut Constraints) {
-    found.location.retain(|location| {
+fn remove_expired(constraints: &mut Constraints) {
+    constraints.location.retain(|location| {
         let rules = &location.attributes.rules;
         rules.is_empty() || rules.iter().any(|rule| rule.in_effect != "EXPIRED")
     });
@@ -84,23 +81,15 @@ fn print(context: &mut Context, pick: impl FnOnce(&mut Constraints)) -> Done {
             "option '--full' is not compatible with '{format}' output format."
         )));
     }
-    let mut found = get(context)?;
-    pick(&mut found);
-    if !context.options.has("--all") && format == "text" {
-        without_expired(&mut found);
+    let mut constraints = get(context)?;
+    pick(&mut constraints);
+    if !context.options.has("--all") {
+        remove_expired(&mut constraints);
     }
     match format {
-        "json" => {
-            if !context.options.has("--all") {
-                without_expired(&mut found);
-            }
-            context.line(json::pretty(&found));
-        }
+        "json" => context.line(json::pretty(&constraints)),
         "cmd" => {
-            if !context.options.has("--all") {
-                without_expired(&mut found);
-            }
-            let commands = constraints_cmd::all(&found);
+            let commands = constraints_cmd::all(&constraints);
             for warning in &commands.warnings {
                 eprintln!("Warning: {warning}");
             }
@@ -108,7 +97,7 @@ fn print(context: &mut Context, pick: impl FnOnce(&mut Constraints)) -> Done {
         }
         _ => {
             let full = Full(context.options.has("--full"));
-            for line in constraints_text::all(&found, full) {
+            for line in constraints_text::all(&constraints, full) {
                 context.line(line);
             }
         }
@@ -117,17 +106,17 @@ fn print(context: &mut Context, pick: impl FnOnce(&mut Constraints)) -> Done {
 }
 
 /// Runs `location config resources|nodes [ID...]`, which groups the constraints by resource or by node.
-fn grouped(context: &mut Context, nodes: bool, ids: &[String]) -> Done {
-    let mut found = get(context)?;
+fn print_grouped(context: &mut Context, by_node: bool, ids: &[String]) -> Done {
+    let mut constraints = get(context)?;
     if !context.options.has("--all") {
-        without_expired(&mut found);
+        remove_expired(&mut constraints);
     }
     let full = Full(context.options.has("--full"));
-    let (lines, warn) = match nodes {
-        true => constraints_text::by_node(&found, ids, full),
-        false => (constraints_text::by_resource(&found, ids, full), false),
+    let (lines, omits_rules) = match by_node {
+        true => constraints_text::by_node(&constraints, ids, full),
+        false => (constraints_text::by_resource(&constraints, ids, full), false),
     };
-    if warn {
+    if omits_rules {
         eprintln!("Warning: Constraints with rules are not displayed.");
     }
     for line in lines {

@@ -9,7 +9,7 @@ mod remove;
 mod rule;
 mod set;
 
-pub use rule::warn_many_words;
+pub use rule::warn_if_unquoted;
 
 use super::{Noun, Verb};
 
@@ -22,7 +22,7 @@ pub const NOUN: Noun = Noun {
     verbs: &[
         Verb { words: "", options: CONFIG, run: config::all },
         Verb { words: "config", options: CONFIG, run: config::all },
-        Verb { words: "list", options: CONFIG, run: config::list },
+        Verb { words: "list", options: CONFIG, run: config::all },
         Verb { words: "location", options: CONFIG_OR_CHANGE, run: location::run },
         Verb { words: "location add", options: CHANGE, run: location::add },
         Verb { words: "location config", options: CONFIG, run: config::location },

@@ -33,8 +33,8 @@ pub fn run(context: &mut Context, resource: &str, words: &[String]) -> Done {
 fn request(context: &Context, words: &[String]) -> Result<Request, Failure> {
     let mut rule_options = Options::new();
     let mut constraint_options = Options::new();
-    let mut at = 0;
-    while let Some((name, value)) = words.get(at).and_then(|word| word.split_once('=')) {
+    let mut option_count = 0;
+    while let Some((name, value)) = words.get(option_count).and_then(|word| word.split_once('=')) {
         if !OPTIONS.contains(&name) {
             break;
         }
@@ -43,13 +43,13 @@ fn request(context: &Context, words: &[String]) -> Result<Request, Failure> {
             "resource-discovery" => constraint_options.insert(name.to_owned(), value.to_owned()),
             _ => rule_options.insert(name.to_owned(), value.to_owned()),
         };
-        at += 1;
+        option_count += 1;
     }
-    let rule = &words[at..];
+    let rule = &words[option_count..];
     if rule.is_empty() {
         return Err(usage());
     }
-    warn_many_words(rule);
+    warn_if_unquoted(rule);
     Ok(Request {
         rule: rule.join(" "),
         rule_options,
@@ -60,7 +60,7 @@ fn request(context: &Context, words: &[String]) -> Result<Request, Failure> {
 }
 
 /// Warns if a rule is given as several arguments, which pcs deprecates.
-pub fn warn_many_words(rule: &[String]) {
+pub fn warn_if_unquoted(rule: &[String]) {
     if rule.len() > 1 {
         deprecated!("A rule in several arguments is deprecated; quote it as one");
     }

@@ -14,9 +14,9 @@ fn parse(context: &Context, words: &[String]) -> Result<Request, Failure> {
     let parts = Groups::split(words, &["setoptions"]);
     parts.once(&["setoptions"])?;
     let constraint_options = grammar::pairs(&parts.flat("setoptions"))?;
-    let mut all = vec!["set".to_owned()];
-    all.extend(parts.head);
-    let parts = Groups::split(&all, &["set"]);
+    let mut set_words = vec!["set".to_owned()];
+    set_words.extend(parts.head);
+    let parts = Groups::split(&set_words, &["set"]);
     let mut sets = Vec::new();
     for words in parts.each("set") {
         let (options, ids): (Vec<String>, Vec<String>) =

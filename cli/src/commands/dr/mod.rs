@@ -53,15 +53,15 @@ fn status(context: &mut Context, words: &[String]) -> Done {
         full: context.options.has("--full"),
         hide_inactive: context.options.has("--hide-inactive"),
     };
-    let both = context.run(rest::DR_STATUS, &request)?;
+    let statuses = context.run(rest::DR_STATUS, &request)?;
     let mut all_reported = true;
-    let sites =
-        std::iter::once(("Local", &both.local)).chain(both.remote.iter().map(|site| ("Remote", site)));
-    for (at, (place, SiteStatus { role, text })) in sites.enumerate() {
-        if at > 0 {
+    let sites = std::iter::once(("Local", &statuses.local))
+        .chain(statuses.remote.iter().map(|site| ("Remote", site)));
+    for (index, (label, SiteStatus { role, text })) in sites.enumerate() {
+        if index > 0 {
             context.line("\n");
         }
-        context.line(format!("--- {place} cluster - {} site ---", role_name(*role)));
+        context.line(format!("--- {label} cluster - {} site ---", role_name(*role)));
         all_reported &= text.is_some();
         context.line(
             text.as_deref().unwrap_or("Error: Unable to get status of the cluster from any node").trim_end(),

@@ -2,6 +2,7 @@
 
 use super::address::{self, Destination};
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::live::known_hosts::{self, Host};
@@ -21,11 +22,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let username = match context.options.value("-u") {
         Some(name) => name.to_owned(),
-        None => ask_name()?,
+        None => prompt_username()?,
     };
     let password = match context.options.value("-p") {
         Some(word) => word.to_owned(),
-        None => ask_password()?,
+        None => prompt_password()?,
     };
     // Root authenticates the machine: pcsd stores the tokens and shares them within the cluster.
     if live::is_root() && context.options.value("--host").is_none() {
@@ -39,7 +40,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         let request = Auth { hosts, force_flags: context.force_flags() };
         return context.run(rest::AUTH_AUTH_HOSTS, &request);
     }
-    as_user(&hosts, &username, &password, context.options.force())
+    log_in_as_user(&hosts, &username, &password, context.options.force())
 }
 
 /// Stores a token that the hosts already accept (`pcsd accept_token`), so that no password is sent.
@@ -56,7 +57,7 @@ fn with_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
 }
 
 /// Logs in from this process, and stores the tokens in the calling user's own known-hosts file.
-pub fn as_user(hosts: &Hosts, username: &str, password: &str, force: bool) -> Done {
+pub fn log_in_as_user(hosts: &Hosts, username: &str, password: &str, force: bool) -> Done {
     let to_failure = |e: LiveError| Failure::Message(e.to_string());
     let mut known = known_hosts::load().map_err(to_failure)?;
     let mut failed = false;
@@ -78,9 +79,10 @@ pub fn as_user(hosts: &Hosts, username: &str, password: &str, force: bool) -> Do
     if failed { Err(Failure::Reported) } else { Ok(()) }
 }
 
+/// Parses `HOST [addr=ADDRESS]...`, repeated. Without `addr`, a host's name is its address.
 fn parse(words: &[String]) -> Result<Hosts, Failure> {
     let mut hosts = Hosts::new();
-    let mut addressed = false;
+    let mut has_explicit_address = false;
     for word in words {
         match word.split_once('=') {
             None => {
@@ -94,18 +96,18 @@ fn parse(words: &[String]) -> Result<Hosts, Failure> {
                 if hosts.insert(word.clone(), vec![destination]).is_some() {
                     return Err(Failure::Message(format!("Host name '{word}' specified multiple times")));
                 }
-                addressed = false;
+                has_explicit_address = false;
             }
             Some(("addr", text)) => {
                 let destination = address::parse(text).map_err(Failure::Message)?;
                 let Some((_, destinations)) = hosts.last_mut() else {
-                    return Err(super::super::usage());
+                    return Err(usage());
                 };
-                if !addressed {
+                if !has_explicit_address {
                     destinations.clear();
                 }
                 destinations.push(destination);
-                addressed = true;
+                has_explicit_address = true;
             }
             Some((option, _)) => {
                 return Err(Failure::Message(format!(
@@ -114,10 +116,10 @@ fn parse(words: &[String]) -> Result<Hosts, Failure> {
             }
         }
     }
-    if hosts.is_empty() { Err(super::super::usage()) } else { Ok(hosts) }
+    if hosts.is_empty() { Err(usage()) } else { Ok(hosts) }
 }
 
-pub fn ask_name() -> Result<String, Failure> {
+pub fn prompt_username() -> Result<String, Failure> {
     if std::io::stdin().is_terminal() {
         eprint!("Username: ");
         let _ = std::io::stderr().flush();
@@ -125,7 +127,7 @@ pub fn ask_name() -> Result<String, Failure> {
     line_of_stdin("a user name", "-u USER")
 }
 
-pub fn ask_password() -> Result<String, Failure> {
+pub fn prompt_password() -> Result<String, Failure> {
     if std::io::stdin().is_terminal() {
         return rpassword::prompt_password("Password: ")
             .map_err(|e| Failure::Message(format!("cannot read the password: {e}")));

@@ -38,6 +38,7 @@ pub fn warn_placement(context: &mut Context) -> Done {
     Ok(())
 }
 
+/// Shows or sets the nodes' utilization if `utilization` is true, and their attributes otherwise.
 fn run(context: &mut Context, words: &[String], utilization: bool) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
     let name = context.options.value("--name").map(str::to_owned);
@@ -57,11 +58,11 @@ fn run(context: &mut Context, words: &[String], utilization: bool) -> Done {
     if format != "text" && (name.is_some() || !words.is_empty()) {
         return Err(Failure::message("filtering is not supported with --output-format=cmd|json"));
     }
-    let found: Nodes = context.run_for_display(table::NODE_CONFIG, &Default::default())?;
+    let config: Nodes = context.run_for_display(table::NODE_CONFIG, &Default::default())?;
     match format {
-        "json" => context.line(json::line(&found)),
-        "cmd" => context.commands(&commands(&found, utilization)),
-        _ => print(context, &found, words.first(), name.as_deref(), utilization)?,
+        "json" => context.line(json::line(&config)),
+        "cmd" => context.commands(&commands(&config, utilization)),
+        _ => print(context, &config, words.first(), name.as_deref(), utilization)?,
     }
     Ok(())
 }
@@ -71,11 +72,12 @@ fn change(context: &mut Context, request: &Request, utilization: bool) -> Done {
         context.change(table::NODE_UTILIZATION, request)?;
         return Ok(());
     }
-    let answer = context.run_raw(table::NODE_ATTRIBUTE, request)?;
-    let absent = answer.reports.iter().any(|report| report.message.code == "ATTRIBUTE_DOES_NOT_EXIST");
-    crate::output::reports::print(&answer.reports, false);
-    match (answer.done, absent) {
+    let response = context.run_raw(table::NODE_ATTRIBUTE, request)?;
+    let absent = response.reports.iter().any(|report| report.message.code == "ATTRIBUTE_DOES_NOT_EXIST");
+    crate::output::reports::print(&response.reports, false);
+    match (response.succeeded, absent) {
         (true, _) => Ok(()),
+        // As in pcs, removing an attribute that does not exist has its own exit code.
         (false, true) => Err(Failure::Code(2)),
         (false, false) => Err(Failure::Reported),
     }
@@ -86,8 +88,8 @@ fn blocks(node: &Node, utilization: bool) -> &[Nvset] {
 }
 
 /// Returns the commands that set the nodes' attributes or utilization.
-pub fn commands(found: &Nodes, utilization: bool) -> Vec<Vec<String>> {
-    found.nodes.iter().filter_map(|node| as_command(node, utilization)).map(|line| vec![line]).collect()
+pub fn commands(config: &Nodes, utilization: bool) -> Vec<Vec<String>> {
+    config.nodes.iter().filter_map(|node| as_command(node, utilization)).map(|line| vec![line]).collect()
 }
 
 fn as_command(node: &Node, utilization: bool) -> Option<String> {
@@ -95,7 +97,7 @@ fn as_command(node: &Node, utilization: bool) -> Option<String> {
         .first()?
         .nvpairs
         .iter()
-        .map(|found| cmd::pair(&found.name, &found.value))
+        .map(|nvpair| cmd::pair(&nvpair.name, &nvpair.value))
         .collect();
     let verb = if utilization { "utilization" } else { "attribute" };
     (!pairs.is_empty()).then(|| format!("rhapsody -- node {verb} {} {}", quote(&node.uname), pairs.join(" ")))
@@ -111,19 +113,22 @@ fn one_line(node: &Node, name: Option<&str>, utilization: bool) -> Option<String
 
 fn print(
     context: &mut Context,
-    found: &Nodes,
-    only: Option<&String>,
+    config: &Nodes,
+    node_filter: Option<&String>,
     name: Option<&str>,
     utilization: bool,
 ) -> Done {
-    if let Some(only) = only
-        && !found.nodes.iter().any(|node| node.uname == *only)
+    if let Some(node_filter) = node_filter
+        && !config.nodes.iter().any(|node| node.uname == *node_filter)
     {
-        return Err(Failure::Message(format!("Unable to find a node: {only}")));
+        return Err(Failure::Message(format!("Unable to find a node: {node_filter}")));
     }
     let title = if utilization { "Utilization" } else { "Attributes" };
-    let mut nodes: Vec<&Node> =
-        found.nodes.iter().filter(|node| only.is_none_or(|only| node.uname == *only)).collect();
+    let mut nodes: Vec<&Node> = config
+        .nodes
+        .iter()
+        .filter(|node| node_filter.is_none_or(|node_filter| node.uname == *node_filter))
+        .collect();
     nodes.sort_by(|left, right| left.uname.cmp(&right.uname));
     // Automation parses the older form, with one line for each node.
     if crate::version::is_called_pcs() && !context.options.has("-f") {

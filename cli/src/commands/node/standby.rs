@@ -11,12 +11,13 @@ use rhapsody_rest::Nothing;
 use rhapsody_rest::rolling::NodesOut;
 use rhapsody_rest::wait::{Idle, Wait};
 
+/// Switches the mode `attribute`, which is `standby` or `maintenance`, on or off.
 pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -> Done {
     let all = context.options.has("--all");
     if all && !words.is_empty() {
         return Err(Failure::message("Cannot specify both --all and a list of nodes."));
     }
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     if context.options.has("--reason") || context.options.has("--until") {
         if context.options.has("-f") {
             return Err(Failure::message(
@@ -38,7 +39,7 @@ pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -
     if words.is_empty() && context.options.has("-f") {
         return Err(Failure::message("Node(s) must be specified if -f is used"));
     }
-    let node_names = if words.is_empty() { vec![own_name(context)?] } else { words.to_vec() };
+    let node_names = if words.is_empty() { vec![local_node_name(context)?] } else { words.to_vec() };
     match attribute {
         "standby" => {
             context.change(table::NODE_STANDBY_UNSTANDBY_LIST, &StandbyList { standby: on, node_names })
@@ -50,6 +51,7 @@ pub fn run(context: &mut Context, words: &[String], attribute: &str, on: bool) -
     }
 }
 
+/// Sets the mode through pcsd, which also records `--reason` and `--until`.
 fn with_reason(context: &mut Context, words: &[String], attribute: &str) -> Done {
     // This acts on the live cluster, while the other commands of a batch change only a copy.
     if context.target()?.is_file() {
@@ -68,6 +70,6 @@ fn with_reason(context: &mut Context, words: &[String], attribute: &str) -> Done
 }
 
 /// Returns the name of the node that handles the request, which is the default node.
-fn own_name(context: &mut Context) -> Result<String, Failure> {
+fn local_node_name(context: &mut Context) -> Result<String, Failure> {
     Ok(context.run(rest::CORE_MEMBERS, &Nothing {})?.local)
 }

@@ -28,14 +28,14 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     // pcsd always updates the nodes that respond, so `--skip-offline` only turns the other nodes' errors into warnings.
-    let mut answer = context.run_raw(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})?;
+    let mut response = context.run_raw(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})?;
     if context.options.has("--skip-offline") {
         const OFFLINE: [&str; 2] =
             ["NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT", "NODE_COMMUNICATION_ERROR_TIMED_OUT"];
         let offline =
-            answer.reports.iter_mut().filter(|report| OFFLINE.contains(&report.message.code.as_str()));
+            response.reports.iter_mut().filter(|report| OFFLINE.contains(&report.message.code.as_str()));
         offline.for_each(|report| report.severity.level = Level::Warning);
-        answer.done = !answer.reports.iter().any(Report::is_error);
+        response.succeeded = !response.reports.iter().any(Report::is_error);
     }
-    context.finish(answer).map(drop)
+    context.handle_response(response).map(drop)
 }

@@ -28,9 +28,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     if context.options.has("--defaults") {
         deprecated!("--defaults is deprecated; use 'rhapsody property defaults'");
-        let known = metadata(context)?;
-        let all: Vec<&Parameter> = known.properties_metadata.iter().collect();
-        return print_defaults(context, &all);
+        let described = metadata(context)?;
+        let parameters: Vec<&Parameter> = described.properties_metadata.iter().collect();
+        return print_defaults(context, &parameters);
     }
     let mut properties: Properties =
         context.run_for_display(table::CLUSTER_PROPERTY_GET_PROPERTIES, &Request::default())?;
@@ -52,8 +52,8 @@ pub fn commands(properties: &Properties) -> Vec<Vec<String>> {
     let pairs = properties.nvsets.first().map(|block| block.nvpairs.as_slice()).unwrap_or_default();
     let mut pairs: Vec<String> = pairs
         .iter()
-        .filter(|found| !NOT_IN_COMMANDS.contains(&found.name.as_str()))
-        .map(|found| format!("  {}", cmd::pair(&found.name, &found.value)))
+        .filter(|nvpair| !NOT_IN_COMMANDS.contains(&nvpair.name.as_str()))
+        .map(|nvpair| format!("  {}", cmd::pair(&nvpair.name, &nvpair.value)))
         .collect();
     if pairs.is_empty() {
         return Vec::new();
@@ -66,38 +66,40 @@ pub fn commands(properties: &Properties) -> Vec<Vec<String>> {
 
 fn print_text(context: &mut Context, properties: &Properties, words: &[String]) -> Done {
     let all = context.options.has("--all");
-    let known = if all || !words.is_empty() { Some(metadata(context)?) } else { None };
-    let mut first = true;
-    let wanted = |name: &str| words.is_empty() || words.iter().any(|word| word == name);
+    let described = if all || !words.is_empty() { Some(metadata(context)?) } else { None };
+
+    let is_requested = |name: &str| words.is_empty() || words.iter().any(|word| word == name);
     let default = |name: &str| {
-        let found = known.as_ref()?.properties_metadata.iter().find(|parameter| parameter.name == name)?;
-        found.default.clone()
+        let entry =
+            described.as_ref()?.properties_metadata.iter().find(|parameter| parameter.name == name)?;
+        entry.default.clone()
     };
     let mut defaults: Vec<(String, String)> = Vec::new();
-    if let Some(known) = &known {
+    if let Some(described) = &described {
         let set = |name: &str| properties.nvsets.first().is_some_and(|block| block.get(name).is_some());
-        for parameter in known.properties_metadata.iter().filter(|parameter| all || wanted(&parameter.name)) {
+        for parameter in
+            described.properties_metadata.iter().filter(|parameter| all || is_requested(&parameter.name))
+        {
             if let Some(value) = default(&parameter.name).filter(|_| !set(&parameter.name)) {
                 defaults.push((parameter.name.clone(), value));
             }
         }
     }
-    let empty = properties.nvsets.is_empty();
-    for block in &properties.nvsets {
+    for (index, block) in properties.nvsets.iter().enumerate() {
         let mut lines: Vec<(String, String)> = block
             .nvpairs
             .iter()
-            .filter(|found| wanted(&found.name))
-            .map(|found| (found.name.clone(), pair(&found.name, &found.value)))
+            .filter(|nvpair| is_requested(&nvpair.name))
+            .map(|nvpair| (nvpair.name.clone(), pair(&nvpair.name, &nvpair.value)))
             .collect();
-        if first {
+        if index == 0 {
             lines.extend(
                 defaults
                     .iter()
                     .map(|(name, value)| (name.clone(), format!("{} (default)", pair(name, value)))),
             );
         }
-        first = false;
+
         lines.sort();
         let score = block.options.get("score").map(|score| format!(" score={score}")).unwrap_or_default();
         context.line(format!("Cluster Properties: {}{score}", block.id));
@@ -110,7 +112,7 @@ fn print_text(context: &mut Context, properties: &Properties, words: &[String]) 
             }
         }
     }
-    if empty && !defaults.is_empty() {
+    if properties.nvsets.is_empty() && !defaults.is_empty() {
         context.line("Cluster Properties:");
         defaults.sort();
         for (name, value) in defaults {
@@ -133,21 +135,21 @@ fn print_defaults(context: &mut Context, parameters: &[&Parameter]) -> Done {
 
 pub fn defaults(context: &mut Context, words: &[String]) -> Done {
     let full = context.options.has("--full");
-    let known = metadata(context)?;
+    let described = metadata(context)?;
     if words.is_empty() {
         let shown: Vec<&Parameter> =
-            known.properties_metadata.iter().filter(|parameter| full || !parameter.advanced).collect();
+            described.properties_metadata.iter().filter(|parameter| full || !parameter.advanced).collect();
         return print_defaults(context, &shown);
     }
     let mut shown: Vec<&Parameter> = Vec::new();
     let mut unknown: Vec<String> = Vec::new();
     for word in words {
-        match known
+        match described
             .properties_metadata
             .iter()
             .find(|parameter| parameter.name == *word && parameter.default.is_some())
         {
-            Some(found) => shown.push(found),
+            Some(parameter) => shown.push(parameter),
             None => unknown.push(format!("'{word}'")),
         }
     }
@@ -183,6 +185,7 @@ pub fn describe_lines(parameter: &Parameter, description: &str) -> Vec<String> {
     if parameter.deprecated {
         notes.push("deprecated".to_owned());
     }
+    // Groups with this prefix are generated for the older `unique` flag, and are not shown.
     if let Some(group) = parameter.unique_group.as_ref().filter(|group| !group.starts_with("__pcs")) {
         notes.push(format!("unique group: {group}"));
     }
@@ -212,25 +215,25 @@ pub fn describe(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("property filtering is not supported with --output-format=json"));
     }
     let full = context.options.has("--full");
-    let mut known = metadata(context)?;
-    for parameter in &mut known.properties_metadata {
+    let mut described = metadata(context)?;
+    for parameter in &mut described.properties_metadata {
         parameter.longdesc = long_description(parameter);
     }
     if format == "json" {
-        let list: Vec<Value> = known.properties_metadata.iter().map(parameter_json).collect();
+        let list: Vec<Value> = described.properties_metadata.iter().map(parameter_json).collect();
         context.line(json::line(
-            &json!({"properties_metadata": list, "readonly_properties": known.readonly_properties}),
+            &json!({"properties_metadata": list, "readonly_properties": described.readonly_properties}),
         ));
         return Ok(());
     }
     let mut shown: Vec<&Parameter> = Vec::new();
     let mut unknown: Vec<String> = Vec::new();
     if words.is_empty() {
-        shown.extend(known.properties_metadata.iter().filter(|parameter| full || !parameter.advanced));
+        shown.extend(described.properties_metadata.iter().filter(|parameter| full || !parameter.advanced));
     }
     for word in words {
-        match known.properties_metadata.iter().find(|parameter| parameter.name == *word) {
-            Some(found) => shown.push(found),
+        match described.properties_metadata.iter().find(|parameter| parameter.name == *word) {
+            Some(parameter) => shown.push(parameter),
             None => unknown.push(format!("'{word}'")),
         }
     }

@@ -10,7 +10,7 @@ use rhapsody_agents_catalog::Parameter;
 use serde_json::{Map, Value, json};
 
 /// The properties that have a display name, and whether the form shows each by default.
-const KNOWN: &[(&str, &str, Shown)] = &[
+const FORM_FIELDS: &[(&str, &str, Shown)] = &[
     ("batch-limit", "Batch Limit", Shown::Always),
     ("no-quorum-policy", "No Quorum Policy", Shown::Always),
     ("symmetric-cluster", "Symmetric", Shown::Always),
@@ -39,29 +39,29 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let known = metadata(context)?;
+    let described = metadata(context)?;
     // The cluster sets these two properties itself, so the form has no field for them.
     let is_editable = |p: &&Parameter| !matches!(p.name.as_str(), "dc-version" | "cluster-infrastructure");
-    let all: Map<String, Value> = known
+    let definitions: Map<String, Value> = described
         .properties_metadata
         .iter()
         .filter(is_editable)
         .map(|parameter| (parameter.name.clone(), definition(parameter)))
         .collect();
-    context.line(json::line(&Value::Object(all)));
+    context.line(json::line(&Value::Object(definitions)));
     Ok(())
 }
 
 fn definition(parameter: &Parameter) -> Value {
-    let known = KNOWN.iter().find(|(name, _, _)| *name == parameter.name);
+    let field = FORM_FIELDS.iter().find(|(name, _, _)| *name == parameter.name);
     let mut value = json!({
         "name": parameter.name,
         "shortdesc": parameter.shortdesc.as_deref().unwrap_or_default(),
         "longdesc": long_description(parameter).unwrap_or_default(),
         "type": if parameter.enum_values.is_some() { "enum" } else { parameter.kind.as_str() },
         "default": parameter.default.as_deref().unwrap_or_default(),
-        "advanced": known.is_none_or(|(_, _, shown)| *shown == Shown::Advanced),
-        "readable_name": known.map_or(parameter.name.as_str(), |(_, readable, _)| readable),
+        "advanced": field.is_none_or(|(_, _, shown)| *shown == Shown::Advanced),
+        "readable_name": field.map_or(parameter.name.as_str(), |(_, readable, _)| readable),
         "source": "cluster-options",
     });
     if let (Some(values), Some(fields)) = (&parameter.enum_values, value.as_object_mut()) {

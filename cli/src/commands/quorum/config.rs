@@ -1,6 +1,7 @@
 //! `quorum config`: prints the quorum options and the quorum device's configuration.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::target_conf;
 use rhapsody_ops::conf;
@@ -9,12 +10,12 @@ use rhapsody_ops::quorum::config::Device;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let config = target_conf::run(context, conf::QUORUM_CONFIG, &Default::default())?;
     if !config.options.is_empty() {
         context.line("Options:");
-        options(context, 2, &config.options);
+        print_options(context, 2, &config.options);
     }
     if let Some(device) = &config.device {
         show_device(context, device);
@@ -24,17 +25,17 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 fn show_device(context: &mut Context, device: &Device) {
     context.line("Device:");
-    options(context, 2, &device.generic_options);
+    print_options(context, 2, &device.generic_options);
     context.line(format!("  Model: {}", device.model));
-    options(context, 4, &device.model_options);
+    print_options(context, 4, &device.model_options);
     if !device.heuristics_options.is_empty() {
         context.line("  Heuristics:");
-        options(context, 4, &device.heuristics_options);
+        print_options(context, 4, &device.heuristics_options);
     }
 }
 
 /// Prints one option on each line, sorted by name.
-fn options(context: &mut Context, indent: usize, options: &Options) {
+fn print_options(context: &mut Context, indent: usize, options: &Options) {
     let mut options: Vec<_> = options.iter().collect();
     options.sort();
     for (name, value) in options {

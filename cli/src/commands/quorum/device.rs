@@ -1,6 +1,7 @@
 //! `quorum device`: adds, updates, removes and shows the quorum device and its heuristics.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
@@ -15,7 +16,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     let model = match device.groups.flat("model").first() {
         Some(model) if !model.contains('=') => model.clone(),
         None if device.groups.has("model") => return Err(Failure::message("No model options specified")),
-        _ => return Err(super::super::usage()),
+        _ => return Err(usage()),
     };
     let request = Add {
         model,
@@ -29,7 +30,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let device = Device::parse(words)?;
     if device.groups.has("model") && device.groups.flat("model").is_empty() {
@@ -54,7 +55,7 @@ pub fn heuristics_remove(context: &mut Context, words: &[String]) -> Done {
 
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let text = context.run(QUORUM_DEVICE_STATUS, &ClientStatus { verbose: context.options.has("--full") })?;
     context.line(text.trim_end());
@@ -63,7 +64,7 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
 
 fn without_words(context: &mut Context, words: &[String], call: Call<Remove, ()>) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     target_conf::run(context, call, &Remove {})
 }

@@ -1,25 +1,26 @@
 //! `quorum status` and `status corosync`: print the votes and the members of the running cluster.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
-    let answer = context.run(rest::QUORUM_STATUS, &Nothing {})?;
-    context.line(answer.text.trim_end());
+    let response = context.run(rest::QUORUM_STATUS, &Nothing {})?;
+    context.line(response.text.trim_end());
     Ok(())
 }
 
 /// Runs `status corosync`, which prints only the members.
 pub fn membership(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
-    let answer = context.run(rest::QUORUM_STATUS, &Nothing {})?;
-    context.line(format!("\n{}", rhapsody_status::membership_text(&answer.quorum).trim_end()));
+    let response = context.run(rest::QUORUM_STATUS, &Nothing {})?;
+    context.line(format!("\n{}", rhapsody_status::membership_text(&response.quorum).trim_end()));
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! `quorum update`: changes the quorum options in corosync.conf.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::{grammar, target_conf};
 use rhapsody_ops::conf;
@@ -8,7 +9,7 @@ use rhapsody_ops::quorum::update::Request;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let request = Request { quorum_options: grammar::pairs(words)? };
     target_conf::run(context, conf::QUORUM_UPDATE, &request)

@@ -23,8 +23,10 @@ pub fn unblock(context: &mut Context, words: &[String]) -> Done {
     }
     let warning = "WARNING: Every missing node must be powered off or cut off from shared storage. One \
                    that still runs can corrupt data.";
-    let sure = context.options.force() || context.options.has("--yes");
-    if !sure && !confirm::confirmed(warning, "if you have seen that they are down, repeat with --force")? {
+    let is_confirmed = context.options.force() || context.options.has("--yes");
+    if !is_confirmed
+        && !confirm::confirmed(warning, "if you have seen that they are down, repeat with --force")?
+    {
         return Err(Failure::message("Canceled, nothing was changed"));
     }
     context.run(rest::QUORUM_UNBLOCK, &Nothing {})?;

@@ -14,7 +14,7 @@ pub fn run(context: &mut Context, words: &[String], call: Call<CheckRequest, ()>
     if options.is_empty() {
         return Err(usage());
     }
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let request = CheckRequest::new(id, grammar::pairs(options)?, context.force_flags());
     context.change(call, &request)
 }

@@ -23,21 +23,21 @@ fn run(context: &mut Context, words: &[String], promotable: bool) -> Done {
         [first, rest @ ..] if first != "meta" && !first.contains('=') => (Some(first.clone()), rest),
         _ => (None, rest),
     };
-    let parts = grammar::Groups::split(rest, &["meta"]);
+    let groups = grammar::Groups::split(rest, &["meta"]);
     let mut meta = grammar::Pairs::new();
-    if !parts.head.is_empty() {
+    if !groups.head.is_empty() {
         let word = if promotable { "promotable" } else { "clone" };
         deprecated!("Write 'meta' before the {word} options; leaving it out is deprecated");
-        meta.extend(grammar::pairs(&parts.head)?);
+        meta.extend(grammar::pairs(&groups.head)?);
     }
-    meta.extend(grammar::pairs(&parts.flat("meta"))?);
+    meta.extend(grammar::pairs(&groups.flat("meta"))?);
     if promotable {
         if meta.contains_key("promotable") {
             return Err(Failure::message("you cannot specify both promotable option and promotable keyword"));
         }
         meta.insert("promotable".to_owned(), "true".to_owned());
     }
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let request = Request {
         resource_id: id.clone(),
         clone_id,
@@ -50,6 +50,6 @@ fn run(context: &mut Context, words: &[String], promotable: bool) -> Done {
 
 pub fn unclone(context: &mut Context, words: &[String]) -> Done {
     let [id] = words else { return Err(usage()) };
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     context.change(table::RESOURCE_UNCLONE, &unclone::Request { resource_id: id.clone() })
 }

@@ -10,94 +10,105 @@ use rhapsody_rest::secrets::SecretName;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
-    let mut all = super::configured(context).map(|all| context.for_display(all))?;
-    let stonith_ids: Vec<String> = stonith_alone(&all);
-    let all_known = all.clone();
-    remove(&mut all, &stonith_ids);
+    let mut selected = super::configured(context).map(|resources| context.for_display(resources))?;
+    let stonith_ids: Vec<String> = top_level_fence_devices(&selected);
+    let configured = selected.clone();
+    remove_primitives(&mut selected, &stonith_ids);
     if !words.is_empty() {
-        all = select(&all, words, "resource")?;
+        selected = select(&selected, words, "resource")?;
     }
-    print(context, format, &all, &all_known, words)
+    print(context, format, &selected, &configured, words)
 }
 
 /// Returns the fence devices that are in no group, clone or bundle. `stonith config` shows those instead.
-pub fn stonith_alone(all: &Resources) -> Vec<String> {
-    let inside = inside(all);
-    all.primitives
+pub fn top_level_fence_devices(resources: &Resources) -> Vec<String> {
+    let members = member_ids(resources);
+    resources
+        .primitives
         .iter()
-        .filter(|primitive| primitive.agent_name.standard == "stonith" && !inside.contains(&primitive.id))
+        .filter(|primitive| primitive.agent_name.standard == "stonith" && !members.contains(&primitive.id))
         .map(|primitive| primitive.id.clone())
         .collect()
 }
 
 /// Returns the ids of the members of all groups, clones and bundles.
-pub fn inside(all: &Resources) -> Vec<String> {
-    let mut inside: Vec<String> = all.groups.iter().flat_map(|group| group.member_ids.clone()).collect();
-    inside.extend(all.clones.iter().map(|clone| clone.member_id.clone()));
-    inside.extend(all.bundles.iter().filter_map(|bundle| bundle.member_id.clone()));
-    inside
+pub fn member_ids(resources: &Resources) -> Vec<String> {
+    let mut members: Vec<String> =
+        resources.groups.iter().flat_map(|group| group.member_ids.clone()).collect();
+    members.extend(resources.clones.iter().map(|clone| clone.member_id.clone()));
+    members.extend(resources.bundles.iter().filter_map(|bundle| bundle.member_id.clone()));
+    members
 }
 
-fn remove(all: &mut Resources, ids: &[String]) {
-    all.primitives.retain(|primitive| !ids.contains(&primitive.id));
+fn remove_primitives(resources: &mut Resources, ids: &[String]) {
+    resources.primitives.retain(|primitive| !ids.contains(&primitive.id));
 }
 
 /// Returns the named resources with their members, and warns of unknown names.
-pub fn select(all: &Resources, words: &[String], what: &str) -> Result<Resources, Failure> {
-    let mut wanted: Vec<String> = Vec::new();
+pub fn select(resources: &Resources, words: &[String], what: &str) -> Result<Resources, Failure> {
+    let mut ids: Vec<String> = Vec::new();
     for word in words {
-        if !known(all, word) {
+        if !contains(resources, word) {
             eprintln!("Warning: Unable to find {what} '{word}'");
             continue;
         }
-        add(all, word, &mut wanted);
+        add_with_members(resources, word, &mut ids);
     }
-    if wanted.is_empty() {
+    if ids.is_empty() {
         return Err(Failure::Message(format!("No {what} found")));
     }
     Ok(Resources {
-        primitives: all.primitives.iter().filter(|found| wanted.contains(&found.id)).cloned().collect(),
-        clones: all.clones.iter().filter(|found| wanted.contains(&found.id)).cloned().collect(),
-        groups: all.groups.iter().filter(|found| wanted.contains(&found.id)).cloned().collect(),
-        bundles: all.bundles.iter().filter(|found| wanted.contains(&found.id)).cloned().collect(),
+        primitives: resources
+            .primitives
+            .iter()
+            .filter(|primitive| ids.contains(&primitive.id))
+            .cloned()
+            .collect(),
+        clones: resources.clones.iter().filter(|clone| ids.contains(&clone.id)).cloned().collect(),
+        groups: resources.groups.iter().filter(|group| ids.contains(&group.id)).cloned().collect(),
+        bundles: resources.bundles.iter().filter(|bundle| ids.contains(&bundle.id)).cloned().collect(),
     })
 }
 
-fn known(all: &Resources, id: &str) -> bool {
-    all.primitives.iter().any(|found| found.id == id)
-        || all.clones.iter().any(|found| found.id == id)
-        || all.groups.iter().any(|found| found.id == id)
-        || all.bundles.iter().any(|found| found.id == id)
+fn contains(resources: &Resources, id: &str) -> bool {
+    resources.primitives.iter().any(|primitive| primitive.id == id)
+        || resources.clones.iter().any(|clone| clone.id == id)
+        || resources.groups.iter().any(|group| group.id == id)
+        || resources.bundles.iter().any(|bundle| bundle.id == id)
 }
 
-fn add(all: &Resources, id: &str, wanted: &mut Vec<String>) {
-    if wanted.iter().any(|known| known == id) {
+fn add_with_members(resources: &Resources, id: &str, ids: &mut Vec<String>) {
+    if ids.iter().any(|other| other == id) {
         return;
     }
-    wanted.push(id.to_owned());
-    for group in all.groups.iter().filter(|found| found.id == id) {
+    ids.push(id.to_owned());
+    for group in resources.groups.iter().filter(|group| group.id == id) {
         for member in &group.member_ids {
-            add(all, member, wanted);
+            add_with_members(resources, member, ids);
         }
     }
-    for clone in all.clones.iter().filter(|found| found.id == id) {
-        add(all, &clone.member_id, wanted);
+    for clone in resources.clones.iter().filter(|clone| clone.id == id) {
+        add_with_members(resources, &clone.member_id, ids);
     }
-    for bundle in all.bundles.iter().filter(|found| found.id == id) {
+    for bundle in resources.bundles.iter().filter(|bundle| bundle.id == id) {
         if let Some(member) = &bundle.member_id {
-            add(all, member, wanted);
+            add_with_members(resources, member, ids);
         }
     }
 }
 
+/// Returns a copy in which the placeholders of secrets are replaced by their values.
 pub fn with_secrets(
     context: &mut Context,
     format: &str,
     resources: &Resources,
 ) -> Result<Resources, Failure> {
     // Only text may show secrets, because importing the other formats would put the values into the CIB.
-    let pairs =
-        resources.primitives.iter().flat_map(|it| &it.instance_attributes).flat_map(|set| &set.nvpairs);
+    let pairs = resources
+        .primitives
+        .iter()
+        .flat_map(|primitive| &primitive.instance_attributes)
+        .flat_map(|set| &set.nvpairs);
     let has_secrets = pairs.into_iter().any(|pair| pair.value == PLACEHOLDER);
     if format != "text" || (has_secrets && context.options.has("-f")) {
         return Err(Failure::message("--show-secrets needs a live cluster and the text format"));
@@ -118,12 +129,13 @@ pub fn print(
     context: &mut Context,
     format: &str,
     selected: &Resources,
-    all: &Resources,
+    resources: &Resources,
     words: &[String],
 ) -> Done {
     let revealed =
         context.options.has("--show-secrets").then(|| with_secrets(context, format, selected)).transpose()?;
-    let (selected, all) = revealed.as_ref().map_or((selected, all), |revealed| (revealed, revealed));
+    let (selected, resources) =
+        revealed.as_ref().map_or((selected, resources), |revealed| (revealed, revealed));
     match format {
         "json" => context.line(json::line(selected)),
         "cmd" => {
@@ -136,7 +148,7 @@ pub fn print(
             }
         }
         _ => {
-            for line in text(selected, all, words) {
+            for line in text(selected, resources, words) {
                 context.line(line);
             }
         }
@@ -145,9 +157,9 @@ pub fn print(
 }
 
 /// Formats a selection as text.
-pub fn text(selected: &Resources, all: &Resources, words: &[String]) -> Vec<String> {
-    let printer = resources_text::Printer { all };
-    let inside = inside(selected);
+pub fn text(selected: &Resources, resources: &Resources, words: &[String]) -> Vec<String> {
+    let printer = resources_text::Printer { all: resources };
+    let members = member_ids(selected);
     for bundle in &selected.bundles {
         if bundle.container_type.is_none() {
             eprintln!(
@@ -156,27 +168,37 @@ pub fn text(selected: &Resources, all: &Resources, words: &[String]) -> Vec<Stri
             );
         }
     }
-    let top = |id: &String| !inside.contains(id) || words.contains(id);
+    let is_top_level = |id: &String| !members.contains(id) || words.contains(id);
     let mut lines = Vec::new();
     if !words.is_empty() {
-        let mut done: Vec<&String> = Vec::new();
+        let mut printed: Vec<&String> = Vec::new();
         for word in words {
-            if !done.contains(&word) && known(selected, word) {
-                done.push(word);
+            if !printed.contains(&word) && contains(selected, word) {
+                printed.push(word);
                 lines.extend(printer.resource(word).unwrap_or_default());
             }
         }
         return lines;
     }
     lines.extend(
-        selected.primitives.iter().filter(|found| top(&found.id)).flat_map(|found| printer.primitive(found)),
+        selected
+            .primitives
+            .iter()
+            .filter(|primitive| is_top_level(&primitive.id))
+            .flat_map(|primitive| printer.primitive(primitive)),
     );
-    lines
-        .extend(selected.groups.iter().filter(|found| top(&found.id)).flat_map(|found| printer.group(found)));
-    lines
-        .extend(selected.clones.iter().filter(|found| top(&found.id)).flat_map(|found| printer.clone(found)));
     lines.extend(
-        selected.bundles.iter().filter(|found| top(&found.id)).flat_map(|found| printer.bundle(found)),
+        selected.groups.iter().filter(|group| is_top_level(&group.id)).flat_map(|group| printer.group(group)),
+    );
+    lines.extend(
+        selected.clones.iter().filter(|clone| is_top_level(&clone.id)).flat_map(|clone| printer.clone(clone)),
+    );
+    lines.extend(
+        selected
+            .bundles
+            .iter()
+            .filter(|bundle| is_top_level(&bundle.id))
+            .flat_map(|bundle| printer.bundle(bundle)),
     );
     lines
 }

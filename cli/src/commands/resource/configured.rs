@@ -8,18 +8,22 @@ use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
 
 /// Returns the ids of all primitives, groups, clones and bundles.
-pub fn ids(all: &Resources) -> impl Iterator<Item = &str> {
-    let primitives = all.primitives.iter().map(|found| found.id.as_str());
-    let groups = all.groups.iter().map(|found| found.id.as_str());
-    let clones = all.clones.iter().map(|found| found.id.as_str());
-    let bundles = all.bundles.iter().map(|found| found.id.as_str());
+pub fn ids(resources: &Resources) -> impl Iterator<Item = &str> {
+    let primitives = resources.primitives.iter().map(|primitive| primitive.id.as_str());
+    let groups = resources.groups.iter().map(|group| group.id.as_str());
+    let clones = resources.clones.iter().map(|clone| clone.id.as_str());
+    let bundles = resources.bundles.iter().map(|bundle| bundle.id.as_str());
     primitives.chain(groups).chain(clones).chain(bundles)
 }
 
-pub fn is_stonith(all: &Resources, id: &str) -> bool {
-    all.primitives.iter().any(|found| found.id == id && found.agent_name.standard == "stonith")
+pub fn is_stonith(resources: &Resources, id: &str) -> bool {
+    resources
+        .primitives
+        .iter()
+        .any(|primitive| primitive.id == id && primitive.agent_name.standard == "stonith")
 }
 
+/// Returns all configured resources, including fence devices.
 pub fn configured(context: &mut Context) -> Result<Resources, Failure> {
     // Read a local CIB directly. The round trip through JSON would take longer than the rest of the command.
     if let Some(cib) = context.cib()? {
@@ -32,8 +36,8 @@ pub(super) fn has_stonith(context: &mut Context, words: &[String]) -> Result<boo
     Ok(match context.cib()? {
         Some(cib) => words.iter().any(|id| tree::find(cib, id).is_some_and(|r| tree::is_stonith(cib, r))),
         None => {
-            let all = configured(context)?;
-            words.iter().any(|word| is_stonith(&all, word))
+            let resources = configured(context)?;
+            words.iter().any(|word| is_stonith(&resources, word))
         }
     })
 }

@@ -10,24 +10,24 @@ use rhapsody_ops::resource::{bundle, create, create_as_clone, group};
 use rhapsody_ops::table;
 
 /// The parent of the new resource.
-enum Place {
+enum Parent {
     Alone,
     Clone { id: Option<String>, meta: Pairs },
     Group { id: String, adjacent: Option<String>, after: bool },
     Bundle { id: String },
 }
 
-struct Words {
+struct Arguments {
     options: Pairs,
     operations: Vec<OperationOptions>,
     meta: Pairs,
-    place: Place,
+    parent: Parent,
 }
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let [id, agent, rest @ ..] = words else { return Err(usage()) };
     let parsed = parse(context, rest)?;
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let force = context.options.force();
     let primitive = create::Request {
         resource_id: id.clone(),
@@ -43,9 +43,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         ensure_disabled: context.options.has("--disabled"),
         enable_agent_self_validation: context.options.has("--agent-validation"),
     };
-    match parsed.place {
-        Place::Alone => context.change(table::RESOURCE_CREATE, &primitive)?,
-        Place::Clone { id, meta } => {
+    match parsed.parent {
+        Parent::Alone => context.change(table::RESOURCE_CREATE, &primitive)?,
+        Parent::Clone { id, meta } => {
             let request = create_as_clone::Request {
                 primitive,
                 clone_meta_options: meta,
@@ -54,7 +54,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             };
             context.change(table::RESOURCE_CREATE_AS_CLONE, &request)?
         }
-        Place::Group { id, adjacent, after } => {
+        Parent::Group { id, adjacent, after } => {
             let request = group::CreateRequest {
                 primitive,
                 group_id: id,
@@ -63,7 +63,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             };
             context.change(table::RESOURCE_CREATE_IN_GROUP, &request)?
         }
-        Place::Bundle { id } => {
+        Parent::Bundle { id } => {
             let request =
                 bundle::CreateInRequest { primitive, bundle_id: id, allow_not_accessible_resource: force };
             context.change(table::RESOURCE_CREATE_IN_BUNDLE, &request)?
@@ -73,61 +73,63 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 /// Parses the words after the agent's name.
-fn parse(context: &Context, words: &[String]) -> Result<Words, Failure> {
+fn parse(context: &Context, words: &[String]) -> Result<Arguments, Failure> {
     let future = context.options.has("--future");
-    let with_option = context.options.value("--group").is_some();
-    let outer = ["clone", "promotable", "bundle", "group"];
-    let keywords: &[&str] = if future || !with_option { &outer } else { &outer[..3] };
-    let parts = Groups::split(words, keywords);
-    let own = Groups::split(&parts.head, &INNER);
-    if with_option && !future {
+    let has_group_option = context.options.value("--group").is_some();
+    let parent_keywords = ["clone", "promotable", "bundle", "group"];
+    // With the option `--group`, the word `group` is no keyword.
+    let keywords: &[&str] =
+        if future || !has_group_option { &parent_keywords } else { &parent_keywords[..3] };
+    let groups = Groups::split(words, keywords);
+    let primitive = Groups::split(&groups.head, &PRIMITIVE_KEYWORDS);
+    if has_group_option && !future {
         warn_group_options(context);
     }
-    if parts.groups.len() + usize::from(with_option) > 1 {
+    if groups.groups.len() + usize::from(has_group_option) > 1 {
         let group = if future { "group" } else { "--group" };
         return Err(Failure::Message(format!(
             "you can specify only one of clone, promotable, bundle or {group}"
         )));
     }
-    let mut op_parts: Vec<Vec<String>> = own.each("op").map(<[String]>::to_vec).collect();
-    let mut meta_words = own.flat("meta");
-    let place = match parts.groups.first() {
+    let mut op_parts: Vec<Vec<String>> = primitive.each("op").map(<[String]>::to_vec).collect();
+    let mut meta_words = primitive.flat("meta");
+    let parent = match groups.groups.first() {
         Some((keyword, words)) => {
-            let mut inner = Groups::split(words, &INNER);
+            let mut inner = Groups::split(words, &PRIMITIVE_KEYWORDS);
             if future {
-                refuse_inner(keyword, &inner)?;
+                refuse_late_keywords(keyword, &inner)?;
             } else {
-                warn_inner(keyword, &inner);
+                warn_of_late_keywords(keyword, &inner);
                 op_parts.extend(inner.each("op").map(<[String]>::to_vec));
                 meta_words.extend(inner.flat("meta"));
                 inner.groups.clear();
             }
             match keyword.as_str() {
                 "bundle" => match inner.head.as_slice() {
-                    [id] => Place::Bundle { id: id.clone() },
+                    [id] => Parent::Bundle { id: id.clone() },
                     _ => return Err(Failure::message("you have to specify exactly one bundle")),
                 },
-                "group" => group_place(context, &inner.head)?,
-                _ => clone_place(keyword, &inner, future)?,
+                "group" => group_parent(context, &inner.head)?,
+                _ => clone_parent(keyword, &inner, future)?,
             }
         }
-        None => option_group(context, future)?,
+        None => group_from_options(context, future)?,
     };
     let occurrences: Vec<&[String]> = op_parts.iter().map(Vec::as_slice).collect();
-    Ok(Words {
-        options: grammar::pairs(&own.head)?,
+    Ok(Arguments {
+        options: grammar::pairs(&primitive.head)?,
         operations: grammar::operations(&occurrences)?,
         meta: grammar::pairs(&meta_words)?,
-        place,
+        parent,
     })
 }
 
 /// Keywords that may follow `clone ID`, as in published guides, and still apply to the primitive.
-const INNER: [&str; 2] = ["op", "meta"];
+const PRIMITIVE_KEYWORDS: [&str; 2] = ["op", "meta"];
 
 /// Warns of `op` and `meta` after the parent's keyword. They apply to the primitive, but with `--future` a clone's
 /// `meta` applies to the clone.
-fn warn_inner(keyword: &str, inner: &Groups) {
+fn warn_of_late_keywords(keyword: &str, inner: &Groups) {
     let clone = keyword == "clone" || keyword == "promotable";
     for (word, what) in [("op", "operations"), ("meta", "meta attributes")] {
         if inner.has(word) && clone && word == "meta" && !crate::version::is_called_pcs() {
@@ -144,7 +146,8 @@ fn warn_inner(keyword: &str, inner: &Groups) {
     }
 }
 
-fn refuse_inner(keyword: &str, inner: &Groups) -> Result<(), Failure> {
+/// With `--future`, refuses `op` and `meta` after the parent's keyword, except for a clone's own `meta`.
+fn refuse_late_keywords(keyword: &str, inner: &Groups) -> Result<(), Failure> {
     let clone = keyword == "clone" || keyword == "promotable";
     for (word, what) in [("op", "op settings"), ("meta", "meta options")] {
         if inner.has(word) && !(clone && word == "meta") {
@@ -156,12 +159,12 @@ fn refuse_inner(keyword: &str, inner: &Groups) -> Result<(), Failure> {
     Ok(())
 }
 
-fn clone_place(keyword: &str, words: &Groups, future: bool) -> Result<Place, Failure> {
+fn clone_parent(keyword: &str, words: &Groups, future: bool) -> Result<Parent, Failure> {
     let (id, rest) = match words.head.split_first() {
         Some((first, rest)) if !first.contains('=') => (Some(first.clone()), rest),
         _ => (None, words.head.as_slice()),
     };
-    let mut all = Pairs::new();
+    let mut meta = Pairs::new();
     if !rest.is_empty() {
         if future {
             return Err(usage());
@@ -170,31 +173,31 @@ fn clone_place(keyword: &str, words: &Groups, future: bool) -> Result<Place, Fai
             "Options directly after '{keyword}' are deprecated; write 'meta' before \
              them and add --future"
         );
-        all.extend(grammar::pairs(rest)?);
+        meta.extend(grammar::pairs(rest)?);
     }
-    all.extend(grammar::pairs(&words.flat("meta"))?);
+    meta.extend(grammar::pairs(&words.flat("meta"))?);
     if keyword == "promotable" {
-        if all.contains_key("promotable") {
+        if meta.contains_key("promotable") {
             return Err(Failure::message("you cannot specify both promotable option and promotable keyword"));
         }
-        all.insert("promotable".to_owned(), "true".to_owned());
+        meta.insert("promotable".to_owned(), "true".to_owned());
     }
-    Ok(Place::Clone { id, meta: all })
+    Ok(Parent::Clone { id, meta })
 }
 
 /// Parses `group ID [before|after RESOURCE]`.
-fn group_place(context: &Context, words: &[String]) -> Result<Place, Failure> {
+fn group_parent(context: &Context, words: &[String]) -> Result<Parent, Failure> {
     if context.options.has("--before") || context.options.has("--after") {
         return Err(usage());
     }
     let [id, rest @ ..] = words else {
         return Err(Failure::message("you have to specify exactly one group"));
     };
-    let place = |adjacent: Option<String>, after: bool| Place::Group { id: id.clone(), adjacent, after };
+    let parent = |adjacent: Option<String>, after: bool| Parent::Group { id: id.clone(), adjacent, after };
     match rest {
-        [] => Ok(place(None, true)),
-        [word, adjacent] if word == "before" => Ok(place(Some(adjacent.clone()), false)),
-        [word, adjacent] if word == "after" => Ok(place(Some(adjacent.clone()), true)),
+        [] => Ok(parent(None, true)),
+        [word, adjacent] if word == "before" => Ok(parent(Some(adjacent.clone()), false)),
+        [word, adjacent] if word == "after" => Ok(parent(Some(adjacent.clone()), true)),
         [word] if word == "before" || word == "after" => {
             Err(Failure::Message(format!("you have to specify exactly one resource after '{word}'")))
         }
@@ -206,7 +209,7 @@ fn group_place(context: &Context, words: &[String]) -> Result<Place, Failure> {
 }
 
 /// Parses the older form `--group ID [--before ID | --after ID]`.
-fn option_group(context: &Context, future: bool) -> Result<Place, Failure> {
+fn group_from_options(context: &Context, future: bool) -> Result<Parent, Failure> {
     let options = &context.options;
     let Some(id) = options.value("--group") else {
         for name in ["--before", "--after"] {
@@ -214,13 +217,13 @@ fn option_group(context: &Context, future: bool) -> Result<Place, Failure> {
                 return Err(Failure::Message(format!("you cannot use {name} without --group")));
             }
         }
-        return Ok(Place::Alone);
+        return Ok(Parent::Alone);
     };
     if future {
         return Err(Failure::message("Specified option '--group' is not supported in this command"));
     }
     let (adjacent, after) = super::group::adjacent(context)?;
-    Ok(Place::Group { id: id.to_owned(), adjacent, after })
+    Ok(Parent::Group { id: id.to_owned(), adjacent, after })
 }
 
 /// Warns that `--group`, `--before` and `--after` are deprecated.

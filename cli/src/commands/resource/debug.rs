@@ -17,7 +17,9 @@ use rhapsody_ops::dto::resources::Resources;
 use rhapsody_ops::values;
 
 /// The timeout of an action for which the resource configures none.
-const TIMEOUT_MS: u64 = 20_000;
+const DEFAULT_TIMEOUT_MS: u64 = 20_000;
+const OCF_ERR_GENERIC: i32 = 1;
+const OCF_ERR_INSTALLED: i32 = 5;
 
 pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
     let [id] = words else {
@@ -26,12 +28,13 @@ pub fn run(context: &mut Context, words: &[String], action: &str) -> Done {
     run_agent(context, id, action, None)
 }
 
+/// Runs one action of the resource's agent. The agent's exit status becomes the exit code.
 pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Option<&str>) -> Done {
-    let all = configured(context)?;
-    if is_stonith(&all, id) {
+    let resources = configured(context)?;
+    if is_stonith(&resources, id) {
         return Err(Failure::message("This command does not accept stonith resources."));
     }
-    let resource = primitive(&all, id, action)?;
+    let resource = primitive(&resources, id, action)?;
     let name = &resource.agent_name;
     let agent = AgentName {
         standard: name.standard.clone(),
@@ -43,7 +46,7 @@ pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Opt
         .and_then(|op| op.timeout.as_deref())
         .and_then(values::interval_ms)
         .filter(|timeout| *timeout > 0)
-        .unwrap_or(TIMEOUT_MS);
+        .unwrap_or(DEFAULT_TIMEOUT_MS);
     let (options, meta) = (pairs(&resource.instance_attributes), pairs(&resource.meta_attributes));
     let paths = Paths::from_env();
     let temporary = paths.at("/run/resource-agents");
@@ -67,7 +70,7 @@ pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Opt
         surroundings: &surroundings,
     };
     // An agent that calls this for its own resource already holds the permit.
-    let is_nested = std::env::var("OCF_RESOURCE_INSTANCE").is_ok_and(|own| own == *id);
+    let is_nested = std::env::var("OCF_RESOURCE_INSTANCE").is_ok_and(|instance| instance == *id);
     let permit =
         (!is_nested).then(|| Permit::acquire(&Paths::from_env(), Kind::Manual, id, timeout_ms)).flatten();
     let _permit =
@@ -77,9 +80,9 @@ pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Opt
     };
     let (code, meaning) = match &finished.end {
         End::Exited(code) => (*code, rhapsody_status::words::exit(*code).to_owned()),
-        End::TimedOut => (1, format!("it did not end within {} s", timeout_ms / 1000)),
-        End::Signaled(signal) => (1, format!("it was ended by signal {signal}")),
-        End::Missing(text) | End::Denied(text) | End::NotStarted(text) => (5, text.clone()),
+        End::TimedOut => (OCF_ERR_GENERIC, format!("it did not end within {} s", timeout_ms / 1000)),
+        End::Signaled(signal) => (OCF_ERR_GENERIC, format!("it was ended by signal {signal}")),
+        End::Missing(text) | End::Denied(text) | End::NotStarted(text) => (OCF_ERR_INSTALLED, text.clone()),
     };
     // These are crm_resource's names for the actions.
     let word = match action {
@@ -107,26 +110,26 @@ pub fn run_agent(context: &mut Context, id: &str, action: &str, check_level: Opt
 }
 
 fn primitive<'a>(
-    all: &'a Resources,
+    resources: &'a Resources,
     id: &str,
     action: &str,
 ) -> Result<&'a rhapsody_ops::dto::resources::Primitive, Failure> {
-    if let Some(found) = all.primitives.iter().find(|found| found.id == id) {
-        return Ok(found);
+    if let Some(resource) = resources.primitives.iter().find(|primitive| primitive.id == id) {
+        return Ok(resource);
     }
-    let of = |kind: &str, members: &str| {
+    let not_primitive = |kind: &str, members: &str| {
         Failure::Message(format!(
             "unable to debug-{action} a {kind}, try the {kind}'s resource(s): {members}"
         ))
     };
-    if let Some(group) = all.groups.iter().find(|group| group.id == id) {
-        return Err(of("group", &group.member_ids.join(",")));
+    if let Some(group) = resources.groups.iter().find(|group| group.id == id) {
+        return Err(not_primitive("group", &group.member_ids.join(",")));
     }
-    if let Some(clone) = all.clones.iter().find(|clone| clone.id == id) {
-        return Err(of("clone", &clone.member_id));
+    if let Some(clone) = resources.clones.iter().find(|clone| clone.id == id) {
+        return Err(not_primitive("clone", &clone.member_id));
     }
-    if let Some(bundle) = all.bundles.iter().find(|bundle| bundle.id == id) {
-        return Err(of("bundle", bundle.member_id.as_deref().unwrap_or("")));
+    if let Some(bundle) = resources.bundles.iter().find(|bundle| bundle.id == id) {
+        return Err(not_primitive("bundle", bundle.member_id.as_deref().unwrap_or("")));
     }
     Err(Failure::Message(format!("Resource '{id}' does not exist")))
 }

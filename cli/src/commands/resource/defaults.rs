@@ -1,7 +1,7 @@
 //! `resource defaults` and `resource op defaults`: show and change the sets of default attributes.
 
 use crate::Done;
-use crate::commands::constraint::warn_many_words;
+use crate::commands::constraint::warn_if_unquoted;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -52,24 +52,24 @@ pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
     let evaluate = !context.options.has("--no-expire-check") && settings::rules_are_evaluated();
     let operation =
         kind.pick(table::CIB_OPTIONS_RESOURCE_DEFAULTS_CONFIG, table::CIB_OPTIONS_OPERATION_DEFAULTS_CONFIG);
-    let mut found = context.run_for_display(operation, &ConfigRequest { evaluate_expired: evaluate })?;
+    let mut defaults = context.run_for_display(operation, &ConfigRequest { evaluate_expired: evaluate })?;
     if !context.options.has("--all") {
         let keep = |block: &Nvset| block.rule.as_ref().is_none_or(|rule| rule.in_effect != "EXPIRED");
-        found.meta_attributes.retain(keep);
-        found.instance_attributes.retain(keep);
+        defaults.meta_attributes.retain(keep);
+        defaults.instance_attributes.retain(keep);
     }
     match format {
-        "json" => context.line(json::line(&found)),
-        "cmd" => context.commands(&commands(&found, kind)),
-        _ => lines(&found, full).iter().for_each(|line| context.line(line)),
+        "json" => context.line(json::line(&defaults)),
+        "cmd" => context.commands(&commands(&defaults, kind)),
+        _ => lines(&defaults, full).iter().for_each(|line| context.line(line)),
     }
     Ok(())
 }
 
 /// Formats the sets as text.
-pub fn lines(found: &Defaults, full: bool) -> Vec<String> {
-    let instance = found.instance_attributes.iter().flat_map(|block| text("Attributes", block, full));
-    let meta = found.meta_attributes.iter().flat_map(|block| text("Meta Attrs", block, full));
+pub fn lines(defaults: &Defaults, full: bool) -> Vec<String> {
+    let instance = defaults.instance_attributes.iter().flat_map(|block| text("Attributes", block, full));
+    let meta = defaults.meta_attributes.iter().flat_map(|block| text("Meta Attrs", block, full));
     instance.chain(meta).collect()
 }
 
@@ -87,9 +87,9 @@ fn text(title: &str, block: &Nvset, full: bool) -> Vec<String> {
     pairs.sort_by(|left, right| left.name.cmp(&right.name));
     let mut inner: Vec<String> = pairs
         .into_iter()
-        .map(|found| {
-            let id = if full { format!(" (id: {})", found.id) } else { String::new() };
-            format!("{}{id}", nvset_text::pair(&found.name, &found.value))
+        .map(|nvpair| {
+            let id = if full { format!(" (id: {})", nvpair.id) } else { String::new() };
+            format!("{}{id}", nvset_text::pair(&nvpair.name, &nvpair.value))
         })
         .collect();
     if let Some(rule) = &block.rule {
@@ -101,8 +101,8 @@ fn text(title: &str, block: &Nvset, full: bool) -> Vec<String> {
 }
 
 /// Returns the commands that create the sets. No command creates sets of instance attributes, so those are omitted.
-pub fn commands(found: &Defaults, kind: Kind) -> Vec<Vec<String>> {
-    found.meta_attributes.iter().map(|block| as_command(block, kind)).collect()
+pub fn commands(defaults: &Defaults, kind: Kind) -> Vec<Vec<String>> {
+    defaults.meta_attributes.iter().map(|block| as_command(block, kind)).collect()
 }
 
 fn as_command(block: &Nvset, kind: Kind) -> Vec<String> {
@@ -114,7 +114,7 @@ fn as_command(block: &Nvset, kind: Kind) -> Vec<String> {
     if !block.nvpairs.is_empty() {
         let mut pairs: Vec<_> = block.nvpairs.iter().collect();
         pairs.sort_by(|left, right| left.name.cmp(&right.name));
-        let pairs: Vec<String> = pairs.iter().map(|found| pair(&found.name, &found.value)).collect();
+        let pairs: Vec<String> = pairs.iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect();
         lines.push(format!("  meta {}", pairs.join(" ")));
     }
     if let Some(rule) = &block.rule {
@@ -127,7 +127,7 @@ pub fn create(context: &mut Context, words: &[String], kind: Kind) -> Done {
     let parts = Groups::split(words, &["meta", "rule"]);
     parts.once(&["meta", "rule"])?;
     let rule = parts.flat("rule");
-    warn_many_words(&rule);
+    warn_if_unquoted(&rule);
     let request = CreateRequest {
         nvpairs: grammar::pairs(&parts.flat("meta"))?,
         nvset_options: grammar::pairs(&parts.head)?,

@@ -13,30 +13,30 @@ use rhapsody_ops::{Call, table};
 
 pub fn resource(context: &mut Context, words: &[String]) -> Done {
     let [agent] = words else { return Err(usage()) };
-    let found: Metadata = context
+    let metadata: Metadata = context
         .run_local(table::RESOURCE_AGENT_DESCRIBE_AGENT, &DescribeRequest { agent_name: agent.clone() })?;
-    let name = found.name.clone();
-    print(context, &found, &name, "Resource options")
+    let name = metadata.name.clone();
+    print(context, &metadata, &name, "Resource options")
 }
 
 pub fn stonith(context: &mut Context, words: &[String]) -> Done {
     let [agent] = words else { return Err(usage()) };
-    let found: Metadata = context
+    let metadata: Metadata = context
         .run_local(table::STONITH_AGENT_DESCRIBE_AGENT, &DescribeRequest { agent_name: agent.clone() })?;
-    print(context, &found, agent, "Stonith options")
+    print(context, &metadata, agent, "Stonith options")
 }
 
-fn print(context: &mut Context, found: &Metadata, name: &str, title: &str) -> Done {
+fn print(context: &mut Context, metadata: &Metadata, name: &str, title: &str) -> Done {
     let full = context.options.has("--full");
-    match &found.shortdesc {
+    match &metadata.shortdesc {
         Some(text) => context.line(format!("{name} - {}", text.replace('\n', " "))),
         None => context.line(name),
     }
-    if let Some(text) = &found.longdesc {
+    if let Some(text) = &metadata.longdesc {
         context.line("");
         context.line(text);
     }
-    let shown: Vec<&Parameter> = found
+    let shown: Vec<&Parameter> = metadata
         .parameters
         .iter()
         .filter(|parameter| full || !(parameter.advanced || parameter.deprecated))
@@ -50,7 +50,7 @@ fn print(context: &mut Context, found: &Metadata, name: &str, title: &str) -> Do
             }
         }
     }
-    let operations = default_operations(found);
+    let operations = default_operations(metadata);
     if !operations.is_empty() {
         context.line("");
         context.line("Default operations:");
@@ -78,17 +78,17 @@ fn description(parameter: &Parameter) -> String {
     }
 }
 
-fn default_operations(found: &Metadata) -> Vec<Vec<String>> {
+fn default_operations(metadata: &Metadata) -> Vec<Vec<String>> {
     let hidden = ["meta-data", "metadata", "status", "validate-all"];
-    let stonith = found.name.starts_with("stonith:");
-    let wanted = |action: &&Action| match stonith {
+    let stonith = metadata.name.starts_with("stonith:");
+    let is_shown = |action: &&Action| match stonith {
         true => action.name == "monitor",
         false => !hidden.contains(&action.name.as_str()),
     };
-    found
+    metadata
         .actions
         .iter()
-        .filter(wanted)
+        .filter(is_shown)
         .map(|action| {
             let default = if action.name == "monitor" { "60s" } else { "0s" };
             let mut words = vec![format!("interval={}", action.interval.as_deref().unwrap_or(default))];
@@ -122,14 +122,14 @@ fn list_agents(context: &mut Context, words: &[String], operation: Call<ListRequ
     }
     let describe = !context.options.has("--nodesc");
     let request = ListRequest { describe, search: words.first().cloned() };
-    let found = context.run_local(operation, &request)?;
-    if found.is_empty() {
+    let agents = context.run_local(operation, &request)?;
+    if agents.is_empty() {
         let hint = words.first().map(|search| format!(" matching '{search}'")).unwrap_or_default();
         return Err(Failure::Message(format!(
             "No agents{hint} available. Do you have resource agents installed?"
         )));
     }
-    for agent in found {
+    for agent in agents {
         let name = agent.name.strip_prefix("stonith:").unwrap_or(&agent.name).to_owned();
         match agent.shortdesc {
             Some(text) => {
@@ -141,7 +141,7 @@ fn list_agents(context: &mut Context, words: &[String], operation: Call<ListRequ
     Ok(())
 }
 
-fn lines(context: &mut Context, operation: Call<Nothing, Vec<String>>) -> Done {
+fn print_names(context: &mut Context, operation: Call<Nothing, Vec<String>>) -> Done {
     for line in context.run_local(operation, &Nothing {})? {
         context.line(line);
     }
@@ -149,22 +149,22 @@ fn lines(context: &mut Context, operation: Call<Nothing, Vec<String>>) -> Done {
 }
 
 pub fn standards(context: &mut Context, _words: &[String]) -> Done {
-    lines(context, table::RESOURCE_AGENT_LIST_STANDARDS)
+    print_names(context, table::RESOURCE_AGENT_LIST_STANDARDS)
 }
 
 pub fn providers(context: &mut Context, _words: &[String]) -> Done {
-    lines(context, table::RESOURCE_AGENT_LIST_OCF_PROVIDERS)
+    print_names(context, table::RESOURCE_AGENT_LIST_OCF_PROVIDERS)
 }
 
 pub fn agents(context: &mut Context, words: &[String]) -> Done {
     let request = AgentsRequest { standard_provider: words.first().cloned() };
-    let found: Vec<String> =
+    let names: Vec<String> =
         context.run_local(table::RESOURCE_AGENT_LIST_AGENTS_FOR_STANDARD_AND_PROVIDER, &request)?;
-    if found.is_empty() {
+    if names.is_empty() {
         let which = words.first().map(|word| format!(" for {word}")).unwrap_or_default();
         return Err(Failure::Message(format!("No agents found{which}")));
     }
-    for line in found {
+    for line in names {
         context.line(line);
     }
     Ok(())

@@ -11,6 +11,9 @@ use rhapsody_ops::values;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+/// The number that Pacemaker treats as INFINITY.
+const INFINITY: u64 = 1_000_000;
+
 /// The fail count of one operation. It saturates at INFINITY.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Count {
@@ -19,9 +22,9 @@ enum Count {
 }
 
 impl Count {
-    fn and(self, other: Count) -> Count {
+    fn plus(self, other: Count) -> Count {
         match (self, other) {
-            (Count::Times(a), Count::Times(b)) if a.saturating_add(b) < 1_000_000 => Count::Times(a + b),
+            (Count::Times(a), Count::Times(b)) if a.saturating_add(b) < INFINITY => Count::Times(a + b),
             _ => Count::Infinity,
         }
     }
@@ -107,7 +110,7 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
         context.line(format!("Failcounts{}", filter.text(Some(resource))));
         for (node, operations) in nodes {
             if !full {
-                let sum = operations.values().copied().reduce(Count::and).unwrap_or(Count::Times(0));
+                let sum = operations.values().copied().reduce(Count::plus).unwrap_or(Count::Times(0));
                 context.line(format!("  {node}: {sum}"));
                 continue;
             }
@@ -129,7 +132,7 @@ fn counts(cib: &Cib, filter: &Filter, interval_ms: Option<u64>) -> Counts {
             continue;
         }
         let Some(transient) = cib.child(state, "transient_attributes") else { continue };
-        for pair in cib.descendants(transient).filter(|found| cib.name(*found) == "nvpair") {
+        for pair in cib.descendants(transient).filter(|element| cib.name(*element) == "nvpair") {
             let name = cib.attr(pair, "name").unwrap_or_default();
             let Some((resource, operation, interval)) = failed_operation(name) else { continue };
             let wanted = filter.resource.as_ref().is_none_or(|wanted| wanted == resource)
@@ -140,10 +143,12 @@ fn counts(cib: &Cib, filter: &Filter, interval_ms: Option<u64>) -> Counts {
             }
             let count = match cib.attr(pair, "value").unwrap_or_default() {
                 "INFINITY" | "+INFINITY" => Count::Infinity,
-                number => Count::Times(number.parse().unwrap_or(1)).and(Count::Times(0)),
+                // An unreadable value counts as one failure. Adding 0 turns a large count into INFINITY.
+                number => Count::Times(number.parse().unwrap_or(1)).plus(Count::Times(0)),
             };
             let of_node = counts.entry(resource.to_owned()).or_default().entry(node.to_owned()).or_default();
-            let sum = of_node.get(&(operation.to_owned(), interval)).map_or(count, |found| found.and(count));
+            let sum =
+                of_node.get(&(operation.to_owned(), interval)).map_or(count, |earlier| earlier.plus(count));
             of_node.insert((operation.to_owned(), interval), sum);
         }
     }
@@ -172,6 +177,6 @@ mod tests {
         assert_eq!(failed_operation("fail-count-a_b#migrate_to_0"), Some(("a_b", "migrate_to", 0)));
         assert_eq!(failed_operation("last-failure-a#monitor_500"), None);
         assert_eq!(failed_operation("fail-count-a"), None);
-        assert_eq!(Count::Times(999_999).and(Count::Times(1)), Count::Infinity);
+        assert_eq!(Count::Times(999_999).plus(Count::Times(1)), Count::Infinity);
     }
 }

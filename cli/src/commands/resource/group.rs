@@ -13,7 +13,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let (adjacent, after) = adjacent(context)?;
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let request = AddRequest {
         group_id: group_id.clone(),
         resource_id_list: resources.to_vec(),
@@ -38,7 +38,7 @@ pub fn adjacent(context: &Context) -> Result<(Option<String>, bool), crate::fail
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     let [group_id, resources @ ..] = words else { return Err(usage()) };
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let request = UngroupRequest { group_id: group_id.clone(), resource_ids: resources.to_vec() };
     context.change(table::RESOURCE_UNGROUP, &request)
 }

@@ -38,7 +38,7 @@ fn request(context: &Context, words: &[String], verb: &str) -> Result<Request, F
 
 pub fn ban(context: &mut Context, words: &[String]) -> Done {
     let request = request(context, words, "ban")?;
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     context.change(table::RESOURCE_BAN, &request)
 }
 
@@ -76,7 +76,7 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
 
 pub fn move_with_constraint(context: &mut Context, words: &[String]) -> Done {
     let request = request(context, words, "move")?;
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     context.change(table::RESOURCE_MOVE, &request)
 }
 
@@ -87,7 +87,7 @@ pub fn clear(context: &mut Context, words: &[String]) -> Done {
         [resource, node] => (resource, Some(node.clone())),
         _ => return Err(usage()),
     };
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let request = ClearRequest {
         resource_id: resource.clone(),
         node,

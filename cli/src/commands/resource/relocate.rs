@@ -22,19 +22,19 @@ pub fn show(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn dry_run(context: &mut Context, words: &[String]) -> Done {
-    check(context, words)?;
+    check_ids(context, words)?;
     let cib = status::cib(context)?;
     let plan = relocation::plan(&cib, status::now(), words).map_err(Failure::Message)?;
-    let list =
+    let joined =
         |nodes: &std::collections::BTreeSet<String>| nodes.iter().cloned().collect::<Vec<_>>().join(" ");
-    for found in plan {
-        context.line(format!("{}: {} -> {}", found.resource, list(&found.from), list(&found.to)));
+    for step in plan {
+        context.line(format!("{}: {} -> {}", step.resource, joined(&step.from), joined(&step.to)));
     }
     Ok(())
 }
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    check(context, words)?;
+    check_ids(context, words)?;
     context.run(rest::RESOURCE_RELOCATE_RUN, &Relocate { resource_ids: words.to_vec() })?;
     Ok(())
 }
@@ -47,10 +47,10 @@ pub fn clear(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-fn check(context: &mut Context, words: &[String]) -> Done {
+fn check_ids(context: &mut Context, words: &[String]) -> Done {
     super::refuse_stonith(context, words, None)?;
-    let all = super::configured(context)?;
-    match words.iter().find(|word| !super::ids(&all).any(|id| id == word.as_str())) {
+    let resources = super::configured(context)?;
+    match words.iter().find(|word| !super::ids(&resources).any(|id| id == word.as_str())) {
         Some(unknown) => Err(Failure::Message(format!("resource '{unknown}' does not exist"))),
         None => Ok(()),
     }

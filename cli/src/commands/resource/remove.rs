@@ -18,17 +18,17 @@ pub fn remove(context: &mut Context, words: &[String], stonith: bool) -> Done {
         return Err(usage());
     }
     let mut seen = BTreeSet::new();
-    let twice: BTreeSet<String> =
+    let duplicates: BTreeSet<String> =
         words.iter().filter(|word| !seen.insert(word.as_str())).map(|word| format!("'{word}'")).collect();
-    if !twice.is_empty() {
-        let list: Vec<String> = twice.into_iter().collect();
+    if !duplicates.is_empty() {
+        let list: Vec<String> = duplicates.into_iter().collect();
         return Err(Failure::Message(format!("duplicate arguments: {}", list.join(", "))));
     }
-    let all = super::configured(context)?;
+    let resources = super::configured(context)?;
     let what = if stonith { "stonith resource" } else { "resource" };
-    let known = |id: &str| super::ids(&all).any(|known| known == id);
+    let exists = |id: &str| super::ids(&resources).any(|other| other == id);
     let missing: BTreeSet<String> =
-        words.iter().filter(|word| !known(word)).map(|word| format!("'{word}'")).collect();
+        words.iter().filter(|word| !exists(word)).map(|word| format!("'{word}'")).collect();
     if !missing.is_empty() {
         let s = if missing.len() == 1 { "" } else { "s" };
         let list: Vec<String> = missing.into_iter().collect();
@@ -39,21 +39,22 @@ pub fn remove(context: &mut Context, words: &[String], stonith: bool) -> Done {
         }
         return Err(Failure::Message(text));
     }
-    let wrong: BTreeSet<String> = words
+    let of_other_kind: BTreeSet<String> = words
         .iter()
-        .filter(|word| super::is_stonith(&all, word) != stonith)
+        .filter(|word| super::is_stonith(&resources, word) != stonith)
         .map(|word| format!("'{word}'"))
         .collect();
-    if !wrong.is_empty() {
-        let s = if wrong.len() == 1 { "" } else { "s" };
-        let list: Vec<String> = wrong.into_iter().collect();
-        let (found, other) = if stonith { ("resource", "resource") } else { ("stonith resource", "stonith") };
+    if !of_other_kind.is_empty() {
+        let s = if of_other_kind.len() == 1 { "" } else { "s" };
+        let list: Vec<String> = of_other_kind.into_iter().collect();
+        let (kind, other) = if stonith { ("resource", "resource") } else { ("stonith resource", "stonith") };
         return Err(Failure::Message(format!(
-            "This command cannot remove {found}{s}: {}. Use 'rhapsody {other} remove' instead.",
+            "This command cannot remove {kind}{s}: {}. Use 'rhapsody {other} remove' instead.",
             list.join(", ")
         )));
     }
     let mut request = Request { ids: words.to_vec(), force_flags: context.force_flags() };
+    // With `--future`, resources are stopped before their removal even if `--force` is given.
     request.force_flags.0.extend(context.options.has("--future").then(|| "STOP".to_owned()));
     context.change(table::CIB_REMOVE_ELEMENTS, &request)
 }

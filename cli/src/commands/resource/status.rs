@@ -37,17 +37,17 @@ fn text(context: &mut Context, words: &[String], stonith: bool) -> Result<String
         Some(node) if node.is_empty() => return Err(Failure::message("missing value of 'node' option")),
         node => node,
     };
-    let hide = context.options.has("--hide-inactive");
+    let hide_inactive = context.options.has("--hide-inactive");
     let mut model = status::model(context)?;
     if let Some(id) = &id {
-        return status_of(context, &model, id, hide, node.as_deref());
+        return status_of(context, &model, id, hide_inactive, node.as_deref());
     }
-    let filtered = hide || node.is_some();
-    if filtered && shows_no_resource(&model.pcs_resources_text(hide, None, node.as_deref())) {
+    let filtered = hide_inactive || node.is_some();
+    if filtered && shows_no_resource(&model.pcs_resources_text(hide_inactive, None, node.as_deref())) {
         return Ok(NOTHING_ACTIVE.to_owned());
     }
     model.resources.retain(|entry| is_stonith(entry) == stonith);
-    let text = model.pcs_resources_text(hide, None, node.as_deref());
+    let text = model.pcs_resources_text(hide_inactive, None, node.as_deref());
     if shows_no_resource(&text) {
         let none = if stonith { "NO stonith devices configured" } else { "NO resources configured" };
         return Ok(none.to_owned());
@@ -72,11 +72,11 @@ fn status_of(
     context: &mut Context,
     model: &Status,
     id: &str,
-    hide: bool,
+    hide_inactive: bool,
     node: Option<&str>,
 ) -> Result<String, Failure> {
     if !model.find(id).is_empty() || model.resources.iter().any(|entry| entry.id() == id) {
-        let text = model.pcs_resources_text(hide, Some(id), node);
+        let text = model.pcs_resources_text(hide_inactive, Some(id), node);
         return Ok(if shows_no_resource(&text) { NOTHING_ACTIVE.to_owned() } else { text });
     }
     let tags: Tags = context.run(table::TAG_GET_CONFIG_DTO, &ConfigRequest::default())?;
@@ -86,9 +86,9 @@ fn status_of(
     let mut text = String::new();
     for entry in &model.resources {
         for member in tag.idref_list.iter().filter(|member| contains_id(entry, member)) {
-            let part = model.pcs_resources_text(hide, Some(member), node);
-            if !shows_no_resource(&part) {
-                text.push_str(&part);
+            let member_text = model.pcs_resources_text(hide_inactive, Some(member), node);
+            if !shows_no_resource(&member_text) {
+                text.push_str(&member_text);
             }
         }
     }

@@ -13,7 +13,7 @@ use rhapsody_rest::resource::Disable;
 pub fn enable(context: &mut Context, words: &[String]) -> Done {
     require_ids(words, "enable")?;
     super::refuse_stonith(context, words, Some("enable"))?;
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     context.change(table::RESOURCE_ENABLE, &request(context, words))
 }
 
@@ -39,7 +39,7 @@ pub fn disable(context: &mut Context, words: &[String]) -> Done {
     if safe {
         return disable_safely(context, words);
     }
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     context.change(table::RESOURCE_DISABLE, &request(context, words))
 }
 
@@ -52,7 +52,7 @@ pub fn safe_disable(context: &mut Context, words: &[String]) -> Done {
     }
     if context.options.force() {
         eprintln!("Warning: '--force' was given, so the effect on other resources is not checked");
-        wait::refuse_on_file(context)?;
+        wait::check_option(context)?;
         context.change(table::RESOURCE_DISABLE, &request(context, words))?;
         return Ok(());
     }
@@ -60,15 +60,15 @@ pub fn safe_disable(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn disable_safely(context: &mut Context, words: &[String]) -> Done {
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let strict = !context.options.has("--no-strict");
     let request = Disable { resource_or_tag_ids: words.to_vec(), strict, ..Disable::default() };
     if context.options.has("--brief") {
         // Print only the first line of each error.
         return match context.change_raw(rest::RESOURCE_DISABLE_SAFE, &request)? {
-            answer if answer.done => Ok(()),
-            answer => {
-                for report in answer.reports.iter().filter(|report| report.is_error()) {
+            response if response.succeeded => Ok(()),
+            response => {
+                for report in response.reports.iter().filter(|report| report.is_error()) {
                     let line = reports::line(report);
                     eprintln!("{}", line.lines().next().unwrap_or_default());
                 }
@@ -83,14 +83,14 @@ fn disable_safely(context: &mut Context, words: &[String]) -> Done {
 fn simulate_disable(context: &mut Context, words: &[String]) -> Done {
     let strict = !context.options.has("--no-strict");
     let request = Disable { resource_or_tag_ids: words.to_vec(), strict, ..Disable::default() };
-    let found = context.run(rest::RESOURCE_DISABLE_SIMULATE, &request)?;
+    let simulation = context.run(rest::RESOURCE_DISABLE_SIMULATE, &request)?;
     if context.options.has("--brief") {
-        for id in found.other_affected_resource_list {
+        for id in simulation.other_affected_resource_list {
             context.line(id);
         }
         return Ok(());
     }
-    context.line(found.plaintext_simulated_status.trim_end());
+    context.line(simulation.plaintext_simulated_status.trim_end());
     Ok(())
 }
 

@@ -17,7 +17,8 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     run(context, words)
 }
 
-/// Automation written for pcs 0.11 changes fence devices with these commands. `words` begin with the id.
+/// Warns if the id, which is the first word, names a fence device. That is not an error, because automation written
+/// for pcs 0.11 changes fence devices with these commands. Without further arguments it is refused.
 fn warn_of_stonith(context: &mut Context, words: &[String], verb: &str) -> Done {
     if words.len() == 1 {
         return super::refuse_stonith(context, words, Some(verb));
@@ -34,8 +35,12 @@ fn without_agent<'a>(context: &mut Context, id: &str, words: &'a [String]) -> Re
     let Some((word, rest)) = words.split_first().filter(|(word, _)| !word.contains('=')) else {
         return Ok(words);
     };
-    let all = super::configured(context)?;
-    let Some(agent) = all.primitives.iter().find(|found| found.id == id).map(|found| &found.agent_name)
+    let resources = super::configured(context)?;
+    let Some(agent) = resources
+        .primitives
+        .iter()
+        .find(|primitive| primitive.id == id)
+        .map(|primitive| &primitive.agent_name)
     else {
         return Ok(words);
     };
@@ -61,9 +66,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let parts = Groups::split(rest, &["op", "meta"]);
     let mut operations: Vec<Pairs> = Vec::new();
     for words in parts.each("op") {
-        operations.extend(loose_operations(words)?);
+        operations.extend(parse_operations(words)?);
     }
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let request = Request {
         resource_id: id.clone(),
         instance_attributes: grammar::pairs(without_agent(context, id, &parts.head)?)?,
@@ -76,7 +81,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 /// Parses the operations of `update`. One without options is skipped, because it changes nothing.
-fn loose_operations(words: &[String]) -> Result<Vec<Pairs>, Failure> {
+fn parse_operations(words: &[String]) -> Result<Vec<Pairs>, Failure> {
     let mut operations = Vec::new();
     let mut at = 0;
     while at < words.len() {
@@ -116,7 +121,7 @@ pub fn meta(context: &mut Context, words: &[String]) -> Done {
 
 /// Sets meta attributes of a resource or a fence device. `stonith meta` also calls this.
 pub fn change_meta(context: &mut Context, id: &str, words: &[String]) -> Done {
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let request = MetaRequest {
         resource_id: id.to_owned(),
         meta_attrs: grammar::pairs(words)?,

@@ -21,19 +21,19 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     };
     let format = context.format(&["text", "json"])?;
     let cib = model::cib(context)?;
-    let mut all = explain(&cib, model::now(), id).map_err(Failure::Message)?;
+    let mut instances = explain(&cib, model::now(), id).map_err(Failure::Message)?;
     if let Some(node) = node {
-        if !all.iter().flat_map(|r| &r.nodes).any(|n| n.node == node) {
+        if !instances.iter().flat_map(|instance| &instance.nodes).any(|candidate| candidate.node == node) {
             return Err(Failure::Message(format!("there is no node '{node}'")));
         }
-        all.iter_mut().for_each(|r| r.nodes.retain(|n| n.node == node));
+        instances.iter_mut().for_each(|instance| instance.nodes.retain(|candidate| candidate.node == node));
     }
     if format == "json" {
-        context.line(json::line(&json!(explanations(&all, &cib, node.map(String::as_str)))));
+        context.line(json::line(&json!(explanations(&instances, &cib, node.map(String::as_str)))));
         return Ok(());
     }
-    for (i, reasons) in all.iter().enumerate() {
-        if i > 0 {
+    for (index, reasons) in instances.iter().enumerate() {
+        if index > 0 {
             context.line("");
         }
         for line in lines(reasons) {
@@ -48,40 +48,40 @@ fn score_text(score: i32) -> String {
     Score(score).to_string()
 }
 
-fn part_text(score: i32) -> String {
+fn signed_score_text(score: i32) -> String {
     if score < 0 { score_text(score) } else { format!("+{}", score_text(score)) }
 }
 
-fn lines(r: &Reasons) -> Vec<String> {
-    let now = match r.active_on.as_slice() {
+fn lines(reasons: &Reasons) -> Vec<String> {
+    let current = match reasons.active_on.as_slice() {
         [] => "runs nowhere".to_owned(),
-        nodes => format!("{} on {}", r.role, nodes.join(", ")),
+        nodes => format!("{} on {}", reasons.role, nodes.join(", ")),
     };
-    let next = match &r.assigned {
-        Some(node) => format!("{} on {node}", r.next_role),
+    let next = match &reasons.assigned {
+        Some(node) => format!("{} on {node}", reasons.next_role),
         None => "nowhere".to_owned(),
     };
-    let mut lines = vec![format!("{} ({}): {now}; wanted: {next}", r.id, r.agent)];
-    lines.extend(r.conditions.iter().map(|c| format!("  {c}")));
+    let mut lines = vec![format!("{} ({}): {current}; wanted: {next}", reasons.id, reasons.agent)];
+    lines.extend(reasons.conditions.iter().map(|condition| format!("  {condition}")));
     // The conditions above already cover a disabled resource and `stop-all-resources`.
-    match r.role_reason.as_deref() {
+    match reasons.role_reason.as_deref() {
         Some("stop-all-resources") => {}
-        Some("target-role") if r.next_role == Role::Stopped => {}
+        Some("target-role") if reasons.next_role == Role::Stopped => {}
         Some(option @ ("target-role" | "on-fail" | "no-quorum-policy")) => {
-            lines.push(format!("  {option} limits it to the role {}", r.next_role));
+            lines.push(format!("  {option} limits it to the role {}", reasons.next_role));
         }
-        _ if r.lacks_node => lines.push("  no node can run it".to_owned()),
+        _ if reasons.lacks_node => lines.push("  no node can run it".to_owned()),
         _ => {}
     }
-    lines.extend(super::why_stderr::failure_lines(&r.nodes));
-    if let Some(score) = r.promotion_score {
+    lines.extend(super::why_stderr::failure_lines(&reasons.nodes));
+    if let Some(score) = reasons.promotion_score {
         lines.push(format!("  promotion score: {}", score_text(score)));
     }
-    lines.push(match &r.change {
+    lines.push(match &reasons.change {
         None => "  the transition changes nothing".to_owned(),
         Some(change) => format!("  the transition: {}", change_text(change)),
     });
-    r.nodes.iter().for_each(|node| node_lines(node, &mut lines));
+    reasons.nodes.iter().for_each(|node| node_lines(node, &mut lines));
     lines
 }
 
@@ -99,22 +99,23 @@ fn change_text(change: &ResourceChange) -> String {
     }
 }
 
-fn node_lines(n: &NodeReasons, lines: &mut Vec<String>) {
-    let score = n.score.map_or("not considered".to_owned(), score_text);
-    let chosen = if n.is_chosen { " (chosen)" } else { "" };
-    lines.push(format!("  * {}: {score}{chosen}", n.node));
-    lines.extend(n.obstacles.iter().map(|o| format!("      {o}")));
+fn node_lines(node: &NodeReasons, lines: &mut Vec<String>) {
+    let score = node.score.map_or("not considered".to_owned(), score_text);
+    let chosen = if node.is_chosen { " (chosen)" } else { "" };
+    lines.push(format!("  * {}: {score}{chosen}", node.node));
+    lines.extend(node.obstacles.iter().map(|obstacle| format!("      {obstacle}")));
     // On an unavailable node, a negative score that only comes from another resource's absence adds no information.
     let is_implied = |part: &Part| {
-        !n.obstacles.is_empty() && part.other.is_some() && part.score < 0 && part.origins.is_empty()
+        !node.obstacles.is_empty() && part.other.is_some() && part.score < 0 && part.origins.is_empty()
     };
     let mut score_lines = Vec::new();
-    for part in n.parts.iter().filter(|part| !is_implied(part)) {
+    for part in node.parts.iter().filter(|part| !is_implied(part)) {
         let origins = part.origins.iter().map(|origin| {
             format!("      {:<10} '{}' cannot run here: {}", "", origin.resource, origin.part.text)
         });
         // One failed start can ban twice: by its exit status and by the fail count.
-        for line in [format!("      {:<10} {}", part_text(part.score), part.text)].into_iter().chain(origins)
+        for line in
+            [format!("      {:<10} {}", signed_score_text(part.score), part.text)].into_iter().chain(origins)
         {
             if !score_lines.contains(&line) {
                 score_lines.push(line);

@@ -5,17 +5,17 @@ use rhapsody_status::words;
 
 /// Lists each distinct failure once, with all the nodes on which it happened.
 pub fn failure_lines(nodes: &[NodeReasons]) -> Vec<String> {
-    let mut alike: Vec<(FailedOperation, Vec<&str>)> = Vec::new();
+    let mut distinct: Vec<(FailedOperation, Vec<&str>)> = Vec::new();
     for failure in nodes.iter().flat_map(|node| &node.failures) {
-        let anywhere = FailedOperation { node: "".into(), ..failure.clone() };
-        match alike.iter_mut().find(|(known, _)| *known == anywhere) {
+        let without_node = FailedOperation { node: "".into(), ..failure.clone() };
+        match distinct.iter_mut().find(|(other, _)| *other == without_node) {
             Some((_, nodes)) if nodes.contains(&failure.node.as_str()) => {}
             Some((_, nodes)) => nodes.push(&failure.node),
-            None => alike.push((anywhere, vec![&failure.node])),
+            None => distinct.push((without_node, vec![&failure.node])),
         }
     }
     let mut lines = Vec::new();
-    for (failure, nodes) in alike {
+    for (failure, nodes) in distinct {
         let FailedOperation { resource, operation, rc, execution, exit_reason, stderr, .. } = failure;
         // The exit status is meaningful only if the agent ran to completion.
         let result = match execution {

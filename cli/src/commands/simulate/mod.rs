@@ -18,7 +18,7 @@ use std::io::Read;
 use std::path::Path;
 
 /// crm_simulate's warning for a CIB that disables schema validation.
-const UNCHECKED: &str = "Schema validation of configuration is disabled (support for validate-with set to \
+const VALIDATION_DISABLED: &str = "Schema validation of configuration is disabled (support for validate-with set to \
                          \"none\" is deprecated and will be removed in a future release)";
 
 /// Runs crm_simulate's command line.
@@ -34,13 +34,13 @@ pub fn run(words: &[String]) -> u8 {
             return 1;
         }
     };
-    let done = match &config.profile {
+    let completed = match &config.profile {
         Some(profile) => profile::run(profile).map(|()| true),
         None => {
             read(&config.source).and_then(|cib| perform(config, cib, &request("rhapsody simulate", words)))
         }
     };
-    match done {
+    match completed {
         Ok(true) => 0,
         Ok(false) => 1,
         Err(failure) => failure.report(),
@@ -77,8 +77,8 @@ pub fn as_tool(words: &[String]) -> Outcome {
     if !errors.is_empty() {
         return Err(Problem::new(Exit::Config, errors.join("\n")));
     }
-    let done = perform(config, (name, text), &request("crm_simulate", words)).map_err(failed)?;
-    Ok(if done { Exit::Ok } else { Exit::Error })
+    let completed = perform(config, (name, text), &request("crm_simulate", words)).map_err(failed)?;
+    Ok(if completed { Exit::Ok } else { Exit::Error })
 }
 
 /// Runs the simulation and writes its output. Returns false if the transition could not be completed.
@@ -86,14 +86,14 @@ fn perform(config: Config, (name, xml): (String, String), line: &str) -> Result<
     let named = |e: String| Failure::Message(format!("{name}: {e}"));
     let doc = read_cib(xml).map_err(named)?;
     if doc.attr(doc.root(), "validate-with") == Some("none") {
-        eprintln!("{UNCHECKED}");
+        eprintln!("{VALIDATION_DISABLED}");
     }
     let request = Request { now: model::now(), ..config.request };
-    let (text, answer) = if config.xml {
+    let (text, simulation) = if config.xml {
         let mut out = SimulationXml::new(line, request.show_scores, request.show_utilization)
             .with(config.show_attrs, config.show_failcounts);
-        let answer = simulate(&doc, &request, &mut out).map_err(named)?;
-        (out.finish(), answer)
+        let simulation = simulate(&doc, &request, &mut out).map_err(named)?;
+        (out.finish(), simulation)
     } else {
         let mut out = Text {
             quiet: config.quiet,
@@ -103,10 +103,10 @@ fn perform(config: Config, (name, xml): (String, String), line: &str) -> Result<
             failcounts: config.show_failcounts,
             ..Text::default()
         };
-        let answer = simulate(&doc, &request, &mut out).map_err(named)?;
-        (out.text, answer)
+        let simulation = simulate(&doc, &request, &mut out).map_err(named)?;
+        (out.text, simulation)
     };
-    for issue in answer.issues.iter().filter(|_| config.verbose) {
+    for issue in simulation.issues.iter().filter(|_| config.verbose) {
         let about = issue.id.as_ref().filter(|id| !issue.text.contains(id.as_str()));
         let about = about.map_or(String::new(), |id| format!("'{id}': "));
         let severity = if issue.is_error { "error" } else { "warning" };
@@ -118,15 +118,15 @@ fn perform(config: Config, (name, xml): (String, String), line: &str) -> Result<
     }
     let as_xml = |doc: &Document| doc.to_xml();
     if let Some(path) = &config.input {
-        write(path, &as_xml(answer.input.as_ref().unwrap_or(&doc)))?;
+        write(path, &as_xml(simulation.input.as_ref().unwrap_or(&doc)))?;
     }
-    if let (Some(path), Some(graph)) = (&config.graph, &answer.graph) {
+    if let (Some(path), Some(graph)) = (&config.graph, &simulation.graph) {
         write(path, graph)?;
     }
-    if let (Some(path), Some(dot)) = (&config.dot, &answer.dot) {
+    if let (Some(path), Some(dot)) = (&config.dot, &simulation.dot) {
         write(path, dot)?;
     }
-    if let Some(after) = &answer.document {
+    if let Some(after) = &simulation.document {
         let in_place = match (&config.source, config.in_place) {
             (Source::File(path), true) => Some(path),
             _ => None,
@@ -135,7 +135,7 @@ fn perform(config: Config, (name, xml): (String, String), line: &str) -> Result<
             write(path, &as_xml(after))?;
         }
     }
-    Ok(!answer.is_stuck)
+    Ok(!simulation.is_stuck)
 }
 
 /// Returns a name of the source for messages, and the text of the CIB.

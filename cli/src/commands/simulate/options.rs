@@ -110,10 +110,15 @@ pub struct Config {
     pub show_attrs: bool,
     pub show_failcounts: bool,
     pub xml: bool,
+    /// The file of `--output-to`.
     pub to: Option<String>,
+    /// The file of `--save-input`.
     pub input: Option<String>,
+    /// The file of `--save-output`.
     pub output: Option<String>,
+    /// The file of `--save-graph`.
     pub graph: Option<String>,
+    /// The file of `--save-dotfile`.
     pub dot: Option<String>,
 }
 
@@ -140,8 +145,8 @@ pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
     if let Some(word) = args.rest.first() {
         return Err(format!("'{word}' is no option of simulate"));
     }
-    let own = |name: &str| args.value(name).map(str::to_owned);
-    let source = match (args.has("live-check"), own("xml-file"), args.has("xml-pipe")) {
+    let owned_value = |name: &str| args.value(name).map(str::to_owned);
+    let source = match (args.has("live-check"), owned_value("xml-file"), args.has("xml-pipe")) {
         (_, None, false) => live(),
         (false, Some(path), false) if path == "-" => Source::Stdin,
         (false, Some(path), false) => Source::File(path),
@@ -169,21 +174,21 @@ pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
             .filter(|n| *n > 0)
             .ok_or_else(|| format!("--repeat takes a number from 1 on, not '{n}'"))?,
     };
-    let profile = own("profile").map(|directory| Profile { directory, repeat });
+    let profile = owned_value("profile").map(|directory| Profile { directory, repeat });
     if args.has("repeat") && profile.is_none() {
         return Err("--repeat says how often --profile plans: name a folder with it".to_owned());
     }
     if profile.is_some() && xml {
         return Err("--profile tells its times as text only".to_owned());
     }
-    if args.has("all-actions") && own("save-dotfile").is_none() {
+    if args.has("all-actions") && owned_value("save-dotfile").is_none() {
         return Err("--all-actions says what --save-dotfile draws: name a file with it".to_owned());
     }
     let operations =
         |name: &str| args.values(name).iter().map(|o| OpSpec::parse(o)).collect::<Result<Vec<_>, _>>();
     let injections = Injections {
-        quorum: own("quorum"),
-        watchdog: own("watchdog"),
+        quorum: owned_value("quorum"),
+        watchdog: owned_value("watchdog"),
         nodes_up: args.values("node-up"),
         nodes_down: args.values("node-down"),
         nodes_fail: args.values("node-fail"),
@@ -196,7 +201,7 @@ pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
     let simulate = args.has("simulate") || in_place;
     let to_fail = operations("op-fail")?;
     for (option, given) in
-        [("--save-output", own("save-output").is_some()), ("--op-fail", !to_fail.is_empty())]
+        [("--save-output", owned_value("save-output").is_some()), ("--op-fail", !to_fail.is_empty())]
     {
         if given && !simulate {
             return Err(format!("{option} needs a transition that is carried out: add --simulate"));
@@ -204,7 +209,7 @@ pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
     }
     let request = Request {
         now: 0,
-        set_datetime: own("set-datetime"),
+        set_datetime: owned_value("set-datetime"),
         simulate,
         plan: args.has("run"),
         show_scores: args.has("show-scores"),
@@ -225,11 +230,11 @@ pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
         show_attrs: args.has("show-attrs"),
         show_failcounts: args.has("show-failcounts"),
         xml,
-        to: own("output-to").filter(|path| path != "-"),
-        input: own("save-input"),
-        output: own("save-output"),
-        graph: own("save-graph"),
-        dot: own("save-dotfile"),
+        to: owned_value("output-to").filter(|path| path != "-"),
+        input: owned_value("save-input"),
+        output: owned_value("save-output"),
+        graph: owned_value("save-graph"),
+        dot: owned_value("save-dotfile"),
     }))
 }
 

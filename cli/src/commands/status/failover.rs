@@ -1,6 +1,7 @@
 //! `status failover`: the timeline of the last failover.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use rhapsody_api::core::{Event, EventData, Topic};
 use rhapsody_rest as rest;
@@ -26,16 +27,16 @@ struct Step {
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let format = context.format(&["text", "json"])?;
     // Read the journal on disk, because a failover may be examined hours later.
     let events = context.run(rest::LOG_PART, &Period { from: 0, to: u64::MAX })?;
     let last = last_failover(&events);
-    let worded = last
+    let named_events = last
         .as_ref()
         .map(|(_, events)| if format == "json" { events.to_vec() } else { with_member_names(events) });
-    let steps = worded.map(|events| timeline(&events)).unwrap_or_default();
+    let steps = named_events.map(|events| timeline(&events)).unwrap_or_default();
     context.line(match last {
         _ if format == "json" => serde_json::to_string_pretty(&steps).unwrap_or_default(),
         None => "No node was lost and no resource has failed as far as the journal of this node goes back."
@@ -47,13 +48,13 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 /// Replaces the text of each membership event, which has only the view's number, with the list of members.
 fn with_member_names(events: &[Event]) -> Vec<Event> {
-    let worded = |event: &Event| match event.data() {
+    let with_names = |event: &Event| match event.data() {
         EventData::ViewInstalled { members, .. } => {
             Event { text: format!("the members are {}", members.join(", ")), ..event.clone() }
         }
         _ => event.clone(),
     };
-    events.iter().map(worded).collect()
+    events.iter().map(with_names).collect()
 }
 
 /// The last failover, with the events from its start to its end.
@@ -83,11 +84,13 @@ fn last_failover(events: &[Event]) -> Option<(Failover, &[Event])> {
     Some((failover, &events[first..end]))
 }
 
+/// Selects the events of a failover, and measures each operation, fence action and transition. Recurring monitors
+/// appear only when they fail.
 fn timeline(events: &[Event]) -> Vec<Step> {
     // Events from Pacemaker's log have no monotonic time.
     let time_ms = |event: &Event| if event.mono_ms > 0 { event.mono_ms } else { event.wall_ms };
     let noticed = events.iter().find(|event| !matches!(event.data(), EventData::PowerCheck { .. }));
-    let (origin_ms, mut begun, mut steps) = (noticed.map_or(0, time_ms), BTreeMap::new(), Vec::new());
+    let (origin_ms, mut start_times, mut steps) = (noticed.map_or(0, time_ms), BTreeMap::new(), Vec::new());
     // The number of steps up to the last resource, fencing or transition event. Later steps are dropped.
     let mut relevant_steps = None;
     for event in events {
@@ -99,7 +102,7 @@ fn timeline(events: &[Event]) -> Vec<Step> {
             EventData::OperationStarted { .. }
             | EventData::FenceStarted { .. }
             | EventData::TransitionStarted { .. } => {
-                begun.insert(activity, now_ms);
+                start_times.insert(activity, now_ms);
                 None
             }
             EventData::OperationDone { .. }
@@ -108,7 +111,7 @@ fn timeline(events: &[Event]) -> Vec<Step> {
             | EventData::FenceCancelled { .. }
             | EventData::TransitionEnded { .. }
             | EventData::SchedulerFailed {} => {
-                begun.remove(&activity).map(|begun_ms| now_ms.saturating_sub(begun_ms))
+                start_times.remove(&activity).map(|started_ms| now_ms.saturating_sub(started_ms))
             }
             EventData::PowerCheck { exec_ms, .. } => Some(exec_ms),
             EventData::PeerSuspected { .. }

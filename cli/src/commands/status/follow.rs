@@ -7,9 +7,9 @@ use crate::output::json;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::io::{IsTerminal, Write};
 
-const PERIOD: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
+const REFRESH_INTERVAL: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
 /// The interval after an error, such as a stopped cluster.
-const RETRY: Timespec = Timespec { tv_sec: 5, tv_nsec: 0 };
+const RETRY_INTERVAL: Timespec = Timespec { tv_sec: 5, tv_nsec: 0 };
 const CLEAR_SCREEN: &[u8] = b"\x1b[H\x1b[2J";
 
 /// Runs until it is interrupted or stdout is closed. Only the first request must succeed.
@@ -30,7 +30,7 @@ pub fn run(context: &mut Context, is_json: bool) -> Done {
         }
         last = state;
         // No events are requested, so only a closed pipe or terminal ends the wait early.
-        let pause = if next.is_some() { PERIOD } else { RETRY };
+        let pause = if next.is_some() { REFRESH_INTERVAL } else { RETRY_INTERVAL };
         if poll(&mut [PollFd::new(&std::io::stdout(), PollFlags::empty())], Some(&pause)) == Ok(1) {
             return Ok(());
         }
@@ -38,6 +38,7 @@ pub fn run(context: &mut Context, is_json: bool) -> Done {
     }
 }
 
+/// Drops the line that changes with every request, so that it does not count as a change.
 fn without_time(text: &str) -> Vec<String> {
     text.lines().filter(|line| !line.contains("* Last updated:")).map(str::to_owned).collect()
 }

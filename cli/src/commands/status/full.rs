@@ -40,7 +40,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Ok(());
     }
     let mut text = shown.text.trim_end().to_owned();
-    if context.options.has("--full") && shown.status["failures"].as_array().is_some_and(|all| !all.is_empty())
+    if context.options.has("--full")
+        && shown.status["failures"].as_array().is_some_and(|failures| !failures.is_empty())
     {
         text.extend(
             resource::unit_failures::lines(context, None).into_iter().map(|line| format!("\n{line}")),
@@ -54,8 +55,9 @@ pub fn get(context: &mut Context) -> Result<Shown<Value>, Failure> {
     if context.options.has("-f") {
         return from_files(context, PcsOptions { full, hide_inactive });
     }
-    let answer = context.run_raw(rest::STATUS, &StatusOf { full, hide_inactive })?;
-    serde_json::from_value(context.finish(answer)?).map_err(|error| Failure::Message(error.to_string()))
+    let response = context.run_raw(rest::STATUS, &StatusOf { full, hide_inactive })?;
+    serde_json::from_value(context.handle_response(response)?)
+        .map_err(|error| Failure::Message(error.to_string()))
 }
 
 pub fn xml(context: &mut Context, words: &[String]) -> Done {
@@ -68,8 +70,8 @@ pub fn xml(context: &mut Context, words: &[String]) -> Done {
         context.line(text.trim_end());
         return Ok(());
     }
-    let answer = context.run(rest::STATUS_XML, &Nothing {})?;
-    context.line(answer.trim_end());
+    let response = context.run(rest::STATUS_XML, &Nothing {})?;
+    context.line(response.trim_end());
     Ok(())
 }
 
@@ -81,37 +83,37 @@ fn from_files(context: &mut Context, options: PcsOptions) -> Result<Shown<Value>
     let mut warnings = fencing_options(&cib);
     let problems = cluster::problems(&cib);
     let invalid = problems.iter().any(|(severity, _)| *severity == "error");
-    let any = !problems.is_empty();
-    warnings.extend(cluster::dropped(&cib));
+    let has_problems = !problems.is_empty();
+    warnings.extend(cluster::upgrade_warnings(&cib));
     warnings.extend(problems.into_iter().map(|(severity, text)| format!("{severity}: {text}")));
-    if any {
+    if has_problems {
         let verdict = if invalid { "Configuration invalid" } else { "Configuration may need attention" };
         warnings.push(verdict.to_owned());
     }
     status.warnings.retain(|warning| warning.code == "SETTING_MISREAD");
     status.warnings.extend(warnings.into_iter().map(|text| Warning { code: "VERIFY", text }));
-    let around = Surroundings {
-        cluster_name: membership.map(|found| found.cluster_name),
+    let surroundings = Surroundings {
+        cluster_name: membership.map(|names| names.cluster_name),
         agent_stderr: rhapsody_status::AgentStderr::all(&cib),
         ..Surroundings::default()
     };
-    Ok(Shown { text: status.pcs_text(&around, options), status: serde_json::json!(status) })
+    Ok(Shown { text: status.pcs_text(&surroundings, options), status: serde_json::json!(status) })
 }
 
 /// Returns warnings for options of fence devices that are accepted but discouraged.
 fn fencing_options(cib: &Cib) -> Vec<String> {
-    let with = |option: &str, is: fn(Option<&str>, &str) -> bool| -> Vec<String> {
+    let devices_with = |option: &str, matches: fn(Option<&str>, &str) -> bool| -> Vec<String> {
         let devices = tree::primitives(cib).into_iter().filter(|device| tree::is_stonith(cib, *device));
         devices
             .filter(|device| {
                 nvset::value(cib, *device, "instance_attributes", option)
-                    .is_some_and(|value| is(cib.attr(*device, "type"), value))
+                    .is_some_and(|value| matches(cib.attr(*device, "type"), value))
             })
             .map(|device| format!("'{}'", tree::id(cib, device)))
             .collect()
     };
     let mut warnings = Vec::new();
-    let action = with("action", |_, _| true);
+    let action = devices_with("action", |_, _| true);
     if !action.is_empty() {
         warnings.push(format!(
             "Following stonith devices have the 'action' option set, it is recommended to set 'pcmk_off_action', \
@@ -120,7 +122,7 @@ fn fencing_options(cib: &Cib) -> Vec<String> {
         ));
     }
     // `cycle` is safe with sbd, because a node that sbd resets is certainly down before it comes back.
-    let cycle = with("method", |agent, method| method == "cycle" && agent != Some("fence_sbd"));
+    let cycle = devices_with("method", |agent, method| method == "cycle" && agent != Some("fence_sbd"));
     if !cycle.is_empty() {
         warnings.push(format!(
             "Following stonith devices have the 'method' option set to 'cycle' which is potentially dangerous, please \

@@ -1,49 +1,75 @@
 //! `status links`: prints the state of each link to each peer, and the counts of dropped packets.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
+use crate::failure::Failure;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
-use serde_json::Value;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// The engine's statistics, as far as this command shows them.
+#[derive(Deserialize)]
+struct Statistics {
+    #[serde(default)]
+    links: Links,
+}
+
+/// Every field is optional, because the engines do not measure the same things.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Links {
+    peers: BTreeMap<String, Peer>,
+    sent: Option<u64>,
+    received: Option<u64>,
+    send_errors: Option<u64>,
+    /// The number of dropped packets by reason.
+    dropped: BTreeMap<String, u64>,
+}
+
+#[derive(Deserialize)]
+struct Peer {
+    /// Whether each link is up, by link number.
+    up: Vec<bool>,
+}
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
-    let answer = context.run(rest::CORE_STATISTICS, &Nothing {})?;
-    let values = answer.get("values").unwrap_or(&answer);
+    let response = context.run(rest::CORE_STATISTICS, &Nothing {})?;
+    let Statistics { links } = serde_json::from_value(response)
+        .map_err(|error| Failure::Message(format!("unable to read the link statistics: {error}")))?;
+
     context.line("Links:");
-    let links = values.get("links").unwrap_or(&Value::Null);
-    if let Some(peers) = links.get("peers").and_then(Value::as_object) {
-        for (peer, state) in peers {
-            let up = state.get("up").and_then(Value::as_array).cloned().unwrap_or_default();
-            let up: Vec<String> = up
-                .iter()
-                .enumerate()
-                .map(|(n, up)| format!("link {n} {}", if up.as_bool() == Some(true) { "up" } else { "down" }))
-                .collect();
-            context.line(format!(
-                "  {peer}: {}",
-                if up.is_empty() { "no link".to_owned() } else { up.join(", ") }
-            ));
-        }
+    for (name, peer) in &links.peers {
+        context.line(format!("  {name}: {}", link_states(peer)));
     }
-    for name in ["sent", "received", "send_errors"] {
-        if let Some(count) = links.get(name).and_then(Value::as_u64) {
+    for (name, count) in
+        [("sent", links.sent), ("received", links.received), ("send_errors", links.send_errors)]
+    {
+        if let Some(count) = count {
             context.line(format!("  {name} {count}"));
         }
     }
+
     context.line("Dropped packets:");
-    let mut any = false;
-    if let Some(dropped) = links.get("dropped").and_then(Value::as_object) {
-        for (reason, count) in dropped {
-            let count = count.as_u64().unwrap_or(0);
-            any |= count > 0;
-            context.line(format!("  dropped {reason} {count}"));
-        }
-    }
-    if !any {
+    let dropped: Vec<_> = links.dropped.into_iter().filter(|(_, count)| *count > 0).collect();
+    if dropped.is_empty() {
         context.line("  none");
     }
+    for (reason, count) in dropped {
+        context.line(format!("  dropped {reason} {count}"));
+    }
     Ok(())
+}
+
+fn link_states(peer: &Peer) -> String {
+    if peer.up.is_empty() {
+        return "no link".to_owned();
+    }
+    let state =
+        |(number, is_up): (usize, &bool)| format!("link {number} {}", if *is_up { "up" } else { "down" });
+    peer.up.iter().enumerate().map(state).collect::<Vec<_>>().join(", ")
 }

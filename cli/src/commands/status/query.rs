@@ -20,40 +20,44 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         return Err(usage());
     }
     let cib = model::cib(context)?;
-    let found = tree::find(&cib, id);
+    let element = tree::find(&cib, id);
     if *query == "exists" {
         return match rest {
-            [] => answer(context, found.is_some(), None),
+            [] => print_truth(context, element.is_some(), None),
             _ => Err(usage()),
         };
     }
-    let resource = found.ok_or_else(|| Failure::Message(format!("Resource '{id}' does not exist")))?;
+    let resource = element.ok_or_else(|| Failure::Message(format!("Resource '{id}' does not exist")))?;
     let status = Status::new(&cib, model::now());
     let subject = Subject { cib: &cib, status: &status, id, resource };
     match (*query, rest) {
-        ("is-stonith", []) => answer(context, tree::is_stonith(&cib, resource), None),
+        ("is-stonith", []) => print_truth(context, tree::is_stonith(&cib, resource), None),
         ("get-type", []) => {
             let mut words = vec![subject.kind()];
             words.extend(subject.flags());
             print(context, &words.join(" "))
         }
         ("is-type", [kind, flags @ ..]) => {
-            let (kind, flags) = wanted_type(kind, flags)?;
-            let has = subject.flags();
-            answer(context, subject.kind() == kind && flags.iter().all(|flag| has.contains(flag)), None)
+            let (kind, flags) = parse_type(kind, flags)?;
+            let actual_flags = subject.flags();
+            print_truth(
+                context,
+                subject.kind() == kind && flags.iter().all(|flag| actual_flags.contains(flag)),
+                None,
+            )
         }
-        ("is-in-group", rest) => subject.within(context, rest, &["primitive"], "group"),
-        ("is-in-clone", rest) => subject.within(context, rest, &["group", "primitive"], "clone"),
-        ("is-in-bundle", rest) => subject.within(context, rest, &["primitive"], "bundle"),
+        ("is-in-group", rest) => subject.print_is_within(context, rest, &["primitive"], "group"),
+        ("is-in-clone", rest) => subject.print_is_within(context, rest, &["group", "primitive"], "clone"),
+        ("is-in-bundle", rest) => subject.print_is_within(context, rest, &["primitive"], "bundle"),
         ("get-members", []) => {
-            subject.only(&["bundle", "clone", "group"])?;
+            subject.require_kind(&["bundle", "clone", "group"])?;
             for member in tree::members(&cib, resource) {
                 print(context, &tree::id(&cib, member))?;
             }
             Ok(())
         }
         ("get-index-in-group", []) => {
-            subject.only(&["primitive"])?;
+            subject.require_kind(&["primitive"])?;
             let index = subject.index_in_group();
             let index =
                 index.ok_or_else(|| Failure::Message(format!("Resource '{id}' is not in a group")))?;
@@ -72,7 +76,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         }
         ("is-state", [state, rest @ ..]) => {
             let expected = state::StateQuery::parse(state, rest)?;
-            answer(context, expected.holds(&state::instances(&status, id)), None)
+            print_truth(context, expected.holds(&state::instances(&status, id)), None)
         }
         _ => Err(usage()),
     }
@@ -100,15 +104,15 @@ fn print(context: &mut Context, text: &str) -> Done {
 }
 
 /// Prints `True` or `False` and an optional detail, and sets the exit code.
-fn answer(context: &mut Context, yes: bool, more: Option<&str>) -> Done {
-    print(context, if yes { "True" } else { "False" })?;
-    if let Some(more) = more {
-        print(context, more)?;
+fn print_truth(context: &mut Context, is_true: bool, detail: Option<&str>) -> Done {
+    print(context, if is_true { "True" } else { "False" })?;
+    if let Some(detail) = detail {
+        print(context, detail)?;
     }
-    if yes { Ok(()) } else { Err(Failure::Code(2)) }
+    if is_true { Ok(()) } else { Err(Failure::Code(2)) }
 }
 
-fn wanted_type<'a>(kind: &'a str, flags: &[&'a str]) -> Result<(&'a str, Vec<&'a str>), Failure> {
+fn parse_type<'a>(kind: &'a str, flags: &[&'a str]) -> Result<(&'a str, Vec<&'a str>), Failure> {
     if !["bundle", "clone", "group", "primitive"].contains(&kind) {
         return Err(Failure::Message(format!(
             "'{kind}' is not a valid resource type value, use 'bundle', 'clone', 'group', 'primitive'"
@@ -161,7 +165,7 @@ impl Subject<'_> {
             .collect()
     }
 
-    fn only(&self, kinds: &[&str]) -> Done {
+    fn require_kind(&self, kinds: &[&str]) -> Done {
         if kinds.contains(&self.kind()) {
             return Ok(());
         }
@@ -176,23 +180,29 @@ impl Subject<'_> {
 
     /// Tests whether the resource is in the given group, clone or bundle, or in any if none is given. Also prints the
     /// id of the actual parent.
-    fn within(&self, context: &mut Context, rest: &[&str], kinds: &[&str], wanted: &str) -> Done {
+    fn print_is_within(
+        &self,
+        context: &mut Context,
+        rest: &[&str],
+        kinds: &[&str],
+        parent_kind: &str,
+    ) -> Done {
         let expected = match rest {
             [] => None,
             [id] => Some(*id),
             _ => return Err(usage()),
         };
-        self.only(kinds)?;
+        self.require_kind(kinds)?;
         let mut ancestor = tree::parent(self.cib, self.resource);
         while let Some(element) = ancestor {
             let name = self.cib.name(element);
-            if name == wanted || (name == "master" && wanted == "clone") {
+            if name == parent_kind || (name == "master" && parent_kind == "clone") {
                 let id = tree::id(self.cib, element);
-                return answer(context, expected.is_none_or(|expected| expected == id), Some(&id));
+                return print_truth(context, expected.is_none_or(|expected| expected == id), Some(&id));
             }
             ancestor = tree::parent(self.cib, element);
         }
-        answer(context, false, None)
+        print_truth(context, false, None)
     }
 
     fn index_in_group(&self) -> Option<usize> {

@@ -2,7 +2,8 @@
 
 use super::model;
 use crate::Done;
-use crate::commands::cluster::dropped;
+use crate::commands::cluster::upgrade_warnings;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
@@ -34,7 +35,7 @@ pub fn nodes(context: &mut Context, words: &[String]) -> Done {
             let text = configured_nodes(context)?;
             context.line(text.trim_end());
         }
-        _ => return Err(super::super::usage()),
+        _ => return Err(usage()),
     }
     Ok(())
 }
@@ -57,15 +58,15 @@ fn refuse(context: &Context, options: &[&str]) -> Done {
 fn configured_nodes(context: &mut Context) -> Result<String, Failure> {
     let on_files = context.options.has("-f") || context.options.has("--corosync_conf");
     let corosync: Vec<String> = match on_files {
-        true => target_conf::membership(context)?.map(|found| found.nodes).unwrap_or_default(),
+        true => target_conf::membership(context)?.map(|membership| membership.nodes).unwrap_or_default(),
         false => members(context)?.into_iter().map(|(name, _)| name).collect(),
     };
     let status = model::get(context)?;
     let joined =
         |names: &mut dyn Iterator<Item = &str>| -> String { names.map(|name| format!(" {name}")).collect() };
     let corosync = joined(&mut corosync.iter().map(String::as_str));
-    let known = joined(&mut member_names(&status));
-    Ok(format!("Corosync Nodes:\n{corosync}\nPacemaker Nodes:\n{known}"))
+    let pacemaker = joined(&mut member_names(&status));
+    Ok(format!("Corosync Nodes:\n{corosync}\nPacemaker Nodes:\n{pacemaker}"))
 }
 
 fn member_names(status: &Status) -> impl Iterator<Item = &str> {
@@ -74,15 +75,18 @@ fn member_names(status: &Status) -> impl Iterator<Item = &str> {
 
 /// Returns the name of each configured member, and whether it is online.
 fn members(context: &mut Context) -> Result<Vec<(String, bool)>, Failure> {
-    let answer = context.run(rest::CORE_MEMBERS, &Nothing {})?;
-    Ok(answer.members.into_iter().map(|member| (member.name, member.online)).collect())
+    let response = context.run(rest::CORE_MEMBERS, &Nothing {})?;
+    Ok(response.members.into_iter().map(|member| (member.name, member.online)).collect())
 }
 
 fn corosync_nodes(context: &mut Context) -> Result<String, Failure> {
     let members = members(context)?;
     let names = |online: bool| -> String {
-        let mut names: Vec<&str> =
-            members.iter().filter(|(_, is)| *is == online).map(|(name, _)| name.as_str()).collect();
+        let mut names: Vec<&str> = members
+            .iter()
+            .filter(|(_, is_online)| *is_online == online)
+            .map(|(name, _)| name.as_str())
+            .collect();
         names.sort_unstable();
         names.into_iter().map(|name| format!(" {name}")).collect()
     };
@@ -92,19 +96,19 @@ fn corosync_nodes(context: &mut Context) -> Result<String, Failure> {
 /// Runs `status cluster` and `cluster status`.
 pub fn cluster(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
-        return Err(super::super::usage());
+        return Err(usage());
     }
     let live = context.options.value("-f").is_none();
     let cib = model::cib(context)?;
     let status = Status::new(&cib, model::now());
-    let mut around = Surroundings::default();
+    let mut surroundings = Surroundings::default();
     if live {
-        around.pcsd = context.run(rest::PCSD_STATUS, &PcsdStatus::default())?.into_iter().collect();
+        surroundings.pcsd = context.run(rest::PCSD_STATUS, &PcsdStatus::default())?.into_iter().collect();
     }
-    let text = status.pcs_cluster_text(&around);
+    let text = status.pcs_cluster_text(&surroundings);
     let (title, rest) = text.split_once('\n').unwrap_or((&text, ""));
     context.line(title);
-    for warning in dropped(&cib) {
+    for warning in upgrade_warnings(&cib) {
         context.line(format!(" {warning}"));
     }
     context.line(rest.trim_end());

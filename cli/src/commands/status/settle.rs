@@ -1,6 +1,7 @@
 //! `status wait`: waits until the cluster is idle.
 
 use crate::Done;
+use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_cib::duration;
@@ -11,7 +12,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let wait_value = match words {
         [] => Wait::AsLongAsUsual,
         [timeout] => Wait::seconds(seconds(timeout)?),
-        _ => return Err(super::super::usage()),
+        _ => return Err(usage()),
     };
     context.run(rest::CLUSTER_WAIT_FOR_PCMK_IDLE, &Idle { wait_value })
 }

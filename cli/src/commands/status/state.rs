@@ -7,13 +7,17 @@ use rhapsody_status::{Entry, Instance, Resource, Status};
 
 /// Returns the primitives of each instance of a resource. A plain primitive has one instance with one member.
 pub fn instances<'a>(status: &'a Status, id: &str) -> Vec<Vec<&'a Resource>> {
-    let is = |resource: &&Resource| resource.id == id || resource.instance == id;
-    let mut found = Vec::new();
+    let has_id = |resource: &&Resource| resource.id == id || resource.instance == id;
+    let mut instances = Vec::new();
     for entry in &status.resources {
         match entry {
-            Entry::Resource(resource) => found.extend(Some(&**resource).filter(is).map(|one| vec![one])),
-            Entry::Group(group) if group.id == id => found.push(group.members.iter().collect()),
-            Entry::Group(group) => found.extend(group.members.iter().filter(is).map(|one| vec![one])),
+            Entry::Resource(resource) => {
+                instances.extend(Some(&**resource).filter(has_id).map(|primitive| vec![primitive]))
+            }
+            Entry::Group(group) if group.id == id => instances.push(group.members.iter().collect()),
+            Entry::Group(group) => {
+                instances.extend(group.members.iter().filter(has_id).map(|primitive| vec![primitive]))
+            }
             Entry::Clone(clone) => {
                 for instance in &clone.instances {
                     let members: Vec<&Resource> = match instance {
@@ -22,9 +26,9 @@ pub fn instances<'a>(status: &'a Status, id: &str) -> Vec<Vec<&'a Resource>> {
                     };
                     // The id of a cloned group also selects all its instances.
                     if clone.id == id || (clone.child == id && matches!(instance, Instance::Group(_))) {
-                        found.push(members);
+                        instances.push(members);
                     } else {
-                        found.extend(members.into_iter().filter(is).map(|one| vec![one]));
+                        instances.extend(members.into_iter().filter(has_id).map(|primitive| vec![primitive]));
                     }
                 }
             }
@@ -32,41 +36,41 @@ pub fn instances<'a>(status: &'a Status, id: &str) -> Vec<Vec<&'a Resource>> {
                 for replica in &bundle.replicas {
                     let child = replica.child.as_ref();
                     if bundle.id == id {
-                        found.push(child.or(replica.container.as_ref()).into_iter().collect());
+                        instances.push(child.or(replica.container.as_ref()).into_iter().collect());
                     } else {
-                        found.extend(child.filter(is).map(|one| vec![one]));
+                        instances.extend(child.filter(has_id).map(|primitive| vec![primitive]));
                     }
                 }
             }
         }
     }
-    found
+    instances
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Quantity {
+enum Quantifier {
     Any,
     All,
     None,
 }
 
-impl Quantity {
-    fn parse(text: &str) -> Result<Quantity, Failure> {
+impl Quantifier {
+    fn parse(text: &str) -> Result<Quantifier, Failure> {
         match text {
-            "any" => Ok(Quantity::Any),
-            "all" => Ok(Quantity::All),
-            "none" => Ok(Quantity::None),
+            "any" => Ok(Quantifier::Any),
+            "all" => Ok(Quantifier::All),
+            "none" => Ok(Quantifier::None),
             _ => Err(Failure::Message(format!(
                 "'{text}' is not a valid quantifier value, use 'all', 'any', 'none'"
             ))),
         }
     }
 
-    fn of(self, mut each: impl Iterator<Item = bool>) -> bool {
+    fn holds_for(self, mut each: impl Iterator<Item = bool>) -> bool {
         match self {
-            Quantity::Any => each.any(|yes| yes),
-            Quantity::All => each.all(|yes| yes),
-            Quantity::None => !each.any(|yes| yes),
+            Quantifier::Any => each.any(|yes| yes),
+            Quantifier::All => each.all(|yes| yes),
+            Quantifier::None => !each.any(|yes| yes),
         }
     }
 }
@@ -75,8 +79,8 @@ impl Quantity {
 pub struct StateQuery<'a> {
     state: fn(&Resource) -> bool,
     node: Option<&'a str>,
-    members: Quantity,
-    instances: Quantity,
+    members: Quantifier,
+    instances: Quantifier,
 }
 
 impl<'a> StateQuery<'a> {
@@ -84,30 +88,31 @@ impl<'a> StateQuery<'a> {
         let mut query = StateQuery {
             state: in_state(state)?,
             node: None,
-            members: Quantity::Any,
-            instances: Quantity::Any,
+            members: Quantifier::Any,
+            instances: Quantifier::Any,
         };
         let mut seen = Vec::new();
-        while let [word, value, more @ ..] = rest {
+        while let [word, value, remaining @ ..] = rest {
             if seen.contains(word) {
                 return Err(Failure::Message(format!("'{word}' cannot be used more than once")));
             }
             match *word {
                 "on-node" => query.node = Some(value),
-                "members" => query.members = Quantity::parse(value)?,
-                "instances" => query.instances = Quantity::parse(value)?,
+                "members" => query.members = Quantifier::parse(value)?,
+                "instances" => query.instances = Quantifier::parse(value)?,
                 _ => return Err(usage()),
             }
             seen.push(word);
-            rest = more;
+            rest = remaining;
         }
         if rest.is_empty() { Ok(query) } else { Err(usage()) }
     }
 
     pub fn holds(&self, instances: &[Vec<&Resource>]) -> bool {
         let is_on_node = |r: &Resource| self.node.is_none_or(|node| r.nodes.iter().any(|n| n.name == node));
-        let one = |r: &&Resource| is_on_node(r) && (self.state)(r);
-        self.instances.of(instances.iter().map(|members| self.members.of(members.iter().map(one))))
+        let matches = |r: &&Resource| is_on_node(r) && (self.state)(r);
+        self.instances
+            .holds_for(instances.iter().map(|members| self.members.holds_for(members.iter().map(matches))))
     }
 }
 

@@ -14,7 +14,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         primitives: all
             .primitives
             .iter()
-            .filter(|found| found.agent_name.standard == "stonith")
+            .filter(|primitive| primitive.agent_name.standard == "stonith")
             .cloned()
             .collect(),
         ..Resources::default()

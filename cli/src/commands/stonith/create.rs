@@ -11,7 +11,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let [id, agent, rest @ ..] = words else { return Err(usage()) };
     let parts = Groups::split(rest, &["op", "meta"]);
     let occurrences: Vec<&[String]> = parts.each("op").collect();
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let force = context.options.force();
     let request = Request {
         stonith_id: id.clone(),

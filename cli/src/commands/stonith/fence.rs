@@ -10,21 +10,21 @@ use rhapsody_rest as rest;
 use rhapsody_rest::fencing::{Confirm, Fence};
 
 pub fn fence(context: &mut Context, words: &[String]) -> Done {
-    let [node] = words else { return Err(one_node("fence")) };
+    let [node] = words else { return Err(node_count_error("fence")) };
     let action = if context.options.has("--off") { FenceAction::Off } else { FenceAction::Reboot };
     run_or_preview(context, rest::STONITH_FENCE, &Fence { node: node.clone(), action: Some(action) })
 }
 
 pub fn confirm(context: &mut Context, words: &[String]) -> Done {
-    let [node] = words else { return Err(one_node("confirm fenced")) };
-    let sure = context.options.force() || context.options.has("--yes");
-    if !sure && !confirmed(node)? {
+    let [node] = words else { return Err(node_count_error("confirm fenced")) };
+    let is_confirmed = context.options.force() || context.options.has("--yes");
+    if !is_confirmed && !confirmed(node)? {
         return Err(Failure::message("Canceled, nothing was changed"));
     }
     context.run(rest::STONITH_CONFIRM, &Confirm { node: node.clone(), ..Confirm::default() })
 }
 
-fn one_node(what: &str) -> Failure {
+fn node_count_error(what: &str) -> Failure {
     Failure::Message(format!("must specify one (and only one) node to {what}"))
 }
 

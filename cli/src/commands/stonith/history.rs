@@ -11,19 +11,19 @@ use rhapsody_rest::fencing::CleanHistory;
 use rhapsody_status::{FenceWords, fencings_found};
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
-    let node = one_node(words)?;
-    let all = events(context)?;
+    let node = optional_node(words)?;
+    let history = events(context)?;
     let chosen: Vec<&FenceEvent> =
-        all.iter().filter(|event| node.is_none_or(|node| node == event.target)).collect();
+        history.iter().filter(|event| node.is_none_or(|node| node == event.target)).collect();
     for event in &chosen {
-        context.line(FenceWords { technical: true, last: false }.tell(event, &all));
+        context.line(FenceWords { technical: true, last: false }.tell(event, &history));
     }
     context.line(fencings_found(chosen.len()));
     Ok(())
 }
 
 pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
-    let node = one_node(words)?;
+    let node = optional_node(words)?;
     context.run(rest::STONITH_HISTORY_CLEANUP, &CleanHistory { node: node.map(str::to_owned) })
 }
 
@@ -41,7 +41,7 @@ fn events(context: &mut Context) -> Result<Vec<FenceEvent>, Failure> {
     context.run(rest::STONITH_HISTORY, &Nothing {})
 }
 
-fn one_node(words: &[String]) -> Result<Option<&str>, Failure> {
+fn optional_node(words: &[String]) -> Result<Option<&str>, Failure> {
     match words {
         [] => Ok(None),
         [node] => Ok(Some(node)),

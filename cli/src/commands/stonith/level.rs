@@ -41,20 +41,21 @@ pub fn commands(levels: &Levels) -> Vec<Vec<String>> {
 
 /// The lines of `stonith level config`.
 pub fn text(levels: &Levels) -> Vec<String> {
-    let mut all: Vec<(&str, String, i64, &[String])> = Vec::new();
-    all.extend(
+    // Each row has the kind of target, the target, the level's index and its devices.
+    let mut rows: Vec<(&str, String, i64, &[String])> = Vec::new();
+    rows.extend(
         levels
             .target_node
             .iter()
             .map(|level| ("node", level.target.clone(), level.index, level.devices.as_slice())),
     );
-    all.extend(
+    rows.extend(
         levels
             .target_regex
             .iter()
             .map(|level| ("regexp", level.target_pattern.clone(), level.index, level.devices.as_slice())),
     );
-    all.extend(levels.target_attribute.iter().map(|level| {
+    rows.extend(levels.target_attribute.iter().map(|level| {
         (
             "attribute",
             format!("{}={}", level.target_attribute, level.target_value),
@@ -62,11 +63,11 @@ pub fn text(levels: &Levels) -> Vec<String> {
             level.devices.as_slice(),
         )
     }));
-    let rank = |kind: &str| ["node", "regexp", "attribute"].iter().position(|known| *known == kind);
-    all.sort_by(|left, right| (rank(left.0), &left.1, left.2).cmp(&(rank(right.0), &right.1, right.2)));
+    let rank = |kind: &str| ["node", "regexp", "attribute"].iter().position(|name| *name == kind);
+    rows.sort_by(|left, right| (rank(left.0), &left.1, left.2).cmp(&(rank(right.0), &right.1, right.2)));
     let mut lines = Vec::new();
     let mut last: Option<(&str, String)> = None;
-    for (kind, target, index, devices) in all {
+    for (kind, target, index, devices) in rows {
         if last.as_ref() != Some(&(kind, target.clone())) {
             lines.push(format!("Target ({kind}): {target}"));
             last = Some((kind, target));

@@ -26,13 +26,8 @@ fn target(word: &str) -> Result<Target, Failure> {
     }
 }
 
-/// Each argument is one device id.
-fn devices(words: &[String]) -> Vec<String> {
-    words.to_vec()
-}
-
 pub fn add(context: &mut Context, words: &[String]) -> Done {
-    let [index, goal, rest @ ..] = words else { return Err(usage()) };
+    let [index, target_word, rest @ ..] = words else { return Err(usage()) };
     let (ids, rest): (Vec<String>, Vec<String>) =
         rest.iter().cloned().partition(|word| word.starts_with("id="));
     if rest.is_empty() {
@@ -40,8 +35,8 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     }
     let request = AddRequest {
         level: index.clone(),
-        target: target(goal)?,
-        devices: devices(&rest),
+        target: target(target_word)?,
+        devices: rest,
         level_id: ids.first().and_then(|id| id.split_once('=')).map(|(_, id)| id.to_owned()),
         force: context.options.force(),
     };
@@ -55,12 +50,12 @@ pub fn config(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
     match format {
         "json" => {
-            let found = level::get(context)?;
-            context.line(json::line(&found));
+            let levels = level::get(context)?;
+            context.line(json::line(&levels));
         }
         "cmd" => {
-            let found = level::get(context)?;
-            context.commands(&level::commands(&found));
+            let levels = level::get(context)?;
+            context.commands(&level::commands(&levels));
         }
         _ => {
             for line in level::text(&level::get(context)?) {
@@ -73,24 +68,24 @@ pub fn config(context: &mut Context, words: &[String]) -> Done {
 
 /// Parses `target X` and `stonith A B`, in either order.
 fn selection(words: &[String]) -> Result<(Option<Target>, Vec<String>), Failure> {
-    let parts = crate::grammar::Groups::split(words, &["target", "stonith"]);
-    if !parts.head.is_empty() {
+    let groups = crate::grammar::Groups::split(words, &["target", "stonith"]);
+    if !groups.head.is_empty() {
         return Err(usage());
     }
-    parts.once(&["target", "stonith"])?;
+    groups.once(&["target", "stonith"])?;
     let missing: Vec<String> = ["target", "stonith"]
         .iter()
-        .filter(|word| parts.has(word) && parts.flat(word).is_empty())
+        .filter(|word| groups.has(word) && groups.flat(word).is_empty())
         .map(|word| format!("'{word}'"))
         .collect();
     if !missing.is_empty() {
         return Err(Failure::Message(format!("Missing value after {}", missing.join(" and "))));
     }
-    let goals = parts.flat("target");
-    if goals.len() > 1 {
+    let targets = groups.flat("target");
+    if targets.len() > 1 {
         return Err(usage());
     }
-    Ok((goals.first().map(|goal| target(goal)).transpose()?, devices(&parts.flat("stonith"))))
+    Ok((targets.first().map(|target_word| target(target_word)).transpose()?, groups.flat("stonith")))
 }
 
 pub fn clear(context: &mut Context, words: &[String]) -> Done {

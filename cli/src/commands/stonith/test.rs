@@ -19,17 +19,17 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let request = Test { node: words.first().cloned(), really, wait_seconds: wait.filter(|s| *s > 0) };
     let call = if context.options.has("--force") { STONITH_TEST_FORCED } else { STONITH_TEST };
-    let answer = context.run_raw(call, &request)?;
+    let response = context.run_raw(call, &request)?;
     // A failed test has a result too.
-    if !answer.result.is_null() {
-        let nodes = STONITH_TEST.answer(answer.result.clone()).map_err(Failure::Message)?;
+    if !response.result.is_null() {
+        let nodes = STONITH_TEST.answer(response.result.clone()).map_err(Failure::Message)?;
         match format {
             "json" => context.line(json::line(&nodes)),
             _ => context.for_display(nodes).iter().for_each(|node| print(context, node)),
         }
         context.flush()?;
     }
-    context.finish(answer).map(drop)
+    context.handle_response(response).map(drop)
 }
 
 fn print(context: &mut Context, node: &TestedNode) {

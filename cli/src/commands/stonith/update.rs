@@ -11,16 +11,16 @@ use rhapsody_ops::table;
 
 /// Fails if `words` name a resource that is not a fence device.
 fn refuse_resources(context: &mut Context, words: &[String], verb: &str) -> Done {
-    let wrong = match context.cib()? {
+    let names_resource = match context.cib()? {
         Some(cib) => words.iter().any(|id| tree::find(cib, id).is_some_and(|r| !tree::is_stonith(cib, r))),
         None => {
-            let all = resource::configured(context)?;
-            words
-                .iter()
-                .any(|word| resource::ids(&all).any(|id| id == word) && !resource::is_stonith(&all, word))
+            let resources = resource::configured(context)?;
+            words.iter().any(|word| {
+                resource::ids(&resources).any(|id| id == word) && !resource::is_stonith(&resources, word)
+            })
         }
     };
-    match wrong {
+    match names_resource {
         true => Err(Failure::Message(format!(
             "This command does not accept resources. Please use 'rhapsody resource {verb}' instead."
         ))),
@@ -60,7 +60,7 @@ pub fn switch(context: &mut Context, words: &[String], verb: &str) -> Done {
         return Err(Failure::Message(format!("You must specify stonith resource(s) to {verb}")));
     }
     refuse_resources(context, words, verb)?;
-    wait::refuse_on_file(context)?;
+    wait::check_option(context)?;
     let request = Request { resource_or_tag_ids: words.to_vec(), force_flags: context.force_flags() };
     match verb {
         "enable" => context.change(table::RESOURCE_ENABLE, &request),

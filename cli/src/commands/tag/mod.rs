@@ -24,33 +24,33 @@ pub const NOUN: Noun = Noun {
 
 fn config(context: &mut Context, words: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
-    let found: Tags =
+    let config: Tags =
         context.run(table::TAG_GET_CONFIG_DTO, &ConfigRequest { tag_filter: words.to_vec() })?;
     match format {
-        "json" => context.line(json::pretty(&found)),
+        "json" => context.line(json::pretty(&config)),
         // Without tags there is one empty line, as pcs prints it.
-        "cmd" => context.line(cmd::join_commands(&commands(&found))),
-        _ => lines(&found).iter().for_each(|line| context.line(line)),
+        "cmd" => context.line(cmd::join_commands(&commands(&config))),
+        _ => lines(&config).iter().for_each(|line| context.line(line)),
     }
     Ok(())
 }
 
 /// Formats the tags as text.
-pub fn lines(found: &Tags) -> Vec<String> {
+pub fn lines(config: &Tags) -> Vec<String> {
     let tag = |tag: &Tag| {
         let members = tag.idref_list.iter().map(|id| format!("  {id}"));
         std::iter::once(tag.id.clone()).chain(members).collect::<Vec<_>>()
     };
-    found.tags.iter().flat_map(tag).collect()
+    config.tags.iter().flat_map(tag).collect()
 }
 
 /// Returns the commands that create the tags.
-pub fn commands(found: &Tags) -> Vec<Vec<String>> {
+pub fn commands(config: &Tags) -> Vec<Vec<String>> {
     let command = |tag: &Tag| {
         let members: Vec<String> = tag.idref_list.iter().map(|id| cmd::quote(id)).collect();
         vec![format!("rhapsody -- tag create {} {}", cmd::quote(&tag.id), members.join(" "))]
     };
-    found.tags.iter().map(command).collect()
+    config.tags.iter().map(command).collect()
 }
 
 fn create(context: &mut Context, words: &[String]) -> Done {
@@ -71,25 +71,25 @@ fn remove(context: &mut Context, words: &[String]) -> Done {
 
 fn update(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
-    let parts = crate::grammar::Groups::split(rest, &["add", "remove"]);
-    if !parts.head.is_empty() || parts.groups.is_empty() {
+    let groups = crate::grammar::Groups::split(rest, &["add", "remove"]);
+    if !groups.head.is_empty() || groups.groups.is_empty() {
         return Err(usage());
     }
-    parts.once(&["add", "remove"])?;
-    if parts.groups.iter().any(|(_, ids)| ids.is_empty()) {
+    groups.once(&["add", "remove"])?;
+    if groups.groups.iter().any(|(_, ids)| ids.is_empty()) {
         return Err(Failure::Usage {
             problem: Some("Specify at least one id for 'add' or 'remove' arguments.".to_owned()),
             usage: String::new(),
         });
     }
     let (adjacent, after) = super::resource::adjacent(context)?;
-    if let Some(adjacent) = adjacent.as_ref().filter(|_| !parts.has("add")) {
+    if let Some(adjacent) = adjacent.as_ref().filter(|_| !groups.has("add")) {
         return Err(Failure::Message(format!("Cannot specify adjacent id '{adjacent}' without ids to add")));
     }
     let request = UpdateRequest {
         tag_id: id.clone(),
-        idref_add: parts.flat("add"),
-        idref_remove: parts.flat("remove"),
+        idref_add: groups.flat("add"),
+        idref_remove: groups.flat("remove"),
         adjacent_idref: adjacent,
         put_after_adjacent: after,
     };

@@ -1,8 +1,8 @@
 //! `corosync-cfgtool`: shows this node's links, reloads corosync.conf on all nodes, or stops the cluster on this node.
 
-use super::super::args::{Arg, Args, Opt};
-use super::super::exit::{Exit, Outcome, Problem};
-use super::super::store::{Store, unexpected};
+use crate::compat::args::{Arg, Args, Opt};
+use crate::compat::exit::{Exit, Outcome, Problem};
+use crate::compat::store::{Store, unexpected};
 use rhapsody_api::core::{Member, Request, Response};
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -32,13 +32,14 @@ const BUSY: &str = "Could not shutdown (error = CS_ERR_BUSY): the resource manag
 
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words).map_err(|problem| Problem::new(Exit::Error, problem.text))?;
-    let wanted = ["status", "nodes", "reload", "address", "shutdown"].into_iter().find(|name| args.has(name));
-    let Some(wanted) = wanted else {
+    let command =
+        ["status", "nodes", "reload", "address", "shutdown"].into_iter().find(|name| args.has(name));
+    let Some(command) = command else {
         say!("{HELP}");
         return Ok(Exit::Ok);
     };
     let mut core = Store::open("corosync-cfgtool")?;
-    match wanted {
+    match command {
         "reload" => {
             say!("Reloading corosync.conf...");
             core.request(Request::Reload)?;
@@ -51,8 +52,8 @@ pub fn run(words: &[String]) -> Outcome {
                 return Err(Problem::new(Exit::Error, BUSY));
             }
             // Stop the service, because a core that merely exits is restarted.
-            let done = crate::run(["cluster", "stop", "--force"].map(str::to_owned).to_vec());
-            return if done == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) };
+            let exit_code = crate::run(["cluster", "stop", "--force"].map(str::to_owned).to_vec());
+            return if exit_code == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) };
         }
         _ => {}
     }
@@ -60,8 +61,9 @@ pub fn run(words: &[String]) -> Outcome {
         Response::Members { local, members, .. } => (local, members),
         other => return Err(unexpected(&other)),
     };
-    let me = members.iter().find(|member| member.name == local);
-    let me = me.ok_or_else(|| Problem::new(Exit::Error, format!("{local} is no member")))?;
+    let local_member = members.iter().find(|member| member.name == local);
+    let local_member =
+        local_member.ok_or_else(|| Problem::new(Exit::Error, format!("{local} is no member")))?;
     match args.value("address") {
         Some(id) => {
             let node = members.iter().find(|member| id.parse() == Ok(member.id));
@@ -70,10 +72,10 @@ pub fn run(words: &[String]) -> Outcome {
             })?;
             say!("{}", node.addresses.join(" "));
         }
-        None if wanted == "nodes" => say_part!("{}", nodes(me, &members)),
+        None if command == "nodes" => say_part!("{}", node_status(local_member, &members)),
         None => {
             let link = args.value("interface");
-            let text = links(me, &members, args.has("brief"), link);
+            let text = link_status(local_member, &members, args.has("brief"), link);
             if link.is_some() && text.lines().count() < 2 {
                 let text = format!("there is no link {}", link.unwrap_or_default());
                 return Err(Problem::new(Exit::Error, text));
@@ -97,9 +99,9 @@ fn is_up(node: &Member, link: u8) -> bool {
 }
 
 /// Formats the status of the links. `wanted` selects one link by its number or its local address.
-fn links(me: &Member, members: &[Member], brief: bool, wanted: Option<&str>) -> String {
-    let mut text = format!("Local node ID {}, transport knet\n", me.id);
-    for (link, (address, _)) in links_of(me) {
+fn link_status(local_member: &Member, members: &[Member], brief: bool, wanted: Option<&str>) -> String {
+    let mut text = format!("Local node ID {}, transport knet\n", local_member.id);
+    for (link, (address, _)) in links_of(local_member) {
         if wanted.is_some_and(|wanted| wanted != address && wanted != link.to_string()) {
             continue;
         }
@@ -110,7 +112,8 @@ fn links(me: &Member, members: &[Member], brief: bool, wanted: Option<&str>) -> 
             text.push_str(":\n");
         }
         for node in members {
-            let (word, letter) = match (node.id == me.id, is_up(node, link)) {
+            // The letters are those of Corosync's brief format.
+            let (word, letter) = match (node.id == local_member.id, is_up(node, link)) {
                 (true, _) => ("localhost", 'n'),
                 (_, true) => ("connected", '3'),
                 (_, false) => ("disconnected", '1'),
@@ -128,16 +131,16 @@ fn links(me: &Member, members: &[Member], brief: bool, wanted: Option<&str>) -> 
     text
 }
 
-fn nodes(me: &Member, members: &[Member]) -> String {
-    let mut text = format!("Local node ID {}, transport knet\n", me.id);
-    for node in members.iter().filter(|node| node.id != me.id) {
+fn node_status(local_member: &Member, members: &[Member]) -> String {
+    let mut text = format!("Local node ID {}, transport knet\n", local_member.id);
+    for node in members.iter().filter(|node| node.id != local_member.id) {
         let _ =
             writeln!(text, "nodeid: {} {}", node.id, if node.online { "reachable" } else { "unreachable" });
-        let there = links_of(node);
-        for (link, (here, _)) in links_of(me) {
-            let Some((there, up)) = there.get(&link) else { continue };
+        let remote = links_of(node);
+        for (link, (local_address, _)) in links_of(local_member) {
+            let Some((remote, up)) = remote.get(&link) else { continue };
             let state = if *up { "connected" } else { "disconnected" };
-            let _ = writeln!(text, "   LINK: {link} udp ({here}->{there}) enabled {state}");
+            let _ = writeln!(text, "   LINK: {link} udp ({local_address}->{remote}) enabled {state}");
         }
         text.push('\n');
     }
@@ -165,22 +168,26 @@ mod tests {
     fn links_have_their_configured_numbers() {
         let member = |id, links: &[bool]| Member { link_numbers: vec![0, 2], ..member(id, true, links) };
         let members = [member(1, &[true, true]), member(2, &[false, true])];
-        let seen = links(&members[0], &members, true, None);
+        let seen = link_status(&members[0], &members, true, None);
         assert!(seen.contains("LINK ID 2 udp\n\taddr\t= 10.0.1.1\n\tstatus\t= n3\n"), "{seen}");
-        assert!(nodes(&members[0], &members).contains("LINK: 2 udp (10.0.1.1->10.0.1.2) enabled connected"));
+        assert!(
+            node_status(&members[0], &members).contains("LINK: 2 udp (10.0.1.1->10.0.1.2) enabled connected")
+        );
     }
 
     /// The texts are those of Corosync 3.1, which scripts read.
     #[test]
     fn link_status_has_corosyncs_format() {
         let members = [member(1, true, &[]), member(2, true, &[true, false]), member(3, false, &[])];
-        let seen = links(&members[0], &members, false, Some("1"));
+        let seen = link_status(&members[0], &members, false, Some("1"));
         let expected = "Local node ID 1, transport knet\nLINK ID 1 udp\n\taddr\t= 10.0.1.1\n\tstatus:\n\
                         \t\tnodeid:          1:\tlocalhost\n\t\tnodeid:          2:\tdisconnected\n\
                         \t\tnodeid:          3:\tdisconnected\n";
         assert_eq!(seen, expected);
-        assert!(links(&members[0], &members, true, None).contains("= 10.0.0.1\n\tstatus\t= n31\nLINK ID 1"));
-        let text = nodes(&members[0], &members);
+        assert!(
+            link_status(&members[0], &members, true, None).contains("= 10.0.0.1\n\tstatus\t= n31\nLINK ID 1")
+        );
+        let text = node_status(&members[0], &members);
         assert!(
             text.contains("nodeid: 2 reachable\n   LINK: 0 udp (10.0.0.1->10.0.0.2) enabled connected\n"),
             "{text}"

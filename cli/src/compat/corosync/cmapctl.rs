@@ -1,8 +1,8 @@
 //! A read-only `corosync-cmapctl`: shows corosync.conf and the cluster's runtime values as cmap keys.
 
-use super::super::args::{Arg, Args, Opt};
-use super::super::exit::{Exit, Outcome, Problem};
-use super::super::store::{Store, unexpected};
+use crate::compat::args::{Arg, Args, Opt};
+use crate::compat::exit::{Exit, Outcome, Problem};
+use crate::compat::store::{Store, unexpected};
 use crate::target_conf;
 use rhapsody_api::core::{Member, Quorum, Request, Response};
 use rhapsody_conf::{Conf, Section};
@@ -22,8 +22,8 @@ const OPTIONS: &[Opt] = &[
     ('p', "load", Arg::Yes),
     ('h', "help", Arg::No),
 ];
-/// The last components of the keys that Corosync stores as `u32`. Those in `FLAGS` are `u8`.
-const NUMBERS: &[&str] = &[
+/// The last components of the keys that Corosync stores as `u32`. Those in `U8_KEYS` are `u8`.
+const U32_KEYS: &[&str] = &[
     "bindnetport",
     "config_version",
     "consensus",
@@ -56,7 +56,7 @@ const NUMBERS: &[&str] = &[
     "version",
     "window_size",
 ];
-const FLAGS: &[&str] =
+const U8_KEYS: &[&str] =
     &["allow_downscale", "auto_tie_breaker", "last_man_standing", "two_node", "wait_for_all"];
 /// The totem defaults that do not depend on the token timeout.
 const TOTEM_DEFAULTS: &[(&str, u64)] = &[
@@ -103,14 +103,15 @@ pub fn run(words: &[String]) -> Outcome {
     }
     let map = read(name)?;
     if !args.has("get") {
-        let any = args.rest.is_empty();
+        let lists_all = args.rest.is_empty();
         for (key, (kind, value)) in
-            map.iter().filter(|(key, _)| any || args.rest.iter().any(|p| key.starts_with(p)))
+            map.iter().filter(|(key, _)| lists_all || args.rest.iter().any(|p| key.starts_with(p)))
         {
             say!("{key} ({kind}) = {value}");
         }
-        let found = any || map.keys().any(|key| args.rest.iter().any(|prefix| key.starts_with(prefix)));
-        return Ok(if found { Exit::Ok } else { Exit::Error });
+        let has_match =
+            lists_all || map.keys().any(|key| args.rest.iter().any(|prefix| key.starts_with(prefix)));
+        return Ok(if has_match { Exit::Ok } else { Exit::Error });
     }
     let mut exit = Exit::Ok;
     for key in &args.rest {
@@ -129,13 +130,13 @@ pub fn run(words: &[String]) -> Outcome {
 fn read(name: &str) -> Result<Map, Problem> {
     let failed = |text: String| Problem::new(Exit::Error, text);
     let mut core = Store::open("corosync-cmapctl").map_err(|problem| failed(problem.text))?;
-    let members = match core.request(Request::Members).map_err(|problem| failed(problem.text))? {
+    let (local, members) = match core.request(Request::Members).map_err(|problem| failed(problem.text))? {
         Response::Members { local, members, .. } => (local, members),
         other => return Err(unexpected(&other)),
     };
     if name == "stats" {
         return match core.request(Request::Statistics).map_err(|problem| failed(problem.text))? {
-            Response::Statistics { values } => Ok(super::stats::map(&members.1, &values)),
+            Response::Statistics { values } => Ok(super::stats::map(&members, &values)),
             other => Err(unexpected(&other)),
         };
     }
@@ -149,10 +150,10 @@ fn read(name: &str) -> Result<Map, Problem> {
     if let Some(written) =
         crate::settings::corosync_conf().and_then(|path| target_conf::read(path.to_str()?).ok())
     {
-        totem_as_written(&mut map, &written);
+        restore_written_totem(&mut map, &written);
     }
-    runtime(&mut map, &members.0, &members.1, &quorum);
-    totem_timings(&mut map, conf.settings().token_ms);
+    add_runtime_keys(&mut map, &local, &members, &quorum);
+    add_totem_timings(&mut map, conf.settings().token_ms);
     Ok(map)
 }
 
@@ -161,24 +162,26 @@ fn read(name: &str) -> Result<Map, Problem> {
 fn configured(conf: &Conf) -> Map {
     let mut map = Map::new();
     for section in conf.root().all_sections() {
-        section_keys(section, section.name(), &mut map);
+        add_section_keys(section, section.name(), &mut map);
     }
     map
 }
 
 /// Restores the totem options of the file on disk. With node discovery, the effective configuration has a newer form,
 /// which scripts do not expect.
-fn totem_as_written(map: &mut Map, written: &Conf) {
+fn restore_written_totem(map: &mut Map, written: &Conf) {
     let is_option = |key: &str| key.starts_with("totem.") && key != "totem.config_version";
     map.extend(configured(written).into_iter().filter(|(key, _)| is_option(key)));
 }
 
-fn section_keys(section: &Section, prefix: &str, map: &mut Map) {
+fn add_section_keys(section: &Section, prefix: &str, map: &mut Map) {
     for (key, value) in section.pairs() {
-        let kind = match () {
-            () if FLAGS.contains(&key) => "u8",
-            () if NUMBERS.contains(&key) && value.parse::<u64>().is_ok() => "u32",
-            () => "str",
+        let kind = if U8_KEYS.contains(&key) {
+            "u8"
+        } else if U32_KEYS.contains(&key) && value.parse::<u64>().is_ok() {
+            "u32"
+        } else {
+            "str"
         };
         map.insert(format!("{prefix}.{key}"), (kind, value.to_owned()));
     }
@@ -195,12 +198,12 @@ fn section_keys(section: &Section, prefix: &str, map: &mut Map) {
             "logger_subsys" => format!("logger_subsys.{}", inner.get("subsys").unwrap_or_default()),
             other => other.to_owned(),
         };
-        section_keys(inner, &format!("{prefix}.{name}"), map);
+        add_section_keys(inner, &format!("{prefix}.{name}"), map);
     }
 }
 
 /// `runtime.config.totem.*`: the configured value, else the default of corosync.conf(5).
-fn totem_timings(map: &mut Map, token_ms: u64) {
+fn add_totem_timings(map: &mut Map, token_ms: u64) {
     let mut set = |name: &str, default: u64| {
         let configured = map.get(&format!("totem.{name}")).and_then(|(_, value)| value.parse().ok());
         let value = configured.unwrap_or(default);
@@ -210,6 +213,8 @@ fn totem_timings(map: &mut Map, token_ms: u64) {
     for (name, default) in TOTEM_DEFAULTS {
         set(name, *default);
     }
+    // Corosync derives these from the token timeout: `consensus` is 1.2 tokens, `token_retransmit` is the token
+    // divided by the retransmits plus 0.2, and `hold` is 80% of that minus 10 ms.
     set("consensus", token_ms * 6 / 5);
     let retransmits = set("token_retransmits_before_loss_const", 4);
     let retransmit_ms =
@@ -219,7 +224,7 @@ fn totem_timings(map: &mut Map, token_ms: u64) {
     map.insert("runtime.config.totem.token".into(), ("u32", token_ms.to_string()));
 }
 
-fn runtime(map: &mut Map, local: &str, members: &[Member], quorum: &Quorum) {
+fn add_runtime_keys(map: &mut Map, local: &str, members: &[Member], quorum: &Quorum) {
     let mut set = |key: String, kind: &'static str, value: String| map.insert(key, (kind, value));
     if let Some(at) = members.iter().position(|member| member.name == local) {
         set("nodelist.local_node_pos".into(), "u32", at.to_string());
@@ -244,7 +249,7 @@ mod tests {
     #[test]
     fn runtime_timings_are_the_configured_ones_or_the_defaults() {
         let mut map = configured(&Conf::parse("totem {\n  join: 60\n}\n").unwrap());
-        totem_timings(&mut map, 1000);
+        add_totem_timings(&mut map, 1000);
         let names = ["token", "consensus", "join", "max_messages", "token_retransmit", "hold"];
         let values = names.map(|name| map[&format!("runtime.config.totem.{name}")].1.as_str());
         assert_eq!(values, ["1000", "1200", "60", "17", "238", "180"]);
@@ -278,7 +283,7 @@ mod tests {
     fn the_transport_is_that_of_the_file() {
         let conf = |options: &str| Conf::parse(&format!("totem {{\n{options}\n}}\n")).unwrap();
         let mut map = configured(&conf("transport: knet\nconfig_version: 3"));
-        totem_as_written(&mut map, &conf("transport: udpu\nconfig_version: 1"));
+        restore_written_totem(&mut map, &conf("transport: udpu\nconfig_version: 1"));
         assert_eq!([&map["totem.transport"].1, &map["totem.config_version"].1], ["udpu", "3"]);
     }
 }

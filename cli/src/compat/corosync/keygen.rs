@@ -1,7 +1,7 @@
 //! `corosync-keygen`: generates a new key for the cluster's links.
 
-use super::super::args::{Arg, Args, Opt};
-use super::super::exit::{Exit, Outcome, Problem};
+use crate::compat::args::{Arg, Args, Opt};
+use crate::compat::exit::{Exit, Outcome, Problem};
 use rhapsody_client::Paths;
 use std::fs::File;
 use std::io::Read;
@@ -16,7 +16,7 @@ const OPTIONS: &[Opt] = &[
     ('l', "less-secure", Arg::No),
     ('h', "help", Arg::No),
 ];
-const BYTES: usize = 256;
+const DEFAULT_BYTES: usize = 256;
 const BYTES_ALLOWED: RangeInclusive<usize> = 128..=4096;
 
 pub fn run(words: &[String]) -> Outcome {
@@ -26,7 +26,7 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     let bytes = match args.value("size").map(str::parse) {
-        None => BYTES,
+        None => DEFAULT_BYTES,
         Some(Ok(bytes)) if BYTES_ALLOWED.contains(&bytes) => bytes,
         Some(_) => {
             let (least, most) = (BYTES_ALLOWED.start(), BYTES_ALLOWED.end());

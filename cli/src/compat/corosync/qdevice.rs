@@ -1,8 +1,8 @@
 //! `corosync-qdevice-tool` and `corosync-qnetd-tool`. They go through pcsd, which knows whether Corosync's client or
 //! server runs here, or ours.
 
-use super::super::args::{Arg, Args, Opt};
-use super::super::exit::{Exit, Outcome, Problem};
+use crate::compat::args::{Arg, Args, Opt};
+use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;

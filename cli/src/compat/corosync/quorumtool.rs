@@ -1,8 +1,8 @@
 //! `corosync-quorumtool`: prints the votes and the members, or sets the expected votes.
 
-use super::super::args::{Arg, Args, Opt};
-use super::super::exit::{Exit, Outcome, Problem};
-use super::super::store::{Store, unexpected};
+use crate::compat::args::{Arg, Args, Opt};
+use crate::compat::exit::{Exit, Outcome, Problem};
+use crate::compat::store::{Store, unexpected};
 use rhapsody_api::core::{Request, Response};
 use rhapsody_status::{membership_device_text, membership_text, quorumtool_device_text, quorumtool_text};
 use std::time::{SystemTime, UNIX_EPOCH};

@@ -11,6 +11,9 @@ use rhapsody_cib::Cib;
 use rhapsody_status::{Section, Sections, Status};
 use std::time::{SystemTime, UNIX_EPOCH};
 
+/// Exit code 2, which monitoring systems such as Nagios read as critical.
+const CRITICAL: Exit = Exit::Unquorate;
+
 pub fn run(words: &[String]) -> Outcome {
     let config = match options::parse(words)? {
         Action::Help => {
@@ -33,14 +36,14 @@ pub fn run(words: &[String]) -> Outcome {
             Err(problem) if config.simple => {
                 let why = problem.text.lines().next().unwrap_or_default();
                 say!("CLUSTER CRIT: Connection to cluster failed: {why}");
-                return Ok(Exit::Unquorate);
+                return Ok(CRITICAL);
             }
             read => read?,
         },
     };
     let status = status(&text, fencing, &config)?;
     if config.simple {
-        return Ok(simple(&status));
+        return Ok(print_simple_status(&status));
     }
     let mut config = config;
     if status.summary.dc.is_none() && config.headless {
@@ -73,8 +76,8 @@ fn write(config: &Config, text: &str) -> Result<(), Problem> {
 fn read(config: &Config) -> Result<(String, Vec<FenceEvent>), Problem> {
     let mut store = Store::open("crm_mon")?;
     let text = store.text()?;
-    let wanted = config.watch_fencing || config.show.sections.any(Sections::FENCING_ALL);
-    Ok((text, if wanted { store.fence_history()? } else { Vec::new() }))
+    let needs_history = config.watch_fencing || config.show.sections.any(Sections::FENCING_ALL);
+    Ok((text, if needs_history { store.fence_history()? } else { Vec::new() }))
 }
 
 fn status(text: &str, fencing: Vec<FenceEvent>, config: &Config) -> Result<Status, Problem> {
@@ -101,30 +104,32 @@ fn render(status: &Status, config: &Config, words: &[String]) -> String {
 }
 
 /// Prints one line for monitoring systems, and returns the exit code that they expect.
-fn simple(status: &Status) -> Exit {
+fn print_simple_status(status: &Status) -> Exit {
     let offline: Vec<&str> =
         status.nodes.iter().filter(|n| !n.online && !n.standby).map(|n| n.name.as_str()).collect();
-    let count =
-        |is: fn(&rhapsody_status::Node) -> bool| status.nodes.iter().filter(|n| n.online && is(n)).count();
+    let count = |matches: fn(&rhapsody_status::Node) -> bool| {
+        status.nodes.iter().filter(|n| n.online && matches(n)).count()
+    };
     let online = count(|n| !n.standby && !n.maintenance);
     let others = [(count(|n| n.standby), "standby"), (count(|n| !n.standby && n.maintenance), "maintenance")];
     if status.summary.dc.is_none() {
         say!("CLUSTER CRIT: No DC");
-        return Exit::Unquorate;
+        return CRITICAL;
     }
     if !offline.is_empty() {
         let list: Vec<String> = offline.iter().map(|name| format!("offline node: {name}")).collect();
         say!("CLUSTER WARN: {}", list.join(" "));
         return Exit::Error;
     }
-    let s = |n: usize| if n == 1 { "" } else { "s" };
+    let plural = |n: usize| if n == 1 { "" } else { "s" };
     let others = others.into_iter().filter(|(count, _)| *count > 0);
-    let others: String = others.map(|(count, kind)| format!(", {count} {kind} node{}", s(count))).collect();
+    let others: String =
+        others.map(|(count, kind)| format!(", {count} {kind} node{}", plural(count))).collect();
     let resources = status.summary.resources_configured;
     say!(
         "CLUSTER OK: {online} node{} online{others}, {resources} resource instance{} configured",
-        s(online),
-        s(resources)
+        plural(online),
+        plural(resources)
     );
     Exit::Ok
 }

@@ -93,8 +93,11 @@ pub struct Config {
     pub bans: String,
     /// Whether `-D` hides the summary.
     pub headless: bool,
+    /// The file of `--output-to` or `--as-html`.
     pub to: Option<String>,
+    /// The CIB file of `--xml-file`.
     pub file: Option<String>,
+    /// Whether to print the single line of `--simple-status`.
     pub simple: bool,
     pub once: bool,
     /// Whether to use colours and keys on a terminal.
@@ -103,6 +106,7 @@ pub struct Config {
     pub interval: Duration,
     pub daemon: bool,
     pub pid_file: Option<String>,
+    /// The program of `--external-agent`.
     pub agent: Option<String>,
     pub recipient: Option<String>,
     /// Whether the external agent is also called for fence actions.
@@ -119,7 +123,7 @@ pub fn parse(words: &[String]) -> Result<Action, Problem> {
     if args.has("help") {
         return Ok(Action::Help);
     }
-    let own = |name: &str| args.value(name).map(str::to_owned);
+    let owned_value = |name: &str| args.value(name).map(str::to_owned);
     let form = match args.value("output-as") {
         _ if args.has("as-xml") => Form::OldXml,
         _ if args.has("as-html") || args.has("web-cgi") || args.has("html-cgi") => Form::Html,
@@ -131,8 +135,8 @@ pub fn parse(words: &[String]) -> Result<Action, Problem> {
             return Err(Problem::new(Exit::Error, text));
         }
     };
-    let to = own("as-html").or(own("output-to")).filter(|path| path != "-");
-    let (daemon, agent) = (args.has("daemonize"), own("external-agent"));
+    let to = owned_value("as-html").or(owned_value("output-to")).filter(|path| path != "-");
+    let (daemon, agent) = (args.has("daemonize"), owned_value("external-agent"));
     if daemon && to.is_none() && agent.is_none() {
         return Err(Problem::usage(
             "--daemonize needs somewhere to report to: a file for --output-to (not '-'), or \
@@ -158,29 +162,29 @@ pub fn parse(words: &[String]) -> Result<Action, Problem> {
         ..Show::default()
     };
     let page = Page {
-        title: own("html-title"),
-        stylesheet: own("html-stylesheet"),
+        title: owned_value("html-title"),
+        stylesheet: owned_value("html-stylesheet"),
         refresh_s: (daemon || to.is_some()).then_some(interval.as_secs()),
     };
     Ok(Action::Status(Box::new(Config {
         form,
         show,
         page,
-        node: own("node"),
-        resource: own("resource"),
+        node: owned_value("node"),
+        resource: owned_value("resource"),
         bans,
         headless: args.has("hide-headers"),
         to,
-        file: own("xml-file"),
+        file: owned_value("xml-file"),
         simple: args.has("simple-status"),
         // XML and HTML are written only once, except with `--daemonize`.
         once: args.has("one-shot") || args.has("xml-file") || (form != Form::Text && !daemon),
         fancy: !args.has("disable-ncurses") && args.value("output-as") != Some("text"),
         interval: interval.max(Duration::from_millis(100)),
         daemon,
-        pid_file: own("pid-file"),
+        pid_file: owned_value("pid-file"),
         agent,
-        recipient: own("external-recipient"),
+        recipient: owned_value("external-recipient"),
         watch_fencing: args.has("watch-fencing"),
     })))
 }
@@ -193,13 +197,13 @@ fn sections(args: &Args, form: Form, words: &[String]) -> Result<(Sections, Stri
         _ => Sections::ALL,
     };
     let default = if matches!(form, Form::Xml | Form::OldXml) { all } else { Sections::DEFAULT };
-    let (mut on, mut bans) = (default, String::new());
+    let (mut shown, mut bans) = (default, String::new());
     for (name, value) in &args.in_order {
         let value = value.as_deref().unwrap_or_default();
-        let more = match *name {
+        let added = match *name {
             "include" | "exclude" => {
                 for word in value.split(',') {
-                    choose(&mut on, &mut bans, (default, all), *name == "include", word)?;
+                    apply_section_word(&mut shown, &mut bans, (default, all), *name == "include", word)?;
                 }
                 continue;
             }
@@ -212,15 +216,15 @@ fn sections(args: &Args, form: Form, words: &[String]) -> Result<(Sections, Stri
                 Sections::of(Section::Bans)
             }
             "hide-headers" => {
-                on = on.without(Sections::SUMMARY);
+                shown = shown.without(Sections::SUMMARY);
                 continue;
             }
             "quiet" => {
-                on = on.without(Sections::of(Section::Times));
+                shown = shown.without(Sections::of(Section::Times));
                 continue;
             }
             "fence-history" => {
-                on = on.without(Sections::FENCING_ALL);
+                shown = shown.without(Sections::FENCING_ALL);
                 match value {
                     "0" => Sections::NONE,
                     "1" => Sections::FENCING,
@@ -230,7 +234,7 @@ fn sections(args: &Args, form: Form, words: &[String]) -> Result<(Sections, Stri
             }
             _ => continue,
         };
-        on = on.with(more);
+        shown = shown.with(added);
     }
     if words
         .iter()
@@ -238,11 +242,12 @@ fn sections(args: &Args, form: Form, words: &[String]) -> Result<(Sections, Stri
     {
         eprintln!("'-m0' is deprecated; write '-m 0'");
     }
-    Ok((on, bans))
+    Ok((shown, bans))
 }
 
-fn choose(
-    on: &mut Sections,
+/// Applies one word of `--include` or `--exclude` to the shown sections and to the prefix of the bans.
+fn apply_section_word(
+    shown: &mut Sections,
     bans: &mut String,
     (default, all): (Sections, Sections),
     include: bool,
@@ -254,16 +259,16 @@ fn choose(
     };
     match (word, include) {
         ("", _) => {}
-        ("all", true) | ("none", false) => *on = all,
-        ("none", true) | ("all", false) => *on = Sections::NONE,
-        ("default" | "defaults", true) => *on = on.with(default),
+        ("all", true) | ("none", false) => *shown = all,
+        ("none", true) | ("all", false) => *shown = Sections::NONE,
+        ("default" | "defaults", true) => *shown = shown.with(default),
         _ => {
             let (name, prefix) = word.split_once(':').unwrap_or((word, ""));
             let sections = Sections::named(name).ok_or_else(names)?;
             if name == "bans" {
                 prefix.clone_into(bans);
             }
-            *on = if include { on.with(sections) } else { on.without(sections) };
+            *shown = if include { shown.with(sections) } else { shown.without(sections) };
         }
     }
     Ok(())

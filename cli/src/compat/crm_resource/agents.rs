@@ -3,7 +3,7 @@
 use crate::agents_dir::RecordedAgents;
 use crate::compat::args::Args;
 use crate::compat::exit::{Exit, Outcome, Problem};
-use crate::compat::xml::{add, answer, answer_with, is_wanted};
+use crate::compat::xml::{add, is_wanted, print_xml_result, print_xml_result_with};
 use crate::compat::{install, option_lists};
 use crate::{settings, target_file};
 use rhapsody_agents_catalog::{AgentName, Agents, Described, Validation};
@@ -12,8 +12,8 @@ use rhapsody_host::Paths;
 
 /// Runs the command if it is one of this module's, and returns `None` otherwise.
 pub fn try_run(args: &Args, words: &[String]) -> Option<Outcome> {
-    let one = |name: &str| args.value(name);
-    if let Some(kind) = one("list-options") {
+    let value_of = |name: &str| args.value(name);
+    if let Some(kind) = value_of("list-options") {
         let what = match kind {
             "primitive" => Described::PrimitiveMeta,
             "fencing" => Described::FencingDevice,
@@ -26,27 +26,27 @@ pub fn try_run(args: &Args, words: &[String]) -> Option<Outcome> {
         return Some(option_lists::print("crm_resource", words, what, args.has("all")));
     }
     if args.has("list-standards") {
-        return Some(list(words, ("standards", &[]), "standard", agents().standards(), ""));
+        return Some(print_list(words, ("standards", &[]), "standard", agents().standards(), ""));
     }
     if args.has("list-ocf-providers") {
-        let mut found = providers(|_| true);
+        let mut names = providers(|_| true);
         // pcs refuses a short name such as IPaddr2 that two providers have. Our agents keep their full names.
-        if found.iter().any(|name| name == "heartbeat") && install::serves_original(&Paths::from_env(), "pcs")
+        if names.iter().any(|name| name == "heartbeat") && install::serves_original(&Paths::from_env(), "pcs")
         {
-            found.retain(|name| name != "rhapsody");
+            names.retain(|name| name != "rhapsody");
         }
-        return Some(list(words, ("providers", &[("standard", "ocf")]), "provider", found, ""));
+        return Some(print_list(words, ("providers", &[("standard", "ocf")]), "provider", names, ""));
     }
-    if let Some(kind) = one("list-ocf-alternatives") {
-        let found = providers(|name| name.kind == kind);
-        let about = format!("No OCF providers found for {kind}");
-        let head = [("standard", "ocf"), ("agent", kind)];
-        return Some(list(words, ("providers", &head), "provider", found, &about));
+    if let Some(kind) = value_of("list-ocf-alternatives") {
+        let names = providers(|name| name.kind == kind);
+        let error_if_empty = format!("No OCF providers found for {kind}");
+        let attributes = [("standard", "ocf"), ("agent", kind)];
+        return Some(print_list(words, ("providers", &attributes), "provider", names, &error_if_empty));
     }
-    if let Some(which) = one("list-agents") {
+    if let Some(which) = value_of("list-agents") {
         return Some(list_agents(words, which));
     }
-    if let Some(agent) = one("show-metadata") {
+    if let Some(agent) = value_of("show-metadata") {
         return Some(metadata(words, agent));
     }
     if ["class", "agent", "provider", "option"].iter().any(|name| args.has(name))
@@ -63,50 +63,57 @@ fn agents() -> Box<dyn Agents> {
 
 fn providers(fits: impl Fn(&AgentName) -> bool) -> Vec<String> {
     let ocf = agents().installed().into_iter().filter(|name| name.standard == "ocf" && fits(name));
-    let mut found: Vec<String> = ocf.filter_map(|name| name.provider).collect();
-    found.sort_unstable();
-    found.dedup();
-    found
+    let mut names: Vec<String> = ocf.filter_map(|name| name.provider).collect();
+    names.sort_unstable();
+    names.dedup();
+    names
 }
 
-fn list(
+/// Prints one name on each line. In XML, each is an `element` inside a `title` element with `attributes`.
+fn print_list(
     words: &[String],
-    (title, head): (&str, &[(&str, &str)]),
+    (title, attributes): (&str, &[(&str, &str)]),
     element: &str,
-    found: Vec<String>,
+    names: Vec<String>,
     error_if_empty: &str,
 ) -> Outcome {
-    if found.is_empty() {
+    if names.is_empty() {
         let text = format!("{error_if_empty}\nError performing operation: No such object");
         return Err(Problem::new(Exit::NoSuch, text));
     }
     if is_wanted(words) {
-        return answer("crm_resource", words, |doc, root| {
-            let all = add(doc, root, title, head);
-            for name in &found {
-                let at = add(doc, all, element, &[]);
+        return print_xml_result("crm_resource", words, |doc, root| {
+            let parent = add(doc, root, title, attributes);
+            for name in &names {
+                let at = add(doc, parent, element, &[]);
                 doc.set_text(at, name);
             }
         });
     }
-    found.iter().for_each(|name| say!("{name}"));
+    names.iter().for_each(|name| say!("{name}"));
     Ok(Exit::Ok)
 }
 
-fn list_agents(words: &[String], which: &str) -> Outcome {
-    let (standard, provider) = match which.split_once(':') {
+fn list_agents(words: &[String], standard_and_provider: &str) -> Outcome {
+    let (standard, provider) = match standard_and_provider.split_once(':') {
         Some((standard, provider)) => (standard, Some(provider)),
-        None => (which, None),
+        None => (standard_and_provider, None),
     };
     let is_match = |name: &AgentName| {
         name.standard == standard
             && provider.is_none_or(|provider| name.provider.as_deref() == Some(provider))
     };
-    let found = agents().installed().into_iter().filter(is_match).map(|name| name.kind).collect();
-    let head: Vec<(&str, &str)> = std::iter::once(("standard", standard))
+    let names = agents().installed().into_iter().filter(is_match).map(|name| name.kind).collect();
+    let attributes: Vec<(&str, &str)> = std::iter::once(("standard", standard))
         .chain(provider.map(|provider| ("provider", provider)))
         .collect();
-    list(words, ("agents", &head), "agent", found, &format!("No agents found for {which}"))
+    print_list(
+        words,
+        ("agents", &attributes),
+        "agent",
+        names,
+        &format!("No agents found for {standard_and_provider}"),
+    )
 }
 
 fn metadata(words: &[String], agent: &str) -> Outcome {
@@ -121,7 +128,7 @@ fn metadata(words: &[String], agent: &str) -> Outcome {
     };
     let text = text.map_err(|error| missing(format!("Metadata query for {agent} failed: {error}")))?;
     if is_wanted(words) {
-        return answer("crm_resource", words, |doc, root| {
+        return print_xml_result("crm_resource", words, |doc, root| {
             let at = add(doc, root, "metadata", &[]);
             doc.set_text(at, &text);
         });
@@ -153,7 +160,7 @@ fn validate(args: &Args, words: &[String]) -> Outcome {
     };
     let (code, message) = (exit as i32, rhapsody_status::words::exit(exit as i32));
     if is_wanted(words) {
-        return answer_with(exit, "crm_resource", words, |doc, root| {
+        return print_xml_result_with(exit, "crm_resource", words, |doc, root| {
             let head = [("action", "validate"), ("class", class), ("type", agent)];
             let at = add(doc, root, "resource-agent-action", &head);
             if let Some(provider) = provider {

@@ -3,7 +3,7 @@
 use super::{Call, find};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::now;
-use crate::compat::xml::{add, answer};
+use crate::compat::xml::{add, print_xml_result};
 use rhapsody_cib::digest::{in_op_digest, op_digest};
 use rhapsody_cib::{Cib, Element, RuleContext, Values, nvpair};
 
@@ -19,8 +19,8 @@ pub fn show(call: &Call, cib: &Cib) -> Outcome {
     let interval_ms: u64 = params.get("CRM_meta_interval").and_then(|ms| ms.parse().ok()).unwrap_or(0);
 
     let select = |keep: &dyn Fn(&str) -> bool| -> Vec<(&str, &str)> {
-        let all = params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        all.filter(|(name, _)| in_op_digest(name, interval_ms > 0) && keep(name)).collect()
+        let entries = params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        entries.filter(|(name, _)| in_op_digest(name, interval_ms > 0) && keep(name)).collect()
     };
     let is_in = |list: &str, name: &str| list.split_whitespace().any(|listed| listed == name);
     let started = last_start(cib, id, node);
@@ -37,9 +37,9 @@ pub fn show(call: &Call, cib: &Cib) -> Outcome {
         kinds.into_iter().for_each(|(kind, params)| say!("{} ({kind} parameters)", op_digest(params)));
         return Ok(Exit::Ok);
     }
-    answer("crm_resource", call.words, |doc, root| {
+    print_xml_result("crm_resource", call.words, |doc, root| {
         let interval = format!("{interval_ms}ms");
-        let all = add(
+        let entries = add(
             doc,
             root,
             "digests",
@@ -47,8 +47,8 @@ pub fn show(call: &Call, cib: &Cib) -> Outcome {
         );
         for (kind, params) in kinds {
             let hash = op_digest(params.iter().copied());
-            let one = add(doc, all, "digest", &[("type", &kind.replace('-', "")), ("hash", &hash)]);
-            add(doc, one, "parameters", &params);
+            let digest = add(doc, entries, "digest", &[("type", &kind.replace('-', "")), ("hash", &hash)]);
+            add(doc, digest, "parameters", &params);
         }
     })
 }
@@ -65,9 +65,9 @@ fn parameters(cib: &Cib, id: &str, node: &str) -> Result<Values, Problem> {
         observed_node.ok_or_else(|| Problem::new(Exit::NoSuch, format!("Node '{node}' not found")))?;
     let context = RuleContext { node: Some(&observed_node.attributes), ..RuleContext::at(now()) };
     let template = cib.attr(primitive, "template").and_then(|id| find(cib, id));
-    let above = std::iter::successors(cib.parent(primitive), |e| cib.parent(*e));
+    let ancestors = std::iter::successors(cib.parent(primitive), |e| cib.parent(*e));
     let mut params = Values::default();
-    for owner in [primitive].into_iter().chain(template).chain(above) {
+    for owner in [primitive].into_iter().chain(template).chain(ancestors) {
         for (name, value) in nvpair::resolve(cib, owner, "instance_attributes", &context) {
             params.entry(name).or_insert(value);
         }

@@ -148,6 +148,9 @@ What has happened to it:
     -F, --fail -r RESOURCE [-N NODE]   (records a failure, so that the cluster recovers it)
     --wait [-T TIMEOUT]   --restart -r RESOURCE [-N NODE] [-T TIMEOUT]";
 
+/// The timeout of `--wait` without `--timeout`: one day.
+const WAIT_DEFAULT_MS: u64 = 24 * 3600 * 1000;
+
 /// A parsed command line, and the store that it acts on.
 struct Call<'a> {
     words: &'a [String],
@@ -183,8 +186,8 @@ pub fn run(words: &[String]) -> Outcome {
     if !args.rest.iter().all(|word| args.has("digests") && word.contains('=')) {
         return Err(Problem::usage(format!("'{}' is not an option of crm_resource", args.rest.join("', '"))));
     }
-    if let Some(answer) = agents::try_run(&args, words) {
-        return answer;
+    if let Some(outcome) = agents::try_run(&args, words) {
+        return outcome;
     }
     let mut commands = args.in_order.iter().map(|(name, _)| *name).filter(|name| COMMANDS.contains(name));
     let command = commands.next_back().unwrap_or("list");
@@ -237,12 +240,12 @@ pub fn run(words: &[String]) -> Outcome {
         "force-promote" => run_agent_action(&call, "promote"),
         "force-demote" => run_agent_action(&call, "demote"),
         "validate" => run_agent_action(&call, "validate-all"),
-        other => Err(Problem::not_there_yet(&format!("--{other}"))),
+        other => Err(Problem::unimplemented(&format!("--{other}"))),
     }
 }
 
 /// Runs the equivalent `rhapsody` command, which prints its own output.
-fn command(call: &Call, words: Vec<String>) -> Result<u8, Problem> {
+fn run_rhapsody_command(call: &Call, words: Vec<String>) -> Result<u8, Problem> {
     if call.store.is_file() {
         return Err(Problem::new(Exit::Disconnect, "this needs a running cluster, not CIB_file"));
     }
@@ -256,8 +259,8 @@ fn run_agent_action(call: &Call, action: &str) -> Outcome {
     };
     let mut context = Context::new(Options::parse(options).map_err(Problem::usage)?.0);
     let level = call.args.value("force-check").or(call.args.value("validate"));
-    let done = run_agent(&mut context, call.resource()?, action, level).and(context.flush());
-    Ok(done.map_or_else(|failure| Exit::of_agent(failure.report()), |()| Exit::Ok))
+    let result = run_agent(&mut context, call.resource()?, action, level).and(context.flush());
+    Ok(result.map_or_else(|failure| Exit::of_agent(failure.report()), |()| Exit::Ok))
 }
 
 /// Reports a failure that no operation has detected, so that the cluster recovers the resource.
@@ -286,7 +289,7 @@ fn restart(call: &Call) -> Outcome {
     if let Some(timeout) = call.args.value("timeout") {
         words.push(format!("--wait={}", milliseconds(timeout)?.div_ceil(1000)));
     }
-    match command(call, words)? {
+    match run_rhapsody_command(call, words)? {
         0 => Ok(Exit::Ok),
         _ => Ok(Exit::Error),
     }
@@ -294,8 +297,8 @@ fn restart(call: &Call) -> Outcome {
 
 /// Runs `--wait`, `--cleanup` or `--refresh`, which need a running cluster.
 fn request_from_core(call: &mut Call, command: &str) -> Outcome {
-    let own = |name: &str| call.args.value(name).map(str::to_owned);
-    let (resource, node) = (own("resource"), call.node().map(str::to_owned));
+    let owned_value = |name: &str| call.args.value(name).map(str::to_owned);
+    let (resource, node) = (owned_value("resource"), call.node().map(str::to_owned));
     if call.store.is_file() && command != "wait" {
         let what = resource.as_ref().map(|resource| format!("{resource} on ")).unwrap_or_default();
         let on = node.as_deref().unwrap_or("all nodes");
@@ -310,11 +313,11 @@ fn request_from_core(call: &mut Call, command: &str) -> Outcome {
     let request = match command {
         "wait" => {
             let timeout = call.args.value("timeout").map(milliseconds).transpose()?;
-            Request::Wait { timeout_ms: timeout.unwrap_or(24 * 3600 * 1000) }
+            Request::Wait { timeout_ms: timeout.unwrap_or(WAIT_DEFAULT_MS) }
         }
         "cleanup" => {
             let interval_ms = call.args.value("interval").map(milliseconds).transpose()?;
-            Request::Cleanup { resource, node, operation: own("operation"), interval_ms, strict }
+            Request::Cleanup { resource, node, operation: owned_value("operation"), interval_ms, strict }
         }
         _ => Request::Refresh { resource, node, strict },
     };
@@ -329,19 +332,21 @@ fn cleanup_lines(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<S
         let nodes = node.map_or("all nodes".to_owned(), str::to_owned);
         return vec![format!("Cleaned up all resources on {nodes}")];
     };
-    let parts = find(cib, resource).into_iter().flat_map(|e| cib.descendants(e));
-    let parts = parts.filter(|e| cib.name(*e) == "primitive").filter_map(|e| cib.attr(e, "id"));
-    let mut parts: Vec<&str> = parts.collect();
-    if parts.is_empty() {
+    let primitives = find(cib, resource).into_iter().flat_map(|e| cib.descendants(e));
+    let primitives = primitives.filter(|e| cib.name(*e) == "primitive").filter_map(|e| cib.attr(e, "id"));
+    let mut primitives: Vec<&str> = primitives.collect();
+    if primitives.is_empty() {
         // The resource has been removed from the configuration, and only its history remains.
-        parts.push(resource);
+        primitives.push(resource);
     }
     let status = Status::new(cib, 0);
-    let nodes = status.nodes.iter().filter(|known| node.map_or(known.online, |node| node == known.name));
+    let nodes =
+        status.nodes.iter().filter(|candidate| node.map_or(candidate.online, |node| node == candidate.name));
     let nodes: Vec<&str> = nodes.map(|node| node.name.as_str()).collect();
-    let line =
-        |part: &&str| nodes.iter().map(|node| format!("Cleaned up {part} on {node}")).collect::<Vec<_>>();
-    parts.iter().flat_map(line).collect()
+    let line = |primitive: &&str| {
+        nodes.iter().map(|node| format!("Cleaned up {primitive} on {node}")).collect::<Vec<_>>()
+    };
+    primitives.iter().flat_map(line).collect()
 }
 
 fn milliseconds(text: &str) -> Result<u64, Problem> {

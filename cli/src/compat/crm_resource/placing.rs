@@ -5,13 +5,13 @@ use super::{Call, query};
 use crate::compat::attributes;
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::now;
-use crate::compat::xml::answer;
+use crate::compat::xml::print_xml_result;
 use rhapsody_cib::Cib;
 use rhapsody_cib::rules::{self, Effect, RuleContext};
 use rhapsody_ops::resource::move_constraints::{self, Placement};
 
-/// Returns the end time of a constraint, from the ISO 8601 duration of `--lifetime`.
-fn end(call: &Call) -> Result<Option<String>, Problem> {
+/// Returns the end time of a constraint, from the ISO 8601 duration of `--lifetime`, and prints it in text mode.
+fn announce_expiry(call: &Call) -> Result<Option<String>, Problem> {
     let Some(text) = call.args.value("lifetime") else { return Ok(None) };
     let end = move_constraints::end_of(text, now()).ok_or_else(|| {
         Problem::usage(format!("Invalid duration specified: {text}; use one of ISO 8601, for example PT30M"))
@@ -33,18 +33,18 @@ fn checked_node(cib: &Cib, node: &str) -> Result<String, Problem> {
 }
 
 /// Returns the node given with `--node`, or else the only node on which the resource is active.
-fn node(call: &Call, cib: &Cib) -> Result<String, Problem> {
+fn node_to_leave(call: &Call, cib: &Cib) -> Result<String, Problem> {
     if let Some(node) = call.node() {
         return checked_node(cib, node);
     }
     let resource = call.resource()?;
     let nodes = query::active_nodes(cib, resource, call.is_promoted());
-    if let [one] = nodes.as_slice() {
-        return Ok(one.clone());
+    if let [only] = nodes.as_slice() {
+        return Ok(only.clone());
     }
     // For a promotable clone, the default is the node of the promoted instance.
-    if let [one] = query::active_nodes(cib, resource, true).as_slice() {
-        return Ok(one.clone());
+    if let [only] = query::active_nodes(cib, resource, true).as_slice() {
+        return Ok(only.clone());
     }
     Err(Problem::usage(format!(
         "Resource '{resource}' not moved: active in {} locations.\nName the node that '{resource}' is to \
@@ -55,20 +55,20 @@ fn node(call: &Call, cib: &Cib) -> Result<String, Problem> {
 
 pub fn ban(call: &mut Call) -> Outcome {
     let cib = call.store.cib()?;
-    let node = node(call, &cib)?;
+    let node = node_to_leave(call, &cib)?;
     add_ban(call, &node)?;
-    done(call)
+    print_success(call)
 }
 
-fn done(call: &Call) -> Outcome {
-    if call.is_xml() { answer("crm_resource", call.words, |_, _| {}) } else { Ok(Exit::Ok) }
+fn print_success(call: &Call) -> Outcome {
+    if call.is_xml() { print_xml_result("crm_resource", call.words, |_, _| {}) } else { Ok(Exit::Ok) }
 }
 
 /// Bans a resource, or its promoted role, from a node until the ban is cleared.
 fn add_ban(call: &mut Call, node: &str) -> Result<(), Problem> {
     let resource = call.resource()?.to_owned();
     let id = move_constraints::ban_id(&resource, node);
-    let end = end(call)?;
+    let end = announce_expiry(call)?;
     if !call.is_xml() && !call.args.has("quiet") {
         say!(
             "WARNING: Constraint '{id}' (score -INFINITY) now keeps {resource} off {node}, even if no \
@@ -86,30 +86,30 @@ fn add_ban(call: &mut Call, node: &str) -> Result<(), Problem> {
 pub fn move_to(call: &mut Call) -> Outcome {
     let cib = call.store.cib()?;
     let resource = call.resource()?.to_owned();
-    let Some(wanted) = call.node().map(|node| checked_node(&cib, node)).transpose()? else {
-        let node = node(call, &cib)?;
+    let Some(destination) = call.node().map(|node| checked_node(&cib, node)).transpose()? else {
+        let node = node_to_leave(call, &cib)?;
         add_ban(call, &node)?;
-        return done(call);
+        return print_success(call);
     };
     let active = query::active_nodes(&cib, &resource, call.is_promoted());
-    if active == [wanted.clone()] && !call.args.has("force") {
+    if active == [destination.clone()] && !call.args.has("force") {
         let text = "Error performing operation: Requested item already exists";
         return Err(Problem::new(Exit::Exists, text));
     }
-    let end = end(call)?;
+    let end = announce_expiry(call)?;
     let role = if call.is_promoted() { "Promoted" } else { "Started" };
     call.store.change(|cib| {
-        Placement { resource: &resource, role, node: &wanted, end: end.as_deref() }.prefer(cib);
+        Placement { resource: &resource, role, node: &destination, end: end.as_deref() }.prefer(cib);
         Ok(())
     })?;
     // A preference may not be enough to move the resource, so `--force` also bans it from its current node.
     if call.args.has("force")
         && let [old] = active.as_slice()
-        && *old != wanted
+        && *old != destination
     {
         add_ban(call, old)?;
     }
-    done(call)
+    print_success(call)
 }
 
 /// Removes the constraints of `--ban` and `--move`, optionally only for one resource or node. With `--expired`, removes
@@ -121,15 +121,15 @@ pub fn clear(call: &mut Call) -> Outcome {
     let removed = call.store.change(|cib| {
         let now = RuleContext::at(now());
         let is_over = |rule| rules::effect(cib, rule, &now) == Ok(Effect::Expired);
-        let mut found = move_constraints::find(cib, resource.as_deref(), node.as_deref());
-        found.retain(|e| !expired || cib.child(*e, "rule").is_some_and(is_over));
+        let mut constraints = move_constraints::find(cib, resource.as_deref(), node.as_deref());
+        constraints.retain(|e| !expired || cib.child(*e, "rule").is_some_and(is_over));
         let ids: Vec<String> =
-            found.iter().map(|e| cib.attr(*e, "id").unwrap_or_default().to_owned()).collect();
-        found.into_iter().for_each(|e| cib.remove(e));
+            constraints.iter().map(|e| cib.attr(*e, "id").unwrap_or_default().to_owned()).collect();
+        constraints.into_iter().for_each(|e| cib.remove(e));
         Ok(ids)
     })?;
     if call.is_xml() {
-        return done(call);
+        return print_success(call);
     }
     for id in removed {
         say!("Removing constraint: {id}");

@@ -3,7 +3,7 @@
 use super::{Call, find};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::now;
-use crate::compat::xml::{add, answer};
+use crate::compat::xml::{add, print_xml_result};
 use rhapsody_cib::Cib;
 use rhapsody_status::relations::Relations;
 use rhapsody_status::{Entry, Replica, Resource, Section, Sections, Show, Status, words};
@@ -21,7 +21,7 @@ pub fn is_in_status(cib: &Cib, id: &str) -> bool {
 pub fn list_raw(cib: &Cib) -> Outcome {
     let status = status(cib);
     for entry in &status.resources {
-        let all: Vec<&Resource> = match entry {
+        let primitives: Vec<&Resource> = match entry {
             Entry::Resource(rsc) if rsc.orphaned && !rsc.active => Vec::new(),
             // The resources inside the containers are listed after all containers.
             Entry::Bundle(bundle) => {
@@ -33,7 +33,7 @@ pub fn list_raw(cib: &Cib) -> Outcome {
             }
             other => other.primitives(),
         };
-        all.into_iter().for_each(|rsc| say!("{}", rsc.instance));
+        primitives.into_iter().for_each(|rsc| say!("{}", rsc.instance));
     }
     Ok(Exit::Ok)
 }
@@ -42,16 +42,16 @@ pub fn list(call: &Call, cib: &Cib) -> Outcome {
     let show = Show { inactive: true, no_places: true, ..Show::only(Sections::of(Section::Resources)) };
     let status = status(cib);
     if call.is_xml() {
-        return answer("crm_resource", call.words, |doc, root| status.write_xml(doc, root, &show));
+        return print_xml_result("crm_resource", call.words, |doc, root| status.write_xml(doc, root, &show));
     }
     say_part!("{}", status.text(&show));
     Ok(Exit::Ok)
 }
 
 /// Returns each node on which the resource is active, and whether it is promoted there. The last instance comes first.
-fn places(cib: &Cib, status: &Status, id: &str) -> Vec<(String, bool)> {
+fn locations(cib: &Cib, status: &Status, id: &str) -> Vec<(String, bool)> {
     let found = status.find(id);
-    let mut places: Vec<(String, bool)> = Vec::new();
+    let mut locations: Vec<(String, bool)> = Vec::new();
     // The members of a group count once for their node, but each clone instance counts separately.
     let mut seen: Vec<(&str, Option<&str>)> = Vec::new();
     for rsc in found.into_iter().rev() {
@@ -64,7 +64,7 @@ fn places(cib: &Cib, status: &Status, id: &str) -> Vec<(String, bool)> {
             .collect::<Vec<_>>()
         {
             seen.push((node.name.as_str(), number));
-            places.push((node.name.clone(), rsc.role == "Promoted"));
+            locations.push((node.name.clone(), rsc.role == "Promoted"));
         }
     }
     let is_bundle = |entry: &Entry| matches!(entry, Entry::Bundle(bundle) if bundle.id == id);
@@ -72,43 +72,43 @@ fn places(cib: &Cib, status: &Status, id: &str) -> Vec<(String, bool)> {
         // For a bundle, list each node once, in the reverse order of the `node_state` entries.
         let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
         let names: Vec<&str> = states.filter_map(|state| cib.attr(state, "uname")).collect();
-        places.sort_by_key(|(node, _)| std::cmp::Reverse(names.iter().position(|name| name == node)));
-        places.dedup_by(|one, other| one.0 == other.0);
-        places.iter_mut().for_each(|(_, promoted)| *promoted = false);
+        locations.sort_by_key(|(node, _)| std::cmp::Reverse(names.iter().position(|name| name == node)));
+        locations.dedup_by(|one, other| one.0 == other.0);
+        locations.iter_mut().for_each(|(_, promoted)| *promoted = false);
     }
-    places
+    locations
 }
 
 /// Returns the instance number in `id`, or 0 by default. Returns `None` for a resource that is in no clone or bundle.
 fn instance(cib: &Cib, id: &str) -> Option<u32> {
     let element = find(cib, id)?;
-    let mut above = cib.parent(element);
-    while let Some(parent) = above {
+    let mut ancestor = cib.parent(element);
+    while let Some(parent) = ancestor {
         if matches!(cib.name(parent), "clone" | "master" | "bundle") {
             let number = id.rsplit_once(':').and_then(|(_, number)| number.parse().ok());
             return Some(number.unwrap_or(0));
         }
-        above = cib.parent(parent);
+        ancestor = cib.parent(parent);
     }
     None
 }
 
 pub fn locate(call: &Call, cib: &Cib) -> Outcome {
     let id = call.resource()?;
-    let places = places(cib, &status(cib), id);
+    let locations = locations(cib, &status(cib), id);
     if call.is_xml() {
-        return answer("crm_resource", call.words, |doc, root| {
+        return print_xml_result("crm_resource", call.words, |doc, root| {
             let nodes = add(doc, root, "nodes", &[("resource", id)]);
-            for (node, promoted) in &places {
+            for (node, promoted) in &locations {
                 let at = add(doc, nodes, "node", if *promoted { &[("state", "promoted")] } else { &[] });
                 doc.set_text(at, node);
             }
         });
     }
-    if places.is_empty() {
+    if locations.is_empty() {
         eprintln!("resource {id} is NOT running");
     }
-    for (node, promoted) in places {
+    for (node, promoted) in locations {
         match call.args.has("quiet") {
             true => say!("{node}"),
             false => say!("resource {id} is running on: {node}{}", if promoted { " Promoted" } else { "" }),
@@ -133,20 +133,20 @@ pub fn xml(call: &Call, cib: &Cib) -> Outcome {
     let Some(element) = find(cib, id) else {
         return Err(Problem::new(Exit::NoSuch, format!("'{id}' has no configuration of its own")));
     };
-    let whole = status(cib);
-    let mut one = cib.extract(element);
+    let cluster_status = status(cib);
+    let mut copy = cib.extract(element);
     let number = instance(cib, id);
     if let Some(number) = number {
-        let root = one.root();
-        let inside = one.children_named(root, "primitive").collect::<Vec<_>>();
+        let root = copy.root();
+        let inside = copy.children_named(root, "primitive").collect::<Vec<_>>();
         for e in std::iter::once(root).chain(inside) {
-            one.set_attr(e, "clone", &number.to_string());
+            copy.set_attr(e, "clone", &number.to_string());
         }
     }
-    let text = one.write(one.root());
-    let status = whole.clone().part(None, Some(id));
+    let text = copy.write(copy.root());
+    let status = cluster_status.clone().part(None, Some(id));
     if call.is_xml() {
-        return answer("crm_resource", call.words, |doc, root| {
+        return print_xml_result("crm_resource", call.words, |doc, root| {
             let config = add(doc, root, "resource_config", &[]);
             status.write_entries_xml(doc, config, &Show::default());
             let at = add(doc, config, "xml", &[]);
@@ -161,7 +161,7 @@ pub fn xml(call: &Call, cib: &Cib) -> Outcome {
             None => vec![id],
         };
         let is_group = cib.name(element) == "group";
-        for rsc in ids.iter().filter_map(|id| whole.find(id).first().copied()) {
+        for rsc in ids.iter().filter_map(|id| cluster_status.find(id).first().copied()) {
             if rsc.active || !is_group {
                 say!("{}", rsc.told(&Show::default()));
             }
@@ -170,19 +170,19 @@ pub fn xml(call: &Call, cib: &Cib) -> Outcome {
         return Ok(Exit::Ok);
     }
     // For a collective resource, print only the active members.
-    let alone = cib.name(element) == "primitive";
-    for line in status.flat_lines(&Show { inactive: alone, ..Show::default() }) {
+    let is_primitive = cib.name(element) == "primitive";
+    for line in status.flat_lines(&Show { inactive: is_primitive, ..Show::default() }) {
         say!("{line}");
     }
     say!("Resource XML:\n{}", text.trim_end());
     Ok(Exit::Ok)
 }
 
-pub fn relations(call: &Call, cib: &Cib, all: bool) -> Outcome {
-    let relations = Relations::of(cib, now(), call.resource()?, all);
+pub fn relations(call: &Call, cib: &Cib, recursive: bool) -> Outcome {
+    let relations = Relations::of(cib, now(), call.resource()?, recursive);
     let relations = relations.ok_or_else(Problem::no_such_attribute)?;
     if call.is_xml() {
-        return answer("crm_resource", call.words, |doc, root| {
+        return print_xml_result("crm_resource", call.words, |doc, root| {
             let at = add(doc, root, "constraints", &[]);
             relations.xml(doc, at);
         });
@@ -192,7 +192,7 @@ pub fn relations(call: &Call, cib: &Cib, all: bool) -> Outcome {
 }
 
 /// One entry of the operation history.
-struct Recorded<'a> {
+struct HistoryEntry<'a> {
     key: String,
     node: &'a str,
     call: &'a str,
@@ -208,41 +208,43 @@ struct Recorded<'a> {
 /// Prints the recorded operations. With `active`, prints only those since the resource last started.
 pub fn operations(call: &Call, cib: &Cib, active: bool) -> Outcome {
     let status = status(cib);
-    let (only, on) = (call.args.value("resource"), call.node());
+    let (resource_filter, node_filter) = (call.args.value("resource"), call.node());
     let show = Show { no_places: true, description: true, ..Show::default() };
-    let mut all = Vec::new();
+    let mut entries = Vec::new();
     for (node, history) in rhapsody_status::histories(cib, &status) {
         let id = cib.attr(history, "id").unwrap_or_default();
-        if on.is_some_and(|on| on != node) || only.is_some_and(|only| only != id) {
+        if node_filter.is_some_and(|node_filter| node_filter != node)
+            || resource_filter.is_some_and(|resource_filter| resource_filter != id)
+        {
             continue;
         }
         let attr = |e, name: &str| cib.attr(e, name);
-        let known: Option<&Resource> = status.find(id).into_iter().next();
+        let current: Option<&Resource> = status.find(id).into_iter().next();
         for op in rhapsody_status::operations_since(cib, history, active) {
             let class = attr(history, "class").unwrap_or_default();
             let provider = attr(history, "provider").unwrap_or_default();
             let kind = attr(history, "type").unwrap_or_default();
-            all.push(Recorded {
+            entries.push(HistoryEntry {
                 key: attr(op, "operation_key").or(attr(op, "id")).unwrap_or_default().to_owned(),
                 node,
                 call: attr(op, "call-id").unwrap_or_default(),
                 rc: attr(op, "rc-code").unwrap_or_default(),
                 status: words::execution(attr(op, "op-status").and_then(|s| s.parse().ok()).unwrap_or(0)),
-                resource: known.map_or(id, |rsc| rsc.id.as_str()).to_owned(),
+                resource: current.map_or(id, |rsc| rsc.id.as_str()).to_owned(),
                 agent: format!("{class}:{provider}:{kind}"),
-                summary: known.map(|rsc| rsc.told(&show)).unwrap_or_default(),
+                summary: current.map(|rsc| rsc.told(&show)).unwrap_or_default(),
                 changed: attr(op, "last-rc-change").and_then(|at| at.parse().ok()).map(words::date),
                 exec: attr(op, "exec-time"),
             });
         }
     }
     if call.is_xml() {
-        return answer("crm_resource", call.words, |doc, root| {
-            if all.is_empty() {
+        return print_xml_result("crm_resource", call.words, |doc, root| {
+            if entries.is_empty() {
                 return;
             }
             let operations = add(doc, root, "operations", &[]);
-            for op in &all {
+            for op in &entries {
                 let at = add(
                     doc,
                     operations,
@@ -261,7 +263,7 @@ pub fn operations(call: &Call, cib: &Cib, active: bool) -> Outcome {
             }
         });
     }
-    for op in all {
+    for op in entries {
         let when = op.changed.map(|at| format!(", last-rc-change='{at}', exec={}ms", op.exec.unwrap_or("0")));
         let when = when.unwrap_or_default();
         say!(
@@ -280,6 +282,7 @@ pub fn operations(call: &Call, cib: &Cib, active: bool) -> Outcome {
 /// The settings that keep a resource from being started or promoted.
 struct Check {
     id: String,
+    /// For each reason, the name and value of its XML attribute, and its text.
     reasons: Vec<(&'static str, &'static str, String)>,
 }
 
@@ -309,18 +312,19 @@ fn check(entry: &Entry) -> Check {
 
 pub fn why(call: &Call, cib: &Cib) -> Outcome {
     let status = status(cib);
-    let yes = |value: bool| if value { "true" } else { "false" };
+    let bool_text = |value: bool| if value { "true" } else { "false" };
     // Each entry has the id, whether the resource runs, the text after "Resource ID is", and its check.
-    let mut found: Vec<(String, bool, String, Option<Check>)> = Vec::new();
+    let mut verdicts: Vec<(String, bool, String, Option<Check>)> = Vec::new();
     let is_active = |rsc: &Resource| !rsc.nodes.is_empty();
     match (call.args.value("resource"), call.node()) {
         (None, Some(node)) => {
-            let here = status.nodes.iter().filter(|n| n.name == node).flat_map(|n| &n.resources);
-            found.extend(here.map(|id| (id.clone(), true, format!("running on host {node}"), None)));
+            let on_node = status.nodes.iter().filter(|n| n.name == node).flat_map(|n| &n.resources);
+            verdicts.extend(on_node.map(|id| (id.clone(), true, format!("running on host {node}"), None)));
         }
         (Some(id), node) => {
-            let on = |rsc: &&Resource| node.is_none_or(|node| rsc.nodes.iter().any(|n| n.name == node));
-            let runs = status.find(id).into_iter().filter(on).any(is_active);
+            let is_on_node =
+                |rsc: &&Resource| node.is_none_or(|node| rsc.nodes.iter().any(|n| n.name == node));
+            let runs = status.find(id).into_iter().filter(is_on_node).any(is_active);
             let host = node.map(|node| format!(" on host {node}")).unwrap_or_default();
             let entry = status.part(None, Some(id)).resources.first().map(check);
             let id = match instance(cib, id) {
@@ -328,24 +332,24 @@ pub fn why(call: &Call, cib: &Cib) -> Outcome {
                 _ => id.to_owned(),
             };
             let check = entry.map(|check| Check { id: id.clone(), ..check });
-            found.push((id, runs, format!("{}running{host}", if runs { "" } else { "not " }), check));
+            verdicts.push((id, runs, format!("{}running{host}", if runs { "" } else { "not " }), check));
         }
         (None, None) => {
             for entry in status.resources.iter().filter(|e| e.primitives().iter().any(|r| !r.orphaned)) {
                 let runs = entry.primitives().into_iter().any(is_active);
                 let text = if runs { "running" } else { "not running" };
-                found.push((entry.id().to_owned(), runs, text.to_owned(), Some(check(entry))));
+                verdicts.push((entry.id().to_owned(), runs, text.to_owned(), Some(check(entry))));
             }
         }
     }
     if call.is_xml() {
-        return answer("crm_resource", call.words, |doc, root| {
+        return print_xml_result("crm_resource", call.words, |doc, root| {
             let reason = add(doc, root, "reason", &[]);
             let single = call.args.has("resource");
             let all = if single { reason } else { add(doc, reason, "resources", &[]) };
-            for (id, runs, _, check) in &found {
+            for (id, runs, _, check) in &verdicts {
                 let at = if single { reason } else { add(doc, all, "resource", &[("id", id)]) };
-                doc.set_attr(at, "running", yes(*runs));
+                doc.set_attr(at, "running", bool_text(*runs));
                 if let Some(check) = check {
                     let element = add(doc, at, "check", &[("id", &check.id)]);
                     check.reasons.iter().for_each(|(name, value, _)| doc.set_attr(element, name, value));
@@ -353,7 +357,7 @@ pub fn why(call: &Call, cib: &Cib) -> Outcome {
             }
         });
     }
-    for (id, _, text, check) in found {
+    for (id, _, text, check) in verdicts {
         say!("Resource {id} is {text}");
         check.into_iter().flat_map(|check| check.reasons).for_each(|(.., text)| say!("{text}"));
     }

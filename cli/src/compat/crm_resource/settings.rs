@@ -4,19 +4,22 @@
 use super::{Call, find};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::now;
-use crate::compat::xml::{add, answer};
+use crate::compat::xml::{add, print_xml_result};
 use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_status::relations::Relations;
 
+/// Returns the element name of the sets that the command acts on.
 fn kind(call: &Call) -> &'static str {
-    match () {
-        () if call.args.has("meta") => "meta_attributes",
-        () if call.args.has("utilization") => "utilization",
-        () => "instance_attributes",
+    if call.args.has("meta") {
+        "meta_attributes"
+    } else if call.args.has("utilization") {
+        "utilization"
+    } else {
+        "instance_attributes"
     }
 }
 
-fn pair_of(cib: &Cib, element: Element, kind: &str, name: &str) -> Option<Element> {
+fn find_nvpair(cib: &Cib, element: Element, kind: &str, name: &str) -> Option<Element> {
     cib.children_named(element, kind).find_map(|block| nvpair::find(cib, block, name))
 }
 
@@ -33,14 +36,14 @@ pub fn get(call: &Call, cib: &Cib) -> Outcome {
         false => {
             // A resource inherits the attributes of its template.
             let template = || find(cib, cib.attr(element, "template")?);
-            let pair = pair_of(cib, element, kind(call), name);
-            let pair = pair.or_else(|| pair_of(cib, template()?, kind(call), name));
+            let pair = find_nvpair(cib, element, kind(call), name);
+            let pair = pair.or_else(|| find_nvpair(cib, template()?, kind(call), name));
             // A resource also inherits the meta attributes of its parents.
-            let mut above = cib.parent(element).filter(|_| args.has("meta"));
+            let mut ancestor = cib.parent(element).filter(|_| args.has("meta"));
             let inherited = || {
-                while let Some(parent) = above {
-                    above = cib.parent(parent);
-                    if let Some(pair) = pair_of(cib, parent, "meta_attributes", name) {
+                while let Some(parent) = ancestor {
+                    ancestor = cib.parent(parent);
+                    if let Some(pair) = find_nvpair(cib, parent, "meta_attributes", name) {
                         return Some(pair);
                     }
                 }
@@ -52,7 +55,7 @@ pub fn get(call: &Call, cib: &Cib) -> Outcome {
     };
     match value {
         Some(value) if call.is_xml() => {
-            return answer("crm_resource", call.words, |doc, root| {
+            return print_xml_result("crm_resource", call.words, |doc, root| {
                 let item = add(doc, root, "item", &[("name", name)]);
                 doc.set_text(item, value);
             });
@@ -82,14 +85,14 @@ fn print_duplicates(call: &Call, cib: &Cib, element: Element, name: &str) {
     while let Some(parent) = cib.parent(top).filter(|parent| Some(*parent) != cib.resources()) {
         top = parent;
     }
-    let is_one = |e: &Element| cib.name(*e) == "nvpair" && cib.attr(*e, "name") == Some(name);
-    let here = |e: &Element| cib.parent(*e).is_some_and(|block| cib.name(block) == kind(call));
-    let all: Vec<Element> = cib.descendants(top).filter(is_one).filter(here).collect();
-    if all.len() < 2 {
+    let has_name = |e: &Element| cib.name(*e) == "nvpair" && cib.attr(*e, "name") == Some(name);
+    let is_of_kind = |e: &Element| cib.parent(*e).is_some_and(|block| cib.name(block) == kind(call));
+    let duplicates: Vec<Element> = cib.descendants(top).filter(has_name).filter(is_of_kind).collect();
+    if duplicates.len() < 2 {
         return;
     }
     say!("Multiple attributes match name={name}");
-    for pair in all {
+    for pair in duplicates {
         say!("  Value: {} \t(id={})", cib.attr(pair, "value").unwrap_or_default(), id_of(cib, pair));
     }
     say!("");
@@ -109,22 +112,22 @@ fn change_target(call: &Call, cib: &Cib, element: Element, name: &str, verb: &st
     let is_clone = |e: &Element| matches!(cib.name(*e), "clone" | "master" | "bundle");
     if is_clone(&element) {
         let inside = cib.children(element).find(|e| matches!(cib.name(*e), "primitive" | "group"));
-        if let Some(child) = inside.filter(|child| pair_of(cib, *child, kind(call), name).is_some()) {
-            let (child_id, own) = (id_of(cib, child), id_of(cib, element));
+        if let Some(child) = inside.filter(|child| find_nvpair(cib, *child, kind(call), name).is_some()) {
+            let (child_id, element_id) = (id_of(cib, child), id_of(cib, element));
             notify(format!(
-                "A value for '{name}' already exists in child '{child_id}', performing {verb} on that instead of '{own}'"
+                "A value for '{name}' already exists in child '{child_id}', performing {verb} on that instead of '{element_id}'"
             ));
             return child;
         }
         return element;
     }
     if call.args.has("meta")
-        && pair_of(cib, element, kind(call), name).is_none()
+        && find_nvpair(cib, element, kind(call), name).is_none()
         && let Some(parent) = cib.parent(element).filter(is_clone)
-        && (verb == "update" || pair_of(cib, parent, kind(call), name).is_some())
+        && (verb == "update" || find_nvpair(cib, parent, kind(call), name).is_some())
     {
-        let (parent_id, own) = (id_of(cib, parent), id_of(cib, element));
-        notify(format!("Performing {verb} of '{name}' on '{parent_id}', the parent of '{own}'"));
+        let (parent_id, element_id) = (id_of(cib, parent), id_of(cib, element));
+        notify(format!("Performing {verb} of '{name}' on '{parent_id}', the parent of '{element_id}'"));
         return parent;
     }
     element
@@ -143,7 +146,7 @@ pub fn set(call: &mut Call) -> Outcome {
             cib.set_attr(element, &name, &value);
             Ok(())
         })?;
-        return finish(call, format!("Set attribute: name={name} value={value}"));
+        return print_success(call, format!("Set attribute: name={name} value={value}"));
     }
     let cib = call.store.cib()?;
     let element = find(&cib, &resource).ok_or_else(Problem::no_such_attribute)?;
@@ -154,32 +157,34 @@ pub fn set(call: &mut Call) -> Outcome {
         // A member's own value would override that of the group, so it is updated too.
         let members = cib.children_named(target, "primitive");
         ids.extend(
-            members.filter(|m| pair_of(&cib, *m, kind(call), &name).is_some()).map(|m| id_of(&cib, m)),
+            members.filter(|m| find_nvpair(&cib, *m, kind(call), &name).is_some()).map(|m| id_of(&cib, m)),
         );
     }
     ids.push(id_of(&cib, target));
     if call.args.has("recursive") {
-        let all = Relations::of_itself(&cib, now(), &resource);
-        ids.extend(all.map(|relations| relations.dependents()).unwrap_or_default());
+        let related = Relations::of_itself(&cib, now(), &resource);
+        ids.extend(related.map(|relations| relations.dependents()).unwrap_or_default());
     }
     let (kind, set_name) = (kind(call), call.args.value("set-name").map(str::to_owned));
     let pair_id = call.args.value("nvpair").map(str::to_owned);
-    let done = call.store.change(|cib| {
-        let one = |id: &String| put(cib, id, kind, set_name.as_deref(), pair_id.as_deref(), (&name, &value));
-        ids.iter().map(one).collect::<Result<Vec<Changed>, Problem>>()
+    let changes = call.store.change(|cib| {
+        let set_on = |id: &String| {
+            set_attribute(cib, id, kind, set_name.as_deref(), pair_id.as_deref(), (&name, &value))
+        };
+        ids.iter().map(set_on).collect::<Result<Vec<Changed>, Problem>>()
     })?;
     if call.is_xml() {
-        return answer("crm_resource", call.words, |doc, root| {
+        return print_xml_result("crm_resource", call.words, |doc, root| {
             let settings = add(doc, root, "resource-settings", &[]);
-            for done in &done {
-                let at = add(doc, settings, &done.element, &[("id", &done.resource)]);
-                let set = done.set.as_deref().unwrap_or_default();
-                let block = add(doc, at, done.kind, &[("id", set)]);
-                add(doc, block, "nvpair", &[("id", &done.id), ("value", &value), ("name", &name)]);
+            for changed in &changes {
+                let at = add(doc, settings, &changed.element, &[("id", &changed.resource)]);
+                let set = changed.set.as_deref().unwrap_or_default();
+                let block = add(doc, at, changed.kind, &[("id", set)]);
+                add(doc, block, "nvpair", &[("id", &changed.id), ("value", &value), ("name", &name)]);
             }
         });
     }
-    for Changed { resource, set, id, .. } in done {
+    for Changed { resource, set, id, .. } in changes {
         let set = set.map(|set| format!(" set={set}")).unwrap_or_default();
         say!("Set '{resource}' option: id={id}{set} name={name} value={value}");
     }
@@ -188,7 +193,7 @@ pub fn set(call: &mut Call) -> Outcome {
 
 /// Sets one attribute. The result includes the id of the set, unless an existing attribute was found without naming its
 /// set.
-fn put(
+fn set_attribute(
     cib: &mut Cib,
     resource: &str,
     kind: &'static str,
@@ -197,23 +202,23 @@ fn put(
     (name, value): (&str, &str),
 ) -> Result<Changed, Problem> {
     let element = find(cib, resource).ok_or_else(Problem::no_such_attribute)?;
-    let done = |cib: &Cib, pair: Element, set: Option<String>| Changed {
+    let changed = |cib: &Cib, pair: Element, set: Option<String>| Changed {
         resource: id_of(cib, element),
         element: cib.name(element).to_owned(),
         kind,
         set,
         id: id_of(cib, pair),
     };
-    if let Some(pair) = pair_of(cib, element, kind, name).filter(|_| set.is_none()) {
+    if let Some(pair) = find_nvpair(cib, element, kind, name).filter(|_| set.is_none()) {
         cib.set_attr(pair, "value", value);
-        return Ok(done(cib, pair, None));
+        return Ok(changed(cib, pair, None));
     }
-    let wanted = set.map_or_else(|| format!("{resource}-{kind}"), str::to_owned);
-    let is_wanted = |block: &Element| cib.attr(*block, "id") == Some(wanted.as_str());
+    let set_id = set.map_or_else(|| format!("{resource}-{kind}"), str::to_owned);
+    let is_wanted = |block: &Element| cib.attr(*block, "id") == Some(set_id.as_str());
     let block = cib.children_named(element, kind).find(is_wanted);
     let block = match block {
         Some(block) => block,
-        None => nvpair::new_block(cib, element, kind, &wanted),
+        None => nvpair::new_block(cib, element, kind, &set_id),
     };
     nvpair::set(cib, block, name, value);
     let pair = nvpair::find(cib, block, name).ok_or_else(Problem::no_such_attribute)?;
@@ -221,7 +226,7 @@ fn put(
         cib.set_attr(pair, "id", id);
     }
     let set = Some(id_of(cib, block));
-    Ok(done(cib, pair, set))
+    Ok(changed(cib, pair, set))
 }
 
 pub fn delete(call: &mut Call) -> Outcome {
@@ -233,7 +238,7 @@ pub fn delete(call: &mut Call) -> Outcome {
             cib.remove_attr(element, &name);
             Ok(())
         })?;
-        return finish(call, format!("Deleted attribute: {name}"));
+        return print_success(call, format!("Deleted attribute: {name}"));
     }
     let cib = call.store.cib()?;
     let element = find(&cib, &resource).ok_or_else(Problem::no_such_attribute)?;
@@ -242,18 +247,18 @@ pub fn delete(call: &mut Call) -> Outcome {
     let kind = kind(call);
     let id = call.store.change(|cib| {
         let element = find(cib, &target).ok_or_else(Problem::no_such_attribute)?;
-        let pair = pair_of(cib, element, kind, &name)
+        let pair = find_nvpair(cib, element, kind, &name)
             .ok_or_else(|| Problem::new(Exit::NoSuch, "Error performing operation: No such object"))?;
         let id = id_of(cib, pair);
         cib.remove(pair);
         Ok(id)
     })?;
-    finish(call, format!("Deleted '{target}' option: id={id} name={name}"))
+    print_success(call, format!("Deleted '{target}' option: id={id} name={name}"))
 }
 
-fn finish(call: &Call, text: String) -> Outcome {
+fn print_success(call: &Call, text: String) -> Outcome {
     if call.is_xml() {
-        return answer("crm_resource", call.words, |_, _| {});
+        return print_xml_result("crm_resource", call.words, |_, _| {});
     }
     say!("{text}");
     Ok(Exit::Ok)
@@ -271,5 +276,5 @@ pub fn delete_resource(call: &mut Call) -> Outcome {
         }
         Ok(())
     })?;
-    if call.is_xml() { answer("crm_resource", call.words, |_, _| {}) } else { Ok(Exit::Ok) }
+    if call.is_xml() { print_xml_result("crm_resource", call.words, |_, _| {}) } else { Ok(Exit::Ok) }
 }

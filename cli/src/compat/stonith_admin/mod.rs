@@ -6,7 +6,7 @@ use super::args::{Arg, Args, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::now;
 use super::store::Store;
-use super::xml::{add, answer, is_wanted};
+use super::xml::{add, is_wanted, print_xml_result};
 use crate::target_file;
 use devices::Device;
 use rhapsody_agents_catalog::{AgentName, Validation};
@@ -48,7 +48,7 @@ const OPTIONS: &[Opt] = &[
 ];
 
 const TOOL: &str = "stonith_admin";
-const TIMEOUT_S: u64 = 120;
+const DEFAULT_TIMEOUT_S: u64 = 120;
 const HELP: &str = "Usage: stonith_admin COMMAND [OPTIONS] [--output-as=text|xml]
 
 Devices (asked from this node, each for at most -t, --timeout=SECONDS):
@@ -72,7 +72,7 @@ pub fn run(words: &[String]) -> Outcome {
     }
     if args.has("list-installed") {
         let agents = target_file::agents().installed().into_iter().filter(AgentName::is_stonith);
-        return list(words, "device", agents.map(|agent| agent.kind).collect());
+        return print_list(words, "device", agents.map(|agent| agent.kind).collect());
     }
     if args.has("metadata") || args.has("validate") {
         return run_agent_command(&args, words);
@@ -85,17 +85,21 @@ pub fn run(words: &[String]) -> Outcome {
     ] {
         let Some(node) = args.value(option) else { continue };
         if let Some(tolerance) = seconds(&args, "tolerance")?
-            && was_done(&store.fence_history()?, (node, word), now().saturating_sub_unsigned(tolerance))
+            && succeeded_since(
+                &store.fence_history()?,
+                (node, word),
+                now().saturating_sub_unsigned(tolerance),
+            )
         {
-            return done(words);
+            return print_success(words);
         }
         std::thread::sleep(Duration::from_secs(seconds(&args, "delay")?.unwrap_or(0)));
         store.request(Request::Fence { node: node.to_owned(), action })?;
-        return done(words);
+        return print_success(words);
     }
     if let Some(node) = args.value("confirm") {
         store.request(Request::ConfirmFenced { node: node.to_owned() })?;
-        return done(words);
+        return print_success(words);
     }
     match args.value("history").or(args.value("last")) {
         Some(node) => history(&mut store, node, &args, words),
@@ -114,19 +118,19 @@ fn seconds(args: &Args, option: &str) -> Result<Option<u64>, Problem> {
 
 /// Returns whether `action` has succeeded on `node` after `since`. Only the newest action counts, because a node that
 /// was switched on later is not off.
-fn was_done(history: &[FenceEvent], (node, action): (&str, &str), since: i64) -> bool {
+fn succeeded_since(history: &[FenceEvent], (node, action): (&str, &str), since: i64) -> bool {
     let newest = history.iter().find(|event| event.target == node && event.state == FenceState::Success);
     newest.is_some_and(|event| event.action == action && event.completed > Some(since))
 }
 
-fn done(words: &[String]) -> Outcome {
-    if is_wanted(words) { answer(TOOL, words, |_, _| {}) } else { Ok(Exit::Ok) }
+fn print_success(words: &[String]) -> Outcome {
+    if is_wanted(words) { print_xml_result(TOOL, words, |_, _| {}) } else { Ok(Exit::Ok) }
 }
 
-fn list(words: &[String], what: &str, names: Vec<String>) -> Outcome {
+fn print_list(words: &[String], what: &str, names: Vec<String>) -> Outcome {
     let count = names.len();
     if is_wanted(words) {
-        return answer(TOOL, words, |doc, root| {
+        return print_xml_result(TOOL, words, |doc, root| {
             let all =
                 add(doc, root, "list", &[("name", &format!("Fence {what}s")), ("count", &count.to_string())]);
             for name in &names {
@@ -141,24 +145,25 @@ fn list(words: &[String], what: &str, names: Vec<String>) -> Outcome {
 }
 
 fn run_device_command(store: &mut Store, args: &Args, words: &[String]) -> Outcome {
-    let all = Device::all(&store.cib()?, seconds(args, "timeout")?.unwrap_or(TIMEOUT_S) * 1000);
+    let devices = Device::all(&store.cib()?, seconds(args, "timeout")?.unwrap_or(DEFAULT_TIMEOUT_S) * 1000);
     if args.has("list-registered") || args.has("list") {
-        let able = all.into_iter().filter(|device| args.value("list").is_none_or(|node| device.fences(node)));
-        return list(words, "device", able.map(|device| device.id).collect());
+        let capable =
+            devices.into_iter().filter(|device| args.value("list").is_none_or(|node| device.fences(node)));
+        return print_list(words, "device", capable.map(|device| device.id).collect());
     }
     let Some(id) = args.value("query").or(args.value("list-targets")) else {
         return Err(Problem::usage("nothing to do; try --help"));
     };
-    let device = all.iter().find(|device| device.id == id);
+    let device = devices.iter().find(|device| device.id == id);
     let device = device.ok_or_else(|| {
         Problem::new(Exit::NoSuch, format!("there is no fence device '{id}', or it is disabled"))
     })?;
     let failed = |why: String| Problem::new(Exit::Error, format!("{id}: {why}"));
     if args.has("query") {
         device.run_agent("monitor", None).map_err(failed)?;
-        return done(words);
+        return print_success(words);
     }
-    list(words, "target", device.targets().map_err(failed)?)
+    print_list(words, "target", device.targets().map_err(failed)?)
 }
 
 fn run_agent_command(args: &Args, words: &[String]) -> Outcome {
@@ -168,7 +173,7 @@ fn run_agent_command(args: &Args, words: &[String]) -> Outcome {
     if args.has("metadata") {
         let text = Installed::system().metadata_text(&agent).map_err(missing)?;
         if is_wanted(words) {
-            return answer(TOOL, words, |doc, root| {
+            return print_xml_result(TOOL, words, |doc, root| {
                 let at = add(doc, root, "metadata", &[]);
                 doc.set_text(at, &text);
             });
@@ -187,7 +192,7 @@ fn run_agent_command(args: &Args, words: &[String]) -> Outcome {
         _ => (Exit::Ok, None),
     };
     if is_wanted(words) {
-        return super::xml::answer_with(exit, TOOL, words, |doc, root| {
+        return super::xml::print_xml_result_with(exit, TOOL, words, |doc, root| {
             let at = add(doc, root, "validate", &[("agent", kind), ("valid", &stderr.is_none().to_string())]);
             if let Some(stderr) = &stderr {
                 let command = add(doc, at, "command", &[("code", "1")]);
@@ -211,30 +216,30 @@ fn history(store: &mut Store, node: &str, args: &Args, words: &[String]) -> Outc
         say!("cleaning up fencing-history for node {node}");
         return Ok(Exit::Ok);
     }
-    let mut found = store.fence_history()?;
-    found.retain(|event| node == "*" || event.target == node);
+    let mut events = store.fence_history()?;
+    events.retain(|event| node == "*" || event.target == node);
     if args.has("last") {
-        let done = found.iter().find(|event| event.state == FenceState::Success);
-        match done.and_then(|event| event.completed) {
+        let last_success = events.iter().find(|event| event.state == FenceState::Success);
+        match last_success.and_then(|event| event.completed) {
             Some(at) => say!("Node {node} last fenced at: {}", format_local(at)),
             None => say!("Node {node} has never been fenced"),
         }
         return Ok(Exit::Ok);
     }
     if is_wanted(words) {
-        return answer(TOOL, words, |doc, root| {
+        return print_xml_result(TOOL, words, |doc, root| {
             let all =
-                add(doc, root, "list", &[("name", "Fencing history"), ("count", &found.len().to_string())]);
-            found.iter().for_each(|event| fence_event_xml(doc, all, event));
+                add(doc, root, "list", &[("name", "Fencing history"), ("count", &events.len().to_string())]);
+            events.iter().for_each(|event| fence_event_xml(doc, all, event));
         });
     }
     let verbose = args.has("verbose");
     let chosen: Vec<&FenceEvent> = match verbose {
-        true => found.iter().collect(),
-        false => newest_fencings(&found).into_iter().filter(|e| e.state == FenceState::Success).collect(),
+        true => events.iter().collect(),
+        false => newest_fencings(&events).into_iter().filter(|e| e.state == FenceState::Success).collect(),
     };
     for event in &chosen {
-        say!("{}", FenceWords { technical: true, last: !verbose }.tell(event, &found));
+        say!("{}", FenceWords { technical: true, last: !verbose }.tell(event, &events));
     }
     say!("{}", fencings_found(chosen.len()));
     Ok(Exit::Ok)
@@ -250,8 +255,8 @@ fn tolerance_applies_only_to_the_same_recent_action() {
         ..FenceEvent::default()
     };
     let history = [event("on", 20), event("off", 10)];
-    assert!(was_done(&history, ("n2", "on"), 5));
+    assert!(succeeded_since(&history, ("n2", "on"), 5));
     for (request, since) in [(("n2", "on"), 30), (("n2", "off"), 5), (("n1", "on"), 5)] {
-        assert!(!was_done(&history, request, since));
+        assert!(!succeeded_since(&history, request, since));
     }
 }

@@ -264,8 +264,8 @@ pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
     let mut words: Vec<String> =
         std::iter::once(noun).chain(verb.spellings().next().unwrap_or_default()).map(str::to_owned).collect();
     let usage: Vec<&str> = crate::help::synopsis(noun, verb).split_whitespace().collect();
-    let strange = random.one_in(4);
-    if !strange {
+    let is_arbitrary = random.one_in(4);
+    if !is_arbitrary {
         for part in usage {
             if part.starts_with('[') && random.one_in(2) {
                 continue;
@@ -283,12 +283,12 @@ pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
             }
         }
     }
-    let more = match (strange, random.one_in(3)) {
+    let extra_words = match (is_arbitrary, random.one_in(3)) {
         (true, _) => random.below(9),
         (false, true) => 1 + random.below(3),
         (false, false) => 0,
     };
-    for _ in 0..more {
+    for _ in 0..extra_words {
         let list = match random.below(10) {
             0..=3 => IDS,
             4..=6 => PAIRS,
@@ -301,9 +301,13 @@ pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
         words.push("x".repeat(10_000));
     }
     for _ in 0..random.below(3) {
-        let known: Vec<&str> = verb.options.iter().copied().filter(|name| OPTIONS.contains(name)).collect();
-        let option =
-            if known.is_empty() || random.one_in(6) { random.pick(OPTIONS) } else { random.pick(&known) };
+        let accepted: Vec<&str> =
+            verb.options.iter().copied().filter(|name| OPTIONS.contains(name)).collect();
+        let option = if accepted.is_empty() || random.one_in(6) {
+            random.pick(OPTIONS)
+        } else {
+            random.pick(&accepted)
+        };
         if !words.iter().any(|word| word == option) || random.one_in(9) {
             words.push(option.to_owned());
         }

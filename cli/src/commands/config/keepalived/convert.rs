@@ -15,6 +15,7 @@ const NO_PREEMPTION: i64 = 100_000;
 /// The groups that have the same addresses, each with its node.
 type Peers<'a> = Vec<(&'a str, &'a Group)>;
 
+/// The sections of the cluster file while it is built.
 #[derive(Default)]
 struct File<'a> {
     ids: HashSet<String>,
@@ -36,7 +37,7 @@ pub fn cluster_file(nodes: &[Node], omissions: &mut Omissions) -> Result<Value, 
         let timeout = check::monitor_timeout(check.parameters.get("timeout").map(String::as_str));
         let operations = json!([{"name": "monitor", "interval": check.interval, "timeout": timeout}]);
         let resource = json!({"agent": NODE_CHECK, "parameters": check.parameters, "operations": operations});
-        let clone = file.id(&format!("{id}-clone"));
+        let clone = file.unique_id(&format!("{id}-clone"));
         file.confine(&clone, nodes);
         clones.insert(clone, json!({"resource": id}));
         file.resources.insert(id, resource);
@@ -48,31 +49,33 @@ pub fn cluster_file(nodes: &[Node], omissions: &mut Omissions) -> Result<Value, 
 
 /// Matches the nodes' groups by their addresses, because their names often differ between the nodes.
 fn peers(nodes: &[Node]) -> Result<Vec<Peers<'_>>, String> {
-    let mut all: IndexMap<BTreeSet<IpAddr>, Peers> = IndexMap::new();
+    let mut by_addresses: IndexMap<BTreeSet<IpAddr>, Peers> = IndexMap::new();
     for (node, group) in
         nodes.iter().flat_map(|node| node.groups.iter().map(move |group| (&*node.name, group)))
     {
         let ips: BTreeSet<IpAddr> = group.addresses.iter().map(|address| address.ip).collect();
-        for (known, peers) in &all {
-            let Some(ip) = known.intersection(&ips).next() else { continue };
-            if *known != ips || peers.iter().any(|(other, _)| *other == node) {
-                let (place, other) = (&group.place, &peers[0].1.place);
+        for (other_ips, peers) in &by_addresses {
+            let Some(ip) = other_ips.intersection(&ips).next() else { continue };
+            if *other_ips != ips || peers.iter().any(|(other, _)| *other == node) {
+                let (location, other) = (&group.location, &peers[0].1.location);
                 return Err(format!(
-                    "{place} and {other} both have {ip}, but are not the same instance on two nodes"
+                    "{location} and {other} both have {ip}, but are not the same instance on two nodes"
                 ));
             }
         }
-        all.entry(ips).or_default().push((node, group));
+        by_addresses.entry(ips).or_default().push((node, group));
     }
-    Ok(all.into_values().collect())
+    Ok(by_addresses.into_values().collect())
 }
 
-fn on_nodes(nodes: &BTreeSet<&str>, operator: &str, joint: &str) -> String {
-    nodes.iter().map(|node| format!("#uname {operator} {node}")).collect::<Vec<_>>().join(joint)
+/// Returns a rule that compares `#uname` with each of `nodes`.
+fn uname_rule(nodes: &BTreeSet<&str>, operator: &str, separator: &str) -> String {
+    nodes.iter().map(|node| format!("#uname {operator} {node}")).collect::<Vec<_>>().join(separator)
 }
 
 impl<'a> File<'a> {
-    fn id(&mut self, wanted: &str) -> String {
+    /// Turns a name into a valid id that is not in use yet, and reserves it.
+    fn unique_id(&mut self, wanted: &str) -> String {
         let wanted: String =
             wanted.chars().map(|c| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' }).collect();
         let wanted = if wanted.starts_with(char::is_alphabetic) { wanted } else { format!("vrrp-{wanted}") };
@@ -82,7 +85,7 @@ impl<'a> File<'a> {
     }
 
     fn add_rule(&mut self, id: &str, resource: &str, rule: String, score: Value) {
-        let id = self.id(id);
+        let id = self.unique_id(id);
         self.constraints
             .push(json!({"type": "location", "id": id, "resource": resource, "rule": rule, "score": score}));
     }
@@ -92,26 +95,28 @@ impl<'a> File<'a> {
         self.add_rule(
             &format!("{resource}-nodes"),
             resource,
-            on_nodes(&nodes, "ne", " and "),
+            uname_rule(&nodes, "ne", " and "),
             json!("-INFINITY"),
         );
     }
 
+    /// Adds the resource group for one set of addresses. The peer with the highest priority supplies its settings.
     fn add_group(&mut self, peers: &Peers<'a>, omissions: &mut Omissions) {
         let Some(&(_, first)) = peers.iter().rev().max_by_key(|(_, group)| group.priority) else { return };
-        let id = self.id(&first.name);
+        let id = self.unique_id(&first.name);
         let mut members: IndexMap<IpAddr, String> = IndexMap::new();
         for address in &first.addresses {
             members.entry(address.ip).or_insert_with(|| self.add_address(address, peers, omissions));
         }
         let mut members: Vec<String> = members.into_values().collect();
         for (_, other) in peers.iter().filter(|(_, other)| other.hooks != first.hooks) {
-            omissions
-                .refused
-                .push(format!("{}: the notify scripts differ from those of {}", other.place, first.place));
+            omissions.refused.push(format!(
+                "{}: the notify scripts differ from those of {}",
+                other.location, first.location
+            ));
         }
         for parameters in &first.hooks {
-            let hook = self.id(&format!("{id}-notify"));
+            let hook = self.unique_id(&format!("{id}-notify"));
             self.resources
                 .insert(hook.clone(), json!({"agent": "ocf:rhapsody:Hook", "parameters": parameters}));
             members.push(hook);
@@ -133,22 +138,23 @@ impl<'a> File<'a> {
             if other.prefix != *prefix || (other.interface != *interface && matches!(prefix, 32 | 128)) {
                 let problem =
                     "differs between the nodes; give it the same prefix length, that of its network";
-                omissions.refused.push(format!("{}: {ip} {problem}", group.place));
+                omissions.refused.push(format!("{}: {ip} {problem}", group.location));
             }
         }
-        let id = self.id(&format!("ip-{ip}"));
+        let id = self.unique_id(&format!("ip-{ip}"));
         let parameters = json!({"ip": ip, "cidr_netmask": prefix, "nic": nic, "iflabel": label});
         self.resources
             .insert(id.clone(), json!({"agent": "ocf:heartbeat:IPaddr2", "parameters": parameters}));
         id
     }
 
+    /// Returns the resource id of `check`, and records that `node` runs it. Equal checks share one resource.
     fn check_id(&mut self, check: &'a Check, node: &'a str) -> String {
         if let Some((_, id, nodes)) = self.checks.iter_mut().find(|(known, ..)| *known == check) {
             nodes.insert(node);
             return id.clone();
         }
-        let id = self.id(&format!("{}-check", check.name));
+        let id = self.unique_id(&format!("{}-check", check.name));
         self.checks.push((check, id.clone(), [node].into()));
         id
     }
@@ -171,12 +177,12 @@ impl<'a> File<'a> {
                 .push(json!({"type": "location", "resource": group, "node": node, "score": score}));
         }
         for ((check, weight), nodes) in tracked {
-            let only = if nodes.len() < peers.len() {
-                format!(" and ({})", on_nodes(&nodes, "eq", " or "))
+            let node_condition = if nodes.len() < peers.len() {
+                format!(" and ({})", uname_rule(&nodes, "eq", " or "))
             } else {
                 String::new()
             };
-            let rule = |value: u8| format!("{} eq {value}{only}", check::attribute(&check));
+            let rule = |value: u8| format!("{} eq {value}{node_condition}", check::attribute(&check));
             if weight == 0 {
                 self.add_rule(&format!("{check}-ban-{group}"), group, rule(0), json!("-INFINITY"));
             }

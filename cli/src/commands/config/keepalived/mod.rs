@@ -34,7 +34,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     for word in words {
         let named = word.split_once('=').filter(|(node, path)| !node.is_empty() && !path.is_empty());
         let (node, path) = named.ok_or_else(|| Failure::Message(format!("write '{word}' as NODE=FILE")))?;
-        if files.iter().any(|(known, _)| known == node) {
+        if files.iter().any(|(other, _)| other == node) {
             return Err(Failure::Message(format!("the node '{node}' is given twice")));
         }
         files.push((node.to_owned(), read(Path::new(path)).map_err(Failure::Message)?));
@@ -62,12 +62,12 @@ fn read(main: &Path) -> Result<Vec<syntax::Item>, String> {
             return Ok(vec![text(base.with_file_name(pattern))?]);
         }
         let options = glob::MatchOptions { require_literal_leading_dot: true, ..glob::MatchOptions::new() };
-        let found = glob::glob_with(&full.to_string_lossy(), options).map_err(|error| error.to_string())?;
-        let found: Vec<PathBuf> = found.collect::<Result<_, _>>().map_err(|error| error.to_string())?;
-        if found.is_empty() {
+        let matches = glob::glob_with(&full.to_string_lossy(), options).map_err(|error| error.to_string())?;
+        let matches: Vec<PathBuf> = matches.collect::<Result<_, _>>().map_err(|error| error.to_string())?;
+        if matches.is_empty() {
             eprintln!("Warning: no file matches the include {}", printable::line(&full.to_string_lossy()));
         }
-        found.into_iter().filter(|path| !path.is_dir()).map(text).collect()
+        matches.into_iter().filter(|path| !path.is_dir()).map(text).collect()
     };
     let (path, content) = text(main.to_owned())?;
     syntax::parse(&path, &content, &included)

@@ -19,6 +19,9 @@ const MAIL: [&str; 6] = [
     "smtp_server",
 ];
 
+/// keepalived's priority for an instance that sets none.
+const DEFAULT_PRIORITY: i64 = 100;
+
 pub type Parameters = BTreeMap<&'static str, String>;
 
 pub struct Node {
@@ -30,7 +33,8 @@ pub struct Node {
 #[derive(Clone, Default)]
 pub struct Group {
     pub name: String,
-    pub place: String,
+    /// `FILE:LINE` of the section, for messages.
+    pub location: String,
     pub priority: i64,
     pub preempts: bool,
     pub addresses: Vec<Address>,
@@ -65,32 +69,36 @@ struct Reader<'a> {
 
 pub fn read(name: &str, items: &[Item], omissions: &mut Omissions) -> Node {
     let mut reader = Reader { omissions, script_user: None, scripts: BTreeMap::new() };
-    let all = |keyword: &'static str| items.iter().filter(move |item| item.keyword == keyword);
-    for item in all("global_defs").flat_map(|section| &section.block) {
+    let sections = |keyword: &'static str| items.iter().filter(move |item| item.keyword == keyword);
+    for item in sections("global_defs").flat_map(|section| &section.block) {
         match item.keyword.as_str() {
             "script_user" => reader.script_user = reader.user(item, &item.values),
-            _ => reader.other(item),
+            _ => reader.handle_unused(item),
         }
     }
-    all("vrrp_script").for_each(|item| reader.script(item));
-    let mut groups: Vec<Group> = all("vrrp_instance").map(|item| reader.instance(item)).collect();
-    for item in all("vrrp_sync_group") {
+    sections("vrrp_script").for_each(|item| reader.script(item));
+    let mut groups: Vec<Group> = sections("vrrp_instance").map(|item| reader.instance(item)).collect();
+    for item in sections("vrrp_sync_group") {
         let group = reader.sync_group(item, &mut groups);
         groups.push(group);
     }
-    let known = ["global_defs", "vrrp_script", "vrrp_instance", "vrrp_sync_group"];
-    items.iter().filter(|item| !known.contains(&item.keyword.as_str())).for_each(|item| reader.other(item));
+    let handled = ["global_defs", "vrrp_script", "vrrp_instance", "vrrp_sync_group"];
+    items
+        .iter()
+        .filter(|item| !handled.contains(&item.keyword.as_str()))
+        .for_each(|item| reader.handle_unused(item));
     for group in groups.extract_if(.., |group| group.addresses.is_empty()) {
-        omissions.refused.push(format!("{}: '{}' has no address", group.place, group.name));
+        omissions.refused.push(format!("{}: '{}' has no address", group.location, group.name));
     }
     Node { name: name.to_owned(), groups }
 }
 
-fn first(item: &Item) -> String {
+fn first_value(item: &Item) -> String {
     item.values.first().cloned().unwrap_or_default()
 }
 
-fn interface(name: &str) -> Check {
+/// Returns the check that corresponds to tracking a network interface.
+fn interface_check(name: &str) -> Check {
     let parameters =
         [("interface", name), ("fall", "1"), ("rise", "1")].map(|(name, value)| (name, value.to_owned()));
     Check { name: name.to_owned(), interval: "2s".to_owned(), parameters: parameters.into() }
@@ -98,16 +106,17 @@ fn interface(name: &str) -> Check {
 
 impl Reader<'_> {
     fn refuse(&mut self, item: &Item, problem: &str) {
-        self.omissions.refused.push(format!("{}: '{}' {problem}", item.place, item.keyword));
+        self.omissions.refused.push(format!("{}: '{}' {problem}", item.location, item.keyword));
     }
 
     fn note(&mut self, text: impl Into<String>) {
         self.omissions.notes.insert(text.into());
     }
 
-    fn other(&mut self, item: &Item) {
+    /// Records a keyword that is not converted: as unneeded, in a note, or as refused.
+    fn handle_unused(&mut self, item: &Item) {
         let keyword = item.keyword.as_str();
-        if UNNEEDED.split_whitespace().any(|it| it == keyword)
+        if UNNEEDED.split_whitespace().any(|entry| entry == keyword)
             || keyword.trim_start_matches("vrrp_").starts_with("garp_")
         {
             self.omissions.unneeded.insert(keyword.to_owned());
@@ -118,6 +127,7 @@ impl Reader<'_> {
         }
     }
 
+    /// Parses a number in `range`. An invalid one is refused and replaced by 1, so that reading continues.
     fn number(&mut self, item: &Item, text: &str, range: std::ops::RangeInclusive<i64>) -> i64 {
         text.parse().ok().filter(|number| range.contains(number)).unwrap_or_else(|| {
             self.refuse(
@@ -135,6 +145,7 @@ impl Reader<'_> {
         self.number(item, words.first().map_or("", String::as_str), -254..=254)
     }
 
+    /// Parses `USER [GROUP]`, and returns the user.
     fn user(&mut self, item: &Item, words: &[String]) -> Option<String> {
         if words.len() > 2 {
             self.refuse(item, "has too many words; put a command with arguments in quotes");
@@ -149,7 +160,7 @@ impl Reader<'_> {
 
     /// Returns the item's command, and refuses one that needs a shell. Versions of keepalived before 2 used a shell.
     fn command(&mut self, item: &Item) -> String {
-        let text = first(item);
+        let text = first_value(item);
         let needs_shell =
             |word: &String| word.starts_with(['|', '&', '<', '>', ';']) || word.starts_with("2>");
         match shlex::split(&text).filter(|words| !words.is_empty()) {
@@ -162,12 +173,13 @@ impl Reader<'_> {
         text
     }
 
+    /// Reads a `vrrp_script`, and stores it for the `track_script` blocks that name it.
     fn script(&mut self, section: &Item) {
         let mut parameters = Parameters::from([("fall", "1".to_owned()), ("rise", "1".to_owned())]);
         parameters.extend(self.script_user.clone().map(|user| ("user", user)));
         let (mut interval, mut weight) = ("1s".to_owned(), 0);
         for item in &section.block {
-            let mut count = || self.number(item, &first(item), 1..=86_400);
+            let mut count = || self.number(item, &first_value(item), 1..=86_400);
             match item.keyword.as_str() {
                 "interval" => interval = format!("{}s", count()),
                 "timeout" => drop(parameters.insert("timeout", format!("{}s", count()))),
@@ -177,22 +189,24 @@ impl Reader<'_> {
                 "user" => parameters.extend(self.user(item, &item.values).map(|user| ("user", user))),
                 "script" if item.values.len() > 1 => self.refuse(item, "has arguments outside its quotes"),
                 "script" => drop(parameters.insert("command", self.command(item))),
-                _ => self.other(item),
+                _ => self.handle_unused(item),
             }
         }
         if parameters.contains_key("command") {
-            self.scripts
-                .insert(first(section), (Check { name: first(section), interval, parameters }, weight));
+            self.scripts.insert(
+                first_value(section),
+                (Check { name: first_value(section), interval, parameters }, weight),
+            );
         }
     }
 
-    fn track(&mut self, list: &Item, group: &mut Group) {
+    fn add_tracked(&mut self, list: &Item, group: &mut Group) {
         for item in &list.block {
-            let found = match list.keyword.as_str() {
+            let tracker = match list.keyword.as_str() {
                 "track_script" => self.scripts.get(&item.keyword).cloned(),
-                _ => Some((interface(&item.keyword), 0)),
+                _ => Some((interface_check(&item.keyword), 0)),
             };
-            match (found, &item.values[..]) {
+            match (tracker, &item.values[..]) {
                 (None, _) => self.refuse(item, "is no vrrp_script with a command"),
                 (Some(tracked), []) => group.tracked.push(tracked),
                 (Some((check, _)), [word, rest @ ..]) if word == "weight" => {
@@ -226,21 +240,21 @@ impl Reader<'_> {
     }
 
     /// The keywords that instances and sync groups share. `kind` is the first argument of a `notify` script.
-    fn shared(&mut self, items: Vec<&Item>, kind: &str, group: &mut Group) {
+    fn read_shared_keywords(&mut self, items: Vec<&Item>, kind: &str, group: &mut Group) {
         let mut scripts = BTreeMap::new();
         for item in items {
             match item.keyword.as_str() {
-                "track_script" | "track_interface" => self.track(item, group),
+                "track_script" | "track_interface" => self.add_tracked(item, group),
                 name @ ("notify" | "notify_master" | "notify_backup" | "notify_fault" | "notify_stop") => {
                     let user = self.user(item, item.values.get(1..).unwrap_or_default());
                     scripts.insert(name, (self.command(item), user.or(self.script_user.clone())));
                 }
-                _ => self.other(item),
+                _ => self.handle_unused(item),
             }
         }
         let mut leaving = ["notify_backup", "notify_fault", "notify_stop"]
             .into_iter()
-            .filter(|it| scripts.contains_key(it));
+            .filter(|entry| scripts.contains_key(entry));
         let used = leaving.next().unwrap_or_default();
         for unused in leaving.filter(|name| scripts[name] != scripts[used]) {
             self.note(format!(
@@ -262,21 +276,22 @@ impl Reader<'_> {
     }
 
     fn instance(&mut self, section: &Item) -> Group {
-        let value = |keyword: &str| section.block.iter().rfind(|item| item.keyword == keyword).map(first);
+        let value =
+            |keyword: &str| section.block.iter().rfind(|item| item.keyword == keyword).map(first_value);
         let (device, mut rest) = (value("interface"), Vec::new());
         // keepalived ignores nopreempt in an instance that begins as master.
         let preempts = value("nopreempt").is_none() || value("state").as_deref() == Some("MASTER");
         let mut group = Group {
-            name: first(section),
-            place: section.place.clone(),
-            priority: 100,
+            name: first_value(section),
+            location: section.location.clone(),
+            priority: DEFAULT_PRIORITY,
             preempts,
             ..Group::default()
         };
         for item in &section.block {
             match item.keyword.as_str() {
                 "interface" | "state" | "nopreempt" | "dont_track_primary" => {}
-                "priority" => group.priority = self.number(item, &first(item), 1..=255),
+                "priority" => group.priority = self.number(item, &first_value(item), 1..=255),
                 "virtual_ipaddress" | "virtual_ipaddress_excluded" => {
                     group
                         .addresses
@@ -285,16 +300,18 @@ impl Reader<'_> {
                 _ => rest.push(item),
             }
         }
-        self.shared(rest, "INSTANCE", &mut group);
-        let is_tracked = |name: &String| group.tracked.iter().any(|(check, _)| *check == interface(name));
+        self.read_shared_keywords(rest, "INSTANCE", &mut group);
+        let is_tracked =
+            |name: &String| group.tracked.iter().any(|(check, _)| *check == interface_check(name));
         let device = device.filter(|name| value("dont_track_primary").is_none() && !is_tracked(name));
-        group.tracked.extend(device.map(|name| (interface(&name), 0)));
+        group.tracked.extend(device.map(|name| (interface_check(&name), 0)));
         group
     }
 
     /// Builds a sync group, and removes its members from `instances`. The group has the priority of its first member.
     fn sync_group(&mut self, section: &Item, instances: &mut Vec<Group>) -> Group {
-        let mut group = Group { name: first(section), place: section.place.clone(), ..Group::default() };
+        let mut group =
+            Group { name: first_value(section), location: section.location.clone(), ..Group::default() };
         let (lists, mut rest): (Vec<&Item>, Vec<&Item>) =
             section.block.iter().partition(|item| item.keyword == "group");
         rest.retain(|item| item.keyword != "sync_group_tracking_weight");
@@ -316,7 +333,7 @@ impl Reader<'_> {
                 group.hooks.extend(member.hooks);
             }
         }
-        self.shared(rest, "GROUP", &mut group);
+        self.read_shared_keywords(rest, "GROUP", &mut group);
         group
     }
 }

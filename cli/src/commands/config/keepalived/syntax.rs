@@ -14,7 +14,7 @@ pub struct Item {
     pub values: Vec<String>,
     pub block: Vec<Item>,
     /// `FILE:LINE`
-    pub place: String,
+    pub location: String,
 }
 
 #[derive(PartialEq)]
@@ -39,7 +39,7 @@ pub fn parse(path: &Path, text: &str, include: Include<'_>) -> Result<Vec<Item>,
     reader.file(path, text, 0)?;
     let items = reader.open.pop().unwrap_or_default();
     match reader.open.last().and_then(|outer| outer.last()) {
-        Some(owner) => Err(format!("{}: the block of '{}' is not closed", owner.place, owner.keyword)),
+        Some(owner) => Err(format!("{}: the block of '{}' is not closed", owner.location, owner.keyword)),
         None => Ok(items),
     }
 }
@@ -51,8 +51,8 @@ impl Reader<'_> {
             return Err(format!("{}: too many includes; does a file include itself?", path.display()));
         }
         for (index, line) in text.lines().enumerate() {
-            let place = format!("{}:{}", path.display(), index + 1);
-            let at = |problem: &str| format!("{place}: {problem}");
+            let location = format!("{}:{}", path.display(), index + 1);
+            let at = |problem: &str| format!("{location}: {problem}");
             let tokens = tokens(line).ok_or_else(|| at("a quote is not closed"))?;
             let has_braces = tokens.contains(&Token::Open);
             for token in tokens {
@@ -65,14 +65,14 @@ impl Reader<'_> {
                             self.file(&path, &text, depth + 1)?;
                         }
                     }
-                    token => self.add(token, &place).map_err(at)?,
+                    token => self.add(token, &location).map_err(at)?,
                 }
             }
         }
         Ok(())
     }
 
-    fn add(&mut self, token: Token, place: &str) -> Result<(), &'static str> {
+    fn add(&mut self, token: Token, location: &str) -> Result<(), &'static str> {
         let innermost = self.open.len() - 1;
         match token {
             Token::Words(mut values) => {
@@ -81,7 +81,7 @@ impl Reader<'_> {
                     keyword,
                     values,
                     block: Vec::new(),
-                    place: place.to_owned(),
+                    location: location.to_owned(),
                 });
             }
             Token::Open if self.open[innermost].is_empty() => return Err("'{' follows no keyword"),

@@ -13,6 +13,11 @@ use std::time::Duration;
 const TIMEOUTS: [&str; 4] = ["allocate-timeout", "loop-timeout", "msgwait-timeout", "watchdog-timeout"];
 const MESSAGES: &[&str] = &["clear", "crashdump", "exit", "off", "reset", "test"];
 
+/// sbd's default for `allocate-timeout`.
+const ALLOCATE_DEFAULT_S: u32 = 2;
+/// sbd's default for `loop-timeout`.
+const LOOP_DEFAULT_S: u32 = 1;
+
 pub fn setup(context: &mut Context, words: &[String]) -> Done {
     let (devices, timeouts) = parse(words)?;
     let quoted: Vec<String> = devices.iter().map(|device| format!("'{device}'")).collect();
@@ -71,7 +76,12 @@ fn parse(words: &[String]) -> Result<(Vec<&str>, Timeouts), Failure> {
     timing::check_msgwait(msgwait_s, watchdog_s).map_err(Failure::Message)?;
     Ok((
         devices,
-        Timeouts { watchdog_s, allocate_s: allocate_s.unwrap_or(2), loop_s: loop_s.unwrap_or(1), msgwait_s },
+        Timeouts {
+            watchdog_s,
+            allocate_s: allocate_s.unwrap_or(ALLOCATE_DEFAULT_S),
+            loop_s: loop_s.unwrap_or(LOOP_DEFAULT_S),
+            msgwait_s,
+        },
     ))
 }
 

@@ -43,8 +43,11 @@ fn lines(nodes: &BTreeMap<&String, BTreeMap<String, String>>) -> Vec<String> {
         let watchdog = settings.get("SBD_WATCHDOG_DEV").map_or("<unknown>", String::as_str);
         lines.push(format!("  {node}: {watchdog}"));
     }
-    let with_devices: Vec<_> =
-        nodes.iter().map(|(node, of)| (node, devices(of))).filter(|(_, of)| !of.is_empty()).collect();
+    let with_devices: Vec<_> = nodes
+        .iter()
+        .map(|(node, config)| (node, devices(config)))
+        .filter(|(_, paths)| !paths.is_empty())
+        .collect();
     if !with_devices.is_empty() {
         lines.extend(["".to_owned(), "Devices:".to_owned()]);
         for (node, devices) in with_devices {

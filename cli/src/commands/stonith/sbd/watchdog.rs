@@ -34,23 +34,23 @@ fn watchdogs(directory: &Path) -> Vec<Watchdog> {
 
 /// Returns the watchdogs that have a device file. With old drivers and in the lab, only /dev/watchdog exists.
 fn available() -> Vec<Watchdog> {
-    let mut found = watchdogs(Path::new(SYSFS_WATCHDOGS));
-    found.retain(|watchdog| Path::new(&watchdog.path).exists());
-    let only = Watchdog { path: "/dev/watchdog".to_owned(), identity: String::new() };
-    if found.is_empty() && Path::new(&only.path).exists() { vec![only] } else { found }
+    let mut listed = watchdogs(Path::new(SYSFS_WATCHDOGS));
+    listed.retain(|watchdog| Path::new(&watchdog.path).exists());
+    let fallback = Watchdog { path: "/dev/watchdog".to_owned(), identity: String::new() };
+    if listed.is_empty() && Path::new(&fallback.path).exists() { vec![fallback] } else { listed }
 }
 
 pub fn list(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let found = available();
-    if found.is_empty() {
+    let usable = available();
+    if usable.is_empty() {
         context.line("No available watchdog");
         return Ok(());
     }
     context.line("Available watchdog(s):");
-    for Watchdog { path, identity } in found {
+    for Watchdog { path, identity } in usable {
         context.line(format!("  {path}"));
         if !identity.is_empty() {
             context.line(format!("    Identity: {identity}"));
@@ -63,7 +63,7 @@ pub fn test(context: &mut Context, words: &[String]) -> Done {
     let path = match words {
         [] => match available().as_slice() {
             [] => return Err(Failure::message("No watchdog available")),
-            [one] => one.path.clone(),
+            [watchdog] => watchdog.path.clone(),
             _ => {
                 return Err(Failure::message(
                     "Multiple watchdog devices available, specify the one to be tested",

@@ -24,7 +24,7 @@ pub enum Event {
     Quit,
 }
 
-/// Starts a thread for each source of events. The threads end with the process.
+/// Starts a thread for signals, and on request for cluster events and for keys. The threads end with the process.
 pub fn listen(cluster: bool, keys: bool) -> Result<Receiver<Event>, Problem> {
     let (sender, receiver) = mpsc::channel();
     let mut signals = Signals::new([SIGINT, SIGTERM, SIGHUP, SIGWINCH, SIGCONT])

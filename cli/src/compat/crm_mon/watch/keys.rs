@@ -1,7 +1,7 @@
 //! The interactive keys of crm_mon. Each letter toggles the option that has the same letter.
 
 use crate::compat::crm_mon::options::Config;
-use rhapsody_status::{Section, Sections};
+use rhapsody_status::{Section, Sections, Show};
 use std::fmt::Write;
 
 /// The keys in the order in which `?` lists them.
@@ -23,61 +23,61 @@ const KEYS: &[(u8, &str)] = &[
 /// Applies a key, and returns whether it is one of `KEYS`. Other keys only redraw the screen.
 pub fn press(config: &mut Config, key: u8) -> bool {
     let show = &mut config.show;
-    let section = match key {
-        b'c' => Section::Tickets,
-        b'f' => Section::Failcounts,
-        b'A' => Section::Attributes,
-        b'L' => Section::Bans,
+    match key {
+        b'c' => toggle(show, Sections::of(Section::Tickets)),
+        b'f' => toggle(show, Sections::of(Section::Failcounts)),
+        b'A' => toggle(show, Sections::of(Section::Attributes)),
+        b'L' => toggle(show, Sections::of(Section::Bans)),
+        b'D' => toggle(show, Sections::SUMMARY),
+        b'n' => show.by_node = !show.by_node,
+        b'r' => show.inactive = !show.inactive,
+        b'R' => show.detail = !show.detail,
+        b'b' => show.brief = !show.brief,
         b'o' => {
             if show.sections.has(Section::Operations) {
                 show.timing = false;
             }
-            Section::Operations
+            toggle(show, Sections::of(Section::Operations));
         }
-        _ => {
-            match key {
-                b'n' => show.by_node = !show.by_node,
-                b'r' => show.inactive = !show.inactive,
-                b'R' => show.detail = !show.detail,
-                b'b' => show.brief = !show.brief,
-                b't' => {
-                    show.timing = !show.timing;
-                    if show.timing {
-                        show.sections = show.sections.with(Sections::of(Section::Operations));
-                    }
-                }
-                b'D' => {
-                    let is_any = show.sections.any(Sections::SUMMARY);
-                    show.sections = match is_any {
-                        true => show.sections.without(Sections::SUMMARY),
-                        false => show.sections.with(Sections::SUMMARY),
-                    };
-                }
-                // Cycles through no fencing history, only the failed and pending actions, and the full history.
-                b'm' => {
-                    let now = show.sections;
-                    show.sections = now.without(Sections::FENCING_ALL).with(match () {
-                        () if now.has(Section::FencingSucceeded) => Sections::NONE,
-                        () if now.any(Sections::FENCING) => Sections::FENCING_ALL,
-                        () => Sections::FENCING,
-                    });
-                }
-                _ => return false,
+        b't' => {
+            show.timing = !show.timing;
+            if show.timing {
+                show.sections = show.sections.with(Sections::of(Section::Operations));
             }
-            return true;
         }
-    };
-    let section = Sections::of(section);
-    show.sections =
-        if show.sections.any(section) { show.sections.without(section) } else { show.sections.with(section) };
+        b'm' => cycle_fence_history(show),
+        _ => return false,
+    }
     true
 }
 
+/// Hides all of `sections` if any of them is shown, and shows them otherwise.
+fn toggle(show: &mut Show, sections: Sections) {
+    show.sections = if show.sections.any(sections) {
+        show.sections.without(sections)
+    } else {
+        show.sections.with(sections)
+    };
+}
+
+/// Cycles through no fencing history, only the failed and pending actions, and the full history.
+fn cycle_fence_history(show: &mut Show) {
+    let next = if show.sections.has(Section::FencingSucceeded) {
+        Sections::NONE
+    } else if show.sections.any(Sections::FENCING) {
+        Sections::FENCING_ALL
+    } else {
+        Sections::FENCING
+    };
+    show.sections = show.sections.without(Sections::FENCING_ALL).with(next);
+}
+
+/// Returns the list of keys, with a star before each option that is on.
 pub fn help(config: &Config) -> String {
     let show = &config.show;
     let has = |section| show.sections.has(section);
     let mut text = "Display option change mode\n\n".to_owned();
-    for (key, what) in KEYS {
+    for (key, description) in KEYS {
         let is_on = match key {
             b'c' => has(Section::Tickets),
             b'f' => has(Section::Failcounts),
@@ -90,9 +90,10 @@ pub fn help(config: &Config) -> String {
             b'D' => !show.sections.any(Sections::SUMMARY),
             b'R' => show.detail,
             b'b' => show.brief,
-            _ => show.sections.any(Sections::FENCING_ALL),
+            b'm' => show.sections.any(Sections::FENCING_ALL),
+            _ => false,
         };
-        let _ = writeln!(text, "{} {}: \t{what}", if is_on { '*' } else { ' ' }, char::from(*key));
+        let _ = writeln!(text, "{} {}: \t{description}", if is_on { '*' } else { ' ' }, char::from(*key));
     }
     text + "\nPress a letter to show or hide its section, any other key to go back\n"
 }

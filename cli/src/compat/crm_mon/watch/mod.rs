@@ -21,14 +21,14 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
 /// Changes come in bursts. This delay lets a burst end, so that only its final state is shown.
-const BURST: Duration = Duration::from_millis(100);
+const BURST_DELAY: Duration = Duration::from_millis(100);
 
 /// In raw mode these arrive as keys, not as signals.
 const CTRL_C: u8 = 0x03;
 const CTRL_Z: u8 = 0x1a;
 
-const NOT_YET: &str = "Waiting until cluster is available on this node ...";
-const LOST: &str = "Connection to the cluster-daemons terminated\nReconnecting...";
+const WAITING_NOTICE: &str = "Waiting until cluster is available on this node ...";
+const RECONNECTING_NOTICE: &str = "Connection to the cluster-daemons terminated\nReconnecting...";
 
 /// The destination of the status.
 enum Destination {
@@ -43,42 +43,44 @@ enum Destination {
 struct Watch<'a> {
     words: &'a [String],
     config: Config,
-    to: Destination,
+    destination: Destination,
     /// The previous CIB, for finding the operations that have ended since.
-    last: Option<Cib>,
+    last_cib: Option<Cib>,
     last_text: String,
     last_fencing: Vec<FenceEvent>,
     /// The last rendered status. It is retained while the cluster is unreachable.
     shown: String,
     is_disconnected: bool,
     /// Whether the list of keys is on the screen.
-    choosing: bool,
+    shows_keys: bool,
 }
 
 pub fn run(config: Config, words: &[String]) -> Outcome {
     let at_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
-    let to = match () {
-        () if config.to.is_some() => Destination::File,
-        () if config.agent.is_some() => Destination::AgentOnly,
-        () if config.fancy && config.form == Form::Text && at_terminal => {
-            Destination::Screen(Screen::open()?)
-        }
-        () => Destination::Lines,
+    let destination = if config.to.is_some() {
+        Destination::File
+    } else if config.agent.is_some() {
+        Destination::AgentOnly
+    } else if config.fancy && config.form == Form::Text && at_terminal {
+        Destination::Screen(Screen::open()?)
+    } else {
+        Destination::Lines
     };
     let is_live = std::env::var_os("CIB_file").is_none_or(|file| file.is_empty());
-    let receiver = events::listen(is_live, matches!(to, Destination::Screen(_)))?;
+    let receiver = events::listen(is_live, matches!(destination, Destination::Screen(_)))?;
     let mut watch = Watch {
         words,
         config,
-        to,
-        last: None,
+        destination,
+        last_cib: None,
         last_text: String::new(),
         last_fencing: Vec::new(),
         shown: String::new(),
         is_disconnected: false,
-        choosing: false,
+        shows_keys: false,
     };
-    watch.config.show.colours = matches!(watch.to, Destination::Screen(_)) && crate::colour::is_wanted();
+    watch.config.show.colours =
+        matches!(watch.destination, Destination::Screen(_)) && crate::colour::is_wanted();
     watch.run_loop(&receiver)
 }
 
@@ -94,11 +96,11 @@ impl Watch<'_> {
                 Ok(Event::Key(key)) => self.handle_key(key)?,
                 Ok(Event::Resized) => self.draw()?,
                 Ok(Event::Changed) => {
-                    std::thread::sleep(BURST);
-                    let mut later = Vec::new();
-                    later.extend(receiver.try_iter().filter(|event| !matches!(event, Event::Changed)));
+                    std::thread::sleep(BURST_DELAY);
+                    let mut deferred = Vec::new();
+                    deferred.extend(receiver.try_iter().filter(|event| !matches!(event, Event::Changed)));
                     self.refresh()?;
-                    for event in later {
+                    for event in deferred {
                         match event {
                             Event::Quit | Event::Key(CTRL_C) => return Ok(Exit::Ok),
                             Event::Key(key) => self.handle_key(key)?,
@@ -112,12 +114,12 @@ impl Watch<'_> {
     }
 
     fn handle_key(&mut self, key: u8) -> Result<(), Problem> {
-        if let (CTRL_Z, Destination::Screen(screen)) = (key, &mut self.to) {
+        if let (CTRL_Z, Destination::Screen(screen)) = (key, &mut self.destination) {
             screen.suspend()?;
             return self.draw();
         }
-        let is_choice = keys::press(&mut self.config, key);
-        self.choosing = key == b'?' || (self.choosing && is_choice);
+        let is_option_key = keys::press(&mut self.config, key);
+        self.shows_keys = key == b'?' || (self.shows_keys && is_option_key);
         self.last_text.clear();
         self.refresh()
     }
@@ -131,7 +133,7 @@ impl Watch<'_> {
                 if text == self.last_text
                     && fencing == self.last_fencing
                     && !was_disconnected
-                    && !matches!(self.to, Destination::Screen(_))
+                    && !matches!(self.destination, Destination::Screen(_))
                 {
                     return Ok(());
                 }
@@ -142,7 +144,7 @@ impl Watch<'_> {
                 self.last_text = text;
                 self.draw()
             }
-            Err(_) if self.is_disconnected && !matches!(self.to, Destination::Screen(_)) => Ok(()),
+            Err(_) if self.is_disconnected && !matches!(self.destination, Destination::Screen(_)) => Ok(()),
             Err(_) => {
                 self.is_disconnected = true;
                 self.draw()
@@ -153,24 +155,24 @@ impl Watch<'_> {
     fn notify_agent(&mut self, text: &str, fencing: &[FenceEvent]) {
         let Some(agent) = &self.config.agent else { return };
         let Ok(cib) = Cib::parse(text) else { return };
-        if let Some(last) = &self.last {
+        if let Some(last_cib) = &self.last_cib {
             let recipient = self.config.recipient.as_deref().unwrap_or_default();
-            let mut ended = operations::ended(last, &cib);
+            let mut ended = operations::ended(last_cib, &cib);
             if self.config.watch_fencing {
                 ended.extend(operations::fenced(&self.last_fencing, fencing));
             }
             ended.iter().for_each(|operation| operation.notify(agent, recipient));
         }
-        self.last = Some(cib);
+        self.last_cib = Some(cib);
     }
 
     fn draw(&mut self) -> Result<(), Problem> {
         let notice = match self.last_text.is_empty() {
-            true => NOT_YET,
-            false => LOST,
+            true => WAITING_NOTICE,
+            false => RECONNECTING_NOTICE,
         };
-        match &mut self.to {
-            Destination::Screen(screen) if self.choosing => screen.draw(&keys::help(&self.config)),
+        match &mut self.destination {
+            Destination::Screen(screen) if self.shows_keys => screen.draw(&keys::help(&self.config)),
             // The last known status stays below the message.
             Destination::Screen(screen) if self.is_disconnected => {
                 screen.draw(&format!("{notice}\n\n{}", self.shown))

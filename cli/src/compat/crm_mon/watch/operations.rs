@@ -7,8 +7,11 @@ use rhapsody_status::words;
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
 
+const OCF_NOT_RUNNING: i32 = 7;
+
+/// The result of an operation or a fence action. Each field becomes a `CRM_notify_*` variable.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Ended {
+pub struct EndedOperation {
     node: String,
     resource: String,
     task: String,
@@ -19,36 +22,38 @@ pub struct Ended {
 
 /// Maps each operation's node and id to its element, and to a string that identifies the call and its result.
 fn operations(cib: &Cib) -> BTreeMap<(String, String), (String, Element)> {
-    let mut all = BTreeMap::new();
+    let mut by_key = BTreeMap::new();
     for state in cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state")) {
         let node = cib.attr(state, "uname").unwrap_or_default();
         for operation in cib.descendants(state).filter(|e| cib.name(*e) == "lrm_rsc_op") {
             let text = |name| cib.attr(operation, name).unwrap_or_default();
             let key = (node.to_owned(), format!("{}/{}", text("operation_key"), text("id")));
-            all.insert(key, (format!("{} {}", text("call-id"), text("transition-magic")), operation));
+            by_key.insert(key, (format!("{} {}", text("call-id"), text("transition-magic")), operation));
         }
     }
-    all
+    by_key
 }
 
-pub fn ended(old: &Cib, new: &Cib) -> Vec<Ended> {
+/// Returns the operations that have a result in `new` which they did not have in `old`.
+pub fn ended(old: &Cib, new: &Cib) -> Vec<EndedOperation> {
     let before = operations(old);
-    let is_new =
-        |(key, (what, _)): &(&_, &(String, Element))| before.get(key).is_none_or(|(was, _)| was != what);
-    let now = operations(new);
-    let mut all: Vec<(&str, Element)> =
-        now.iter().filter(is_new).map(|((node, _), (_, operation))| (node.as_str(), *operation)).collect();
+    let is_new = |(key, (signature, _)): &(&_, &(String, Element))| {
+        before.get(key).is_none_or(|(earlier, _)| earlier != signature)
+    };
+    let after = operations(new);
+    let mut new_results: Vec<(&str, Element)> =
+        after.iter().filter(is_new).map(|((node, _), (_, operation))| (node.as_str(), *operation)).collect();
     // Sort by call id, which is the order in which each node received the operations.
-    all.sort_by_key(|(_, operation)| {
+    new_results.sort_by_key(|(_, operation)| {
         new.attr(*operation, "call-id").and_then(|call| call.parse::<i64>().ok())
     });
-    all.into_iter().filter_map(|(node, operation)| read(new, node, operation)).collect()
+    new_results.into_iter().filter_map(|(node, operation)| read(new, node, operation)).collect()
 }
 
 /// Returns the fence actions that have ended since `old`, under the task name that external agents expect.
-pub fn fenced(old: &[FenceEvent], new: &[FenceEvent]) -> Vec<Ended> {
+pub fn fenced(old: &[FenceEvent], new: &[FenceEvent]) -> Vec<EndedOperation> {
     let ended = new.iter().rev().filter(|event| event.state != FenceState::Pending && !old.contains(event));
-    let to_ended = |event: &FenceEvent| Ended {
+    let to_ended = |event: &FenceEvent| EndedOperation {
         node: event.target.clone(),
         resource: String::new(),
         task: "st_notify_fence".to_owned(),
@@ -60,17 +65,18 @@ pub fn fenced(old: &[FenceEvent], new: &[FenceEvent]) -> Vec<Ended> {
 }
 
 /// Returns `None` for a pending operation, and for a probe that found the resource stopped as expected.
-fn read(cib: &Cib, node: &str, operation: Element) -> Option<Ended> {
+fn read(cib: &Cib, node: &str, operation: Element) -> Option<EndedOperation> {
     let number = |name| cib.attr(operation, name).and_then(|text| text.parse::<i32>().ok());
     let (rc, status) = (number("rc-code")?, number("op-status")?);
     // The format of transition-key is `action:transition:expected exit code:UUID`.
     let expected = cib.attr(operation, "transition-key")?.split(':').nth(2)?.parse().ok()?;
-    if status < 0 || (status == 0 && rc == 7 && expected == 7) {
+    let is_pending = status < 0;
+    if is_pending || (status == 0 && rc == OCF_NOT_RUNNING && expected == OCF_NOT_RUNNING) {
         return None;
     }
     let task = cib.attr(operation, "operation")?;
     let (resource, _) = cib.attr(operation, "operation_key")?.rsplit_once(&format!("_{task}_"))?;
-    Some(Ended {
+    Some(EndedOperation {
         node: node.to_owned(),
         resource: resource.to_owned(),
         task: task.to_owned(),
@@ -80,7 +86,7 @@ fn read(cib: &Cib, node: &str, operation: Element) -> Option<Ended> {
     })
 }
 
-impl Ended {
+impl EndedOperation {
     fn description(&self) -> &'static str {
         match self.status {
             0 if self.rc == self.target_rc => words::exit(0),
@@ -151,6 +157,8 @@ mod tests {
         let history = |state| [FenceEvent { target: "n2".into(), state, ..FenceEvent::default() }];
         let (pending, failed) = (history(FenceState::Pending), history(FenceState::Failed));
         assert!(fenced(&[], &pending).is_empty() && fenced(&failed, &failed).is_empty());
-        assert!(matches!(&fenced(&pending, &failed)[..], [Ended { node, rc: 1, .. }] if node == "n2"));
+        assert!(
+            matches!(&fenced(&pending, &failed)[..], [EndedOperation { node, rc: 1, .. }] if node == "n2")
+        );
     }
 }

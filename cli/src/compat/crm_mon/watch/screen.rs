@@ -23,7 +23,7 @@ impl Screen {
         // Some terminals do not report their size.
         let size = terminal::window_size().ok().filter(|size| size.rows > 0 && size.columns > 0);
         let (rows, columns) = size.map_or((24, 80), |size| (size.rows.into(), size.columns.into()));
-        put(&fitted(text, rows, columns));
+        write_to_terminal(&frame(text, rows, columns));
     }
 
     /// Gives the terminal back to the shell until the program is continued.
@@ -52,7 +52,7 @@ fn leave() {
     let _ = terminal::disable_raw_mode();
 }
 
-fn put(text: &str) {
+fn write_to_terminal(text: &str) {
     use std::io::Write;
     let mut out = std::io::stdout().lock();
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
@@ -60,23 +60,23 @@ fn put(text: &str) {
 
 /// Returns the text and escape sequences for one frame. It overwrites the previous frame without clearing it, to avoid
 /// flicker.
-fn fitted(text: &str, rows: usize, columns: usize) -> String {
+fn frame(text: &str, rows: usize, columns: usize) -> String {
     let mut drawn = HOME.to_string();
-    let lines: Vec<(String, usize)> = text.lines().map(expanded).collect();
+    let lines: Vec<(String, usize)> = text.lines().map(expand_tabs).collect();
     let height = |(_, width): &(String, usize)| width.div_ceil(columns.max(1)).max(1);
-    let mut free = rows;
+    let mut free_rows = rows;
     for (i, line) in lines.iter().enumerate() {
-        let left: usize = lines[i..].iter().map(height).sum();
-        if left > free && height(line) >= free {
+        let needed_rows: usize = lines[i..].iter().map(height).sum();
+        if needed_rows > free_rows && height(line) >= free_rows {
             let _ = write!(drawn, "... {} more lines{CLEAR_LINE}", lines.len() - i);
             return format!("{drawn}{CLEAR_BELOW}");
         }
-        free -= height(line);
+        free_rows -= height(line);
         let _ = write!(
             drawn,
             "{}{CLEAR_LINE}{}",
             line.0,
-            if free > 0 && i + 1 < lines.len() { "\r\n" } else { "" }
+            if free_rows > 0 && i + 1 < lines.len() { "\r\n" } else { "" }
         );
     }
     format!("{drawn}{CLEAR_BELOW}")
@@ -84,7 +84,7 @@ fn fitted(text: &str, rows: usize, columns: usize) -> String {
 
 /// Returns the line with tabs expanded to spaces, and its width without colour codes. A tab only moves the cursor, so
 /// it would leave the previous frame visible.
-fn expanded(line: &str) -> (String, usize) {
+fn expand_tabs(line: &str) -> (String, usize) {
     let (mut text, mut width, mut in_colour) = (String::new(), 0, false);
     for c in line.chars() {
         if c == '\t' {
@@ -109,7 +109,7 @@ mod tests {
     use super::*;
 
     fn lines(text: &str, rows: usize, columns: usize) -> Vec<String> {
-        let drawn = fitted(text, rows, columns)
+        let drawn = frame(text, rows, columns)
             .replace(&HOME.to_string(), "")
             .replace("\x1b[K", "")
             .replace("\x1b[J", "");
@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn tabs_are_expanded_to_spaces() {
-        assert_eq!(expanded("\x1b[32m* a\tb\x1b[0m"), ("\x1b[32m* a     b\x1b[0m".to_owned(), 9));
+        assert_eq!(expand_tabs("\x1b[32m* a\tb\x1b[0m"), ("\x1b[32m* a     b\x1b[0m".to_owned(), 9));
         assert_eq!(lines("12345678\tb", 3, 80), ["12345678        b"]);
     }
 

@@ -5,18 +5,18 @@ use super::exit::Outcome;
 use rhapsody_cib::{Document, Element};
 use rhapsody_status::{finish_result, result_document};
 
-pub struct Answer {
+pub struct Printer {
     tool: &'static str,
     /// `None` for text, which is printed immediately.
     xml: Option<Document>,
     errors: Vec<String>,
 }
 
-impl Answer {
-    pub fn new(tool: &'static str, words: &[String], args: &Args) -> Answer {
+impl Printer {
+    pub fn new(tool: &'static str, words: &[String], args: &Args) -> Printer {
         let xml = (args.value("output-as") == Some("xml"))
             .then(|| result_document(&[&[tool.to_owned()], words].concat().join(" ")));
-        Answer { tool, xml, errors: Vec::new() }
+        Printer { tool, xml, errors: Vec::new() }
     }
 
     /// Outputs `Label: value`, or in XML an element that contains the value.
