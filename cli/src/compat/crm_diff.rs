@@ -130,7 +130,8 @@ pub fn apply_to(cib: &mut Cib, changes: &str) -> Result<(), String> {
     }
 }
 
-/// Returns the patch as a document, or `None` if nothing differs. With `order_matters`, the order of attributes counts too.
+/// Returns the patch as a document, or `None` if nothing differs. With `order_matters`, a moved attribute
+/// counts as a difference.
 pub fn difference(old: &Document, new: &Document, order_matters: bool) -> Option<Document> {
     let mut patchset = Document::parse(&patch::diff(old, new)?).ok()?;
     let changes: Vec<Element> = patchset.children_named(patchset.root(), "change").collect();

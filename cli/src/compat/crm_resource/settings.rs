@@ -115,7 +115,8 @@ fn change_target(call: &Call, cib: &Cib, element: Element, name: &str, verb: &st
         if let Some(child) = inside.filter(|child| find_nvpair(cib, *child, kind(call), name).is_some()) {
             let (child_id, element_id) = (id_of(cib, child), id_of(cib, element));
             notify(format!(
-                "A value for '{name}' already exists in child '{child_id}', performing {verb} on that instead of '{element_id}'"
+                "A value for '{name}' already exists in child '{child_id}', performing {verb} on that \
+                 instead of '{element_id}'"
             ));
             return child;
         }
