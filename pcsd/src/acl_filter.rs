@@ -7,13 +7,13 @@ use rhapsody_cib::acl::{self, Who};
 use rhapsody_cib::{Cib, patch, secrets};
 
 /// The part of `cib` that the user may see; `None` if that is nothing.
-pub fn of(app: &App, user: &User, cib: Cib) -> Option<Cib> {
+pub fn for_user(app: &App, user: &User, cib: Cib) -> Option<Cib> {
     by_acls(app, user, None, cib)
 }
 
-/// Like [`of`] for an earlier CIB, but filters by the ACLs of the current CIB `now` instead of its own.
-pub fn of_earlier(app: &App, user: &User, now: &Cib, earlier: Cib) -> Option<Cib> {
-    by_acls(app, user, Some(now), earlier)
+/// Like [`for_user`] for an earlier CIB, but filters by the ACLs of the current CIB `current` instead of its own.
+pub fn earlier_for_user(app: &App, user: &User, current: &Cib, earlier: Cib) -> Option<Cib> {
+    by_acls(app, user, Some(current), earlier)
 }
 
 fn by_acls(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
@@ -43,16 +43,16 @@ fn permitted(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib
         return Some(cib);
     }
     let groups = user.groups(&app.paths);
-    let mut seen = acl::visible_by(acls, &cib, Who { user: &user.name, groups: &groups })?;
+    let mut visible = acl::visible_by(acls, &cib, Who { user: &user.name, groups: &groups })?;
     // The version is not secret, and a client needs it to name the base of a change.
-    let root = seen.root();
+    let root = visible.root();
     for (name, value) in cib.attrs(cib.root()) {
-        seen.set_attr(root, name, value);
+        visible.set_attr(root, name, value);
     }
-    if seen.child(root, "configuration").is_none() {
-        seen.insert(root, 0, "configuration");
+    if visible.child(root, "configuration").is_none() {
+        visible.insert(root, 0, "configuration");
     }
-    Cib::try_from(seen).ok()
+    Cib::try_from(visible).ok()
 }
 
 /// Whether the ACLs allow actions that write to the status, such as cleanup and fencing.

@@ -18,8 +18,9 @@ type Lookup = (Instant, Vec<(String, IpAddr)>);
 /// Returns all address warnings. Blocks on name lookups, which it does only while at most one node is online.
 pub fn all(app: &App, cib: &Cib, status: &Status) -> Vec<Warning> {
     let conflicts = ServiceAddresses::only_in(cib, &Cib::empty()).literal_conflicts(&app.paths).into_iter();
-    let mut warnings: Vec<Warning> =
-        conflicts.map(|found| Warning { code: "RESOURCE_HAS_NODE_ADDRESS", text: found.message }).collect();
+    let mut warnings: Vec<Warning> = conflicts
+        .map(|conflict| Warning { code: "RESOURCE_HAS_NODE_ADDRESS", text: conflict.message })
+        .collect();
     if status.nodes.iter().filter(|node| node.online).count() <= 1 {
         warnings.extend(own_names_on_loopback(app).iter().map(|(name, address)| Warning {
             code: "NODE_ADDRESS_ON_LOOPBACK",
@@ -36,12 +37,13 @@ fn own_names_on_loopback(app: &App) -> Vec<(String, IpAddr)> {
         return Vec::new();
     }
     let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-    last.take_if(|(at, _)| at.elapsed() > LOOKUP_PERIOD);
-    let (_, found) = last.get_or_insert_with(|| {
+    last.take_if(|(looked_up, _)| looked_up.elapsed() > LOOKUP_PERIOD);
+    let (_, on_loopback) = last.get_or_insert_with(|| {
         let addresses: Vec<String> = nodes.iter().flat_map(|node| node.addresses.clone()).collect();
         (Instant::now(), link_addresses::names_on_loopback(&addresses))
     });
-    let own = cluster_files::own_name(app);
-    let is_own = |name: &String| nodes.iter().any(|node| node.name == own && node.addresses.contains(name));
-    found.iter().filter(|(name, _)| is_own(name)).cloned().collect()
+    let local_name = cluster_files::own_name(app);
+    let is_own =
+        |name: &String| nodes.iter().any(|node| node.name == local_name && node.addresses.contains(name));
+    on_loopback.iter().filter(|(name, _)| is_own(name)).cloned().collect()
 }

@@ -16,7 +16,7 @@ const SHORT_BYTES_MAX: usize = 64 << 10;
 /// The highest [`cost`] of a short body. It is low because many such bodies can be in memory at once.
 const SHORT_COST_MAX: usize = 128 << 10;
 /// After this time a large request releases its memory permit, even if it is still running.
-const ROOM_TIME: Duration = Duration::from_secs(60);
+const PERMIT_TIME_MAX: Duration = Duration::from_secs(60);
 
 pub fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
@@ -42,25 +42,28 @@ pub async fn owner(app: &App, token: &str) -> Option<User> {
     issued.or_else(|| pcs_users::user(app, token).map(|name| User::named(&name)))
 }
 
+/// Returns the effective user of a request: that of the local socket, or the token's owner. A superuser's token may act
+/// as the user in pcs's cookies.
 pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option<User> {
     if peer.user.is_some() {
         return peer.user.clone();
     }
     let owner = owner(app, token(headers)?).await?;
     if owner.is_superuser() {
-        peer.slot.keep();
+        peer.slot.protect();
     }
     let cookies = cookies::parse(header_text(headers, header::COOKIE).unwrap_or_default());
     Some(owner.acting_as(cookies.user, cookies.groups()))
 }
 
 /// A permit to hold a large body in memory. It limits the total size of large bodies, and of the data parsed from them.
-pub struct Room(Option<OwnedSemaphorePermit>);
+pub struct MemoryPermit(Option<OwnedSemaphorePermit>);
 
-impl Room {
+impl MemoryPermit {
+    /// Runs `work`, and holds the permit until it ends or [`PERMIT_TIME_MAX`] has passed.
     pub async fn hold_during<F: Future + Unpin>(self, mut work: F) -> F::Output {
         if let Some(_permit) = self.0
-            && let Ok(output) = tokio::time::timeout(ROOM_TIME, &mut work).await
+            && let Ok(output) = tokio::time::timeout(PERMIT_TIME_MAX, &mut work).await
         {
             return output;
         }
@@ -74,9 +77,9 @@ pub async fn read_body(
     user: Option<&User>,
     headers: &HeaderMap,
     body: Body,
-) -> Result<(Bytes, Room), (u16, String)> {
+) -> Result<(Bytes, MemoryPermit), (u16, String)> {
     if body.is_end_stream() {
-        return Ok((Bytes::new(), Room(None)));
+        return Ok((Bytes::new(), MemoryPermit(None)));
     }
     let limits = &app.settings.limits;
     let may_write = user.is_some_and(|user| Access::Needs(Permission::Write).allows(user, &app.paths));
@@ -85,16 +88,18 @@ pub async fn read_body(
     if declared.is_some_and(|length| length > bytes_max as u64) {
         return Err((413, format!("The request body is longer than {bytes_max} bytes")));
     }
-    let time = Duration::from_secs(limits.body_seconds);
+    let timeout = Duration::from_secs(limits.body_seconds);
     let bytes = declared.map_or(bytes_max, |length| length as usize);
-    let room = match bytes > SHORT_BYTES_MAX {
+    let permit = match bytes > SHORT_BYTES_MAX {
         false => None,
-        true => match tokio::time::timeout(time, app.room.clone().acquire_many_owned(kib(bytes))).await {
-            Ok(Ok(room)) => Some(room),
+        true => match tokio::time::timeout(timeout, app.body_memory.clone().acquire_many_owned(kib(bytes)))
+            .await
+        {
+            Ok(Ok(permit)) => Some(permit),
             _ => return Err((503, "Too many long requests are in progress; try again later".to_owned())),
         },
     };
-    let body = match tokio::time::timeout(time, axum::body::to_bytes(body, bytes_max)).await {
+    let body = match tokio::time::timeout(timeout, axum::body::to_bytes(body, bytes_max)).await {
         Ok(Ok(body)) => body,
         Ok(Err(_)) => {
             return Err((413, format!("The request body was cut off, or is longer than {bytes_max} bytes")));
@@ -104,5 +109,5 @@ pub async fn read_body(
     if is_too_costly(&body) || (bytes_max <= SHORT_BYTES_MAX && cost(&body) > SHORT_COST_MAX) {
         return Err((413, "The request has too many parts for its length".to_owned()));
     }
-    Ok((body, Room(room)))
+    Ok((body, MemoryPermit(permit)))
 }

@@ -34,12 +34,12 @@ pub struct App {
     /// The large responses that are being sent.
     pub outbox: Arc<Outbox>,
     /// The memory budget for large requests and the data parsed from them, in KiB.
-    pub room: Arc<Semaphore>,
+    pub body_memory: Arc<Semaphore>,
     pub request_limits: RequestLimits,
     /// This node's part of the cluster lock.
     pub lease: cluster_lock::Lease,
     /// Serializes the retries of configuration changes that conflicted with another change.
-    pub changes: Arc<tokio::sync::Mutex<()>>,
+    pub retry_lock: Arc<tokio::sync::Mutex<()>>,
     pub refusals: Refusals,
     pub status: crate::status::Cache,
     pub readiness: crate::commands::readiness::Cache,
@@ -56,13 +56,13 @@ impl App {
     pub fn new(paths: Paths, settings: Settings) -> anyhow::Result<Arc<App>> {
         rhapsody_host::format::check_directories(&paths)?;
         // This directory holds keys, tokens and hashes, so other users may not even list it.
-        let own = paths.pcsd("");
+        let pcsd_directory = paths.pcsd("");
         std::fs::DirBuilder::new()
             .recursive(true)
             .mode(0o700)
-            .create(&own)
-            .and_then(|()| std::fs::set_permissions(&own, std::fs::Permissions::from_mode(0o700)))
-            .with_context(|| format!("cannot make {}", own.display()))?;
+            .create(&pcsd_directory)
+            .and_then(|()| std::fs::set_permissions(&pcsd_directory, std::fs::Permissions::from_mode(0o700)))
+            .with_context(|| format!("cannot make {}", pcsd_directory.display()))?;
         // The logs are not world-readable either, because the output of agents may be sensitive.
         let logs = paths.log();
         std::fs::create_dir_all(&logs)
@@ -83,10 +83,10 @@ impl App {
             engines: Engines::new(&paths)?,
             tasks: Tasks::new(settings.limits.tasks),
             outbox: Arc::default(),
-            room: Arc::new(Semaphore::new(crate::serve::kib(settings.limits.body_bytes) as usize)),
+            body_memory: Arc::new(Semaphore::new(crate::serve::kib(settings.limits.body_bytes) as usize)),
             request_limits: RequestLimits::default(),
             lease: cluster_lock::Lease::default(),
-            changes: Arc::default(),
+            retry_lock: Arc::default(),
             refusals: Refusals::default(),
             status: crate::status::Cache::default(),
             readiness: Default::default(),

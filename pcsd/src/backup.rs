@@ -4,7 +4,7 @@
 use crate::app::App;
 use crate::auth::accounts;
 use crate::cluster_files;
-use crate::cluster_files::{Over, Target};
+use crate::cluster_files::{Overwrite, Target};
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
@@ -25,6 +25,7 @@ const CONF: &str = "corosync.conf";
 struct Item {
     name: &'static str,
     required: bool,
+    /// Where the file belongs. It is `None` for the CIB, which the engine stores.
     target: Option<Target<'static>>,
 }
 
@@ -46,7 +47,7 @@ pub struct Backup {
 }
 
 /// Packs this host's files into a tarball.
-pub fn make(app: &App) -> anyhow::Result<Vec<u8>> {
+pub fn create(app: &App) -> anyhow::Result<Vec<u8>> {
     let mut tar = Tar::new();
     tar.add("version.txt", VERSION.to_string().as_bytes(), 0o644)?;
     for item in ITEMS {
@@ -80,17 +81,18 @@ pub fn make(app: &App) -> anyhow::Result<Vec<u8>> {
 
 fn uidgid_files(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     let directory = paths.corosync_uidgid();
-    let mut found = BTreeMap::new();
+    let mut by_name = BTreeMap::new();
     for entry in std::fs::read_dir(&directory).into_iter().flatten().flatten() {
         if let (Ok(name), true) = (entry.file_name().into_string(), entry.path().is_file()) {
             let bytes = std::fs::read(entry.path())
                 .with_context(|| format!("cannot read {}", entry.path().display()))?;
-            found.insert(name, bytes);
+            by_name.insert(name, bytes);
         }
     }
-    Ok(found)
+    Ok(by_name)
 }
 
+/// The extent of a restore.
 #[derive(Clone, Copy)]
 pub enum Scope {
     /// All nodes go back to the backup.
@@ -200,7 +202,7 @@ impl Backup {
         }
         for item in ITEMS.iter().filter(|item| item.name != CONF) {
             let (Some(target), Some(bytes)) = (item.target, self.files.get(item.name)) else { continue };
-            let (code, message) = target.put(app, bytes, Over::Anything);
+            let (code, message) = target.put(app, bytes, Overwrite::Anything);
             if code == "unexpected" {
                 bail!("{message}");
             }

@@ -60,15 +60,16 @@ pub fn read(paths: &Paths, instance: &str) -> anyhow::Result<Option<Instance>> {
 
 /// The names of the tickets of each instance on this host.
 pub fn tickets_by_instance(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<String>>> {
-    let mut all = BTreeMap::new();
+    let mut by_instance = BTreeMap::new();
     for file in rhapsody_engine::files::names_in(&paths.booth()) {
         let Some(instance) = file.strip_suffix(".conf") else { continue };
-        let text = read(paths, instance)?.and_then(|found| found.config.data).unwrap_or_default();
+        let text = read(paths, instance)?.and_then(|files| files.config.data).unwrap_or_default();
         let conf =
             BoothConf::parse(&text).map_err(|error| anyhow!("{file}: unexpected line: {}", error.0))?;
-        all.insert(instance.to_owned(), conf.tickets().iter().map(|ticket| ticket.name.clone()).collect());
+        by_instance
+            .insert(instance.to_owned(), conf.tickets().iter().map(|ticket| ticket.name.clone()).collect());
     }
-    Ok(all)
+    Ok(by_instance)
 }
 
 /// Returns the file name of the configuration's key. A key outside booth's directory is ignored.

@@ -26,7 +26,7 @@ pub enum Target<'a> {
 
 /// Selects which existing file a new one may overwrite.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Over {
+pub enum Overwrite {
     Nothing,
     /// Only an older file, for the kinds of file that have a version.
     Older,
@@ -65,7 +65,7 @@ impl Target<'_> {
     }
 
     /// Writes the file. Returns pcs's result code and a message.
-    pub fn put(self, app: &App, bytes: &[u8], over: Over) -> (&'static str, String) {
+    pub fn put(self, app: &App, bytes: &[u8], over: Overwrite) -> (&'static str, String) {
         match self.try_put(app, bytes, over) {
             Ok(code) => (code, String::new()),
             Err(error) => {
@@ -75,15 +75,17 @@ impl Target<'_> {
         }
     }
 
-    fn try_put(self, app: &App, bytes: &[u8], over: Over) -> anyhow::Result<&'static str> {
+    fn try_put(self, app: &App, bytes: &[u8], over: Overwrite) -> anyhow::Result<&'static str> {
         let path = self.path(app);
         let current =
             files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
         match &current {
             Some(current) if current == bytes => return Ok("same_content"),
             // corosync.conf is exempt: pcs's client does not request a rewrite when it sets up a new cluster.
-            Some(_) if over == Over::Nothing && self != Target::CorosyncConf => return Ok("conflict"),
-            Some(current) if over == Over::Older && !self.is_newer(bytes, current) => return Ok("conflict"),
+            Some(_) if over == Overwrite::Nothing && self != Target::CorosyncConf => return Ok("conflict"),
+            Some(current) if over == Overwrite::Older && !self.is_newer(bytes, current) => {
+                return Ok("conflict");
+            }
             _ => {}
         }
         if self == Target::CorosyncConf {
@@ -172,13 +174,13 @@ pub fn replace_corosync_conf(app: &App, text: &str, if_newer: bool) -> anyhow::R
 
 /// Records, for the next start of the core, the corosync.conf that a command has produced. `None` means that the file
 /// was edited manually.
-pub fn note_changed(app: &App, text: Option<&str>) -> anyhow::Result<()> {
+pub fn record_changed_conf(app: &App, text: Option<&str>) -> anyhow::Result<()> {
     let path = app.paths.corosync_conf_changed();
-    let noted = match text {
+    let written = match text {
         Some(text) => files::write_whole(&path, text.as_bytes(), 0o644),
         None => files::remove(&path).map(drop),
     };
-    noted.with_context(|| format!("cannot write {}", path.display()))
+    written.with_context(|| format!("cannot write {}", path.display()))
 }
 
 fn drop_old_backups(path: &Path) {
@@ -225,14 +227,14 @@ pub fn cluster_name(app: &App) -> Option<String> {
 
 /// Returns this host's name in the [node list](node_names), or its host name if that is not known.
 pub fn own_name(app: &App) -> String {
-    let known = std::fs::read_to_string(app.paths.node_name()).ok();
-    known.filter(|name| node_names(app).contains(name)).unwrap_or_else(|| app.host.clone())
+    let recorded = std::fs::read_to_string(app.paths.node_name()).ok();
+    recorded.filter(|name| node_names(app).contains(name)).unwrap_or_else(|| app.host.clone())
 }
 
 /// Returns the names of the other [nodes](node_names).
 pub fn other_names(app: &App) -> Vec<String> {
-    let own = own_name(app);
-    node_names(app).into_iter().filter(|name| *name != own).collect()
+    let local_name = own_name(app);
+    node_names(app).into_iter().filter(|name| *name != local_name).collect()
 }
 
 /// Returns the names of the nodes of this host's cluster. The list is empty outside a cluster.

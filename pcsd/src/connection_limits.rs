@@ -39,9 +39,9 @@ pub fn network(address: IpAddr) -> IpAddr {
 #[derive(Default)]
 pub struct Slots {
     taken: Mutex<HashMap<Source, usize>>,
-    last: AtomicU64,
+    next_number: AtomicU64,
     /// The connections from nodes' addresses that have not shown a node's token, the oldest first.
-    unproven: Mutex<BTreeMap<u64, (Source, Arc<Notify>)>>,
+    unauthenticated: Mutex<BTreeMap<u64, (Source, Arc<Notify>)>>,
     total: watch::Sender<usize>,
     nodes: Mutex<Option<(Instant, BTreeSet<IpAddr>)>>,
 }
@@ -53,13 +53,13 @@ pub struct Slot {
     number: u64,
     released: AtomicBool,
     /// Closes the slot's connection when notified.
-    pub cut: Arc<Notify>,
+    pub close: Arc<Notify>,
 }
 
 impl Slot {
     /// Protects a connection from eviction, once it has shown the token of a node.
-    pub fn keep(&self) {
-        self.slots.unproven().remove(&self.number);
+    pub fn protect(&self) {
+        self.slots.unauthenticated().remove(&self.number);
     }
 
     /// Frees the slot. The connection may stay open under another limit.
@@ -67,7 +67,7 @@ impl Slot {
         if self.released.swap(true, Ordering::Relaxed) {
             return;
         }
-        self.keep();
+        self.protect();
         let mut taken = self.slots.taken();
         if let Some(count) = taken.get_mut(&self.source) {
             *count -= 1;
@@ -80,14 +80,18 @@ impl Slot {
 }
 
 impl Slots {
-    fn unproven(&self) -> MutexGuard<'_, BTreeMap<u64, (Source, Arc<Notify>)>> {
-        self.unproven.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+    fn unauthenticated(&self) -> MutexGuard<'_, BTreeMap<u64, (Source, Arc<Notify>)>> {
+        self.unauthenticated.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
     fn evict_oldest(&self, source: Source) -> bool {
-        let mut unproven = self.unproven();
-        let oldest = unproven.iter().find(|(_, (other, _))| *other == source).map(|(number, _)| *number);
-        oldest.and_then(|number| unproven.remove(&number)).map(|(_, cut)| cut.notify_one()).is_some()
+        let mut unauthenticated = self.unauthenticated();
+        let oldest =
+            unauthenticated.iter().find(|(_, (other, _))| *other == source).map(|(number, _)| *number);
+        oldest
+            .and_then(|number| unauthenticated.remove(&number))
+            .map(|(_, close)| close.notify_one())
+            .is_some()
     }
 
     fn taken(&self) -> MutexGuard<'_, HashMap<Source, usize>> {
@@ -111,41 +115,45 @@ impl Slots {
         }
     }
 
-    fn take(self: &Arc<Self>, source: Source, own_max: usize, together_max: usize) -> Option<Slot> {
+    /// Takes a slot, within the limit of the source and that of its group: all other hosts, or all users but root.
+    /// Nodes form no group.
+    fn take(self: &Arc<Self>, source: Source, source_max: usize, group_max: usize) -> Option<Slot> {
         let mut taken = self.taken();
         let shares = |other: &Source| match (source, other) {
             (Source::Network(_), Source::Network(_)) => true,
             (Source::User(uid), Source::User(other)) => (uid == 0) == (*other == 0),
             _ => false,
         };
-        let together: usize = taken.iter().filter(|(other, _)| shares(other)).map(|(_, count)| count).sum();
-        let own = taken.get(&source).copied().unwrap_or(0);
-        if together >= together_max || (own >= own_max && !self.evict_oldest(source)) {
+        let of_group: usize = taken.iter().filter(|(other, _)| shares(other)).map(|(_, count)| count).sum();
+        let of_source = taken.get(&source).copied().unwrap_or(0);
+        if of_group >= group_max || (of_source >= source_max && !self.evict_oldest(source)) {
             return None;
         }
-        taken.insert(source, own + 1);
+        taken.insert(source, of_source + 1);
         self.total.send_modify(|total| *total += 1);
-        let (number, cut) = (self.last.fetch_add(1, Ordering::Relaxed), Arc::<Notify>::default());
+        let (number, close) = (self.next_number.fetch_add(1, Ordering::Relaxed), Arc::<Notify>::default());
         if matches!(source, Source::Node(_)) {
-            self.unproven().insert(number, (source, cut.clone()));
+            self.unauthenticated().insert(number, (source, close.clone()));
         }
-        Some(Slot { slots: self.clone(), source, number, released: AtomicBool::new(false), cut })
+        Some(Slot { slots: self.clone(), source, number, released: AtomicBool::new(false), close })
     }
 
     fn is_node(&self, address: IpAddr, app: &App) -> bool {
         let mut nodes = self.nodes.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         match &*nodes {
-            Some((at, known)) if at.elapsed() < NODES_CACHE_TIME => known.contains(&address),
+            Some((cached_at, addresses)) if cached_at.elapsed() < NODES_CACHE_TIME => {
+                addresses.contains(&address)
+            }
             _ => {
-                let known = addresses_of_nodes(app);
-                let found = known.contains(&address);
-                *nodes = Some((Instant::now(), known));
-                found
+                let addresses = addresses_of_nodes(app);
+                let is_listed = addresses.contains(&address);
+                *nodes = Some((Instant::now(), addresses));
+                is_listed
             }
         }
     }
 
-    pub async fn all_left(&self) {
+    pub async fn all_released(&self) {
         let _ = self.total.subscribe().wait_for(|total| *total == 0).await;
     }
 }
@@ -177,11 +185,11 @@ mod tests {
     async fn local_users_cannot_exhaust_their_nodes_connections() {
         let (slots, node) = (Arc::new(Slots::default()), Source::Node("192.0.2.1".parse().unwrap()));
         let [own, users] = [(); 2].map(|()| slots.take(node, 2, 5).unwrap());
-        own.keep();
+        own.protect();
         let next = slots.take(node, 2, 5).unwrap();
-        users.cut.notified().await;
+        users.close.notified().await;
         drop(users);
-        next.keep();
+        next.protect();
         assert!(slots.take(node, 2, 5).is_none());
     }
 

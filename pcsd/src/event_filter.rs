@@ -20,8 +20,8 @@ impl EventFilter {
             return Ok(EventFilter::default());
         }
         let mut whole = cib::whole(ctx).await?;
-        let seen = acl_filter::of(&ctx.app, &ctx.user, whole.clone());
-        if seen.is_none_or(|seen| acl_filter::elements(&seen) < acl_filter::elements(&whole)) {
+        let visible = acl_filter::for_user(&ctx.app, &ctx.user, whole.clone());
+        if visible.is_none_or(|visible| acl_filter::elements(&visible) < acl_filter::elements(&whole)) {
             return Err(ctx.stop(messages::not_authorized_to_see_log(&ctx.user.name)));
         }
         let knows_secrets = acl_filter::knows_secrets(&ctx.app, &ctx.user);

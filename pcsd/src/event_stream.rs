@@ -8,7 +8,7 @@ use axum::http::{Response, header};
 use futures_util::StreamExt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-pub fn is_one(response: &Response<Body>) -> bool {
+pub fn is_event_stream(response: &Response<Body>) -> bool {
     response
         .headers()
         .get(header::CONTENT_TYPE)

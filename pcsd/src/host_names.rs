@@ -54,9 +54,9 @@ fn names(host: &str, addresses: &BTreeSet<IpAddr>, hosts: &str, resolv_conf: &st
 fn own_addresses_and_their_names_are_found() {
     let fib_trie = "  |-- 192.0.2.0\n     /24 link UNICAST\n  |-- 192.0.2.7\n     /32 host LOCAL\n";
     let if_inet6 = "20010db8000000000000000000000007 02 40 00 80 eth0\nfe800000000000000000000000000001 02 40 20 80 eth0\n";
-    let own = addresses(fib_trie, if_inet6);
-    assert_eq!(own.iter().map(IpAddr::to_string).collect::<Vec<_>>(), ["192.0.2.7", "2001:db8::7"]);
+    let local = addresses(fib_trie, if_inet6);
+    assert_eq!(local.iter().map(IpAddr::to_string).collect::<Vec<_>>(), ["192.0.2.7", "2001:db8::7"]);
     let hosts = "127.0.1.1 n1.example n1\n192.0.2.7 n1-ring # old\n192.0.2.8 n2\n";
-    let found = Vec::from_iter(names("n1", &own, hosts, "search lan.\nnameserver 192.0.2.1\n"));
+    let found = Vec::from_iter(names("n1", &local, hosts, "search lan.\nnameserver 192.0.2.1\n"));
     assert_eq!(found, ["localhost", "n1", "n1-ring", "n1.example", "n1.lan"]);
 }

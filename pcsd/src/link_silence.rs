@@ -14,21 +14,21 @@ pub async fn all(app: &App) -> Vec<Silence> {
     if app.engine().capabilities().token_ring {
         return Vec::new();
     }
-    let Ok((known, values)) = tokio::try_join!(app.engine().members(), app.engine().statistics()) else {
+    let Ok((view, statistics)) = tokio::try_join!(app.engine().members(), app.engine().statistics()) else {
         return Vec::new();
     };
-    let mut found = Vec::new();
-    for peer in known.members {
-        let times = &values["links"]["peers"][&peer.name]["longest_silence_ms"];
+    let mut silences = Vec::new();
+    for peer in view.members {
+        let times = &statistics["links"]["peers"][&peer.name]["longest_silence_ms"];
         for (index, link) in peer.link_numbers.iter().enumerate() {
-            found.extend(times[index].as_u64().map(|ms| Silence {
+            silences.extend(times[index].as_u64().map(|ms| Silence {
                 node: peer.name.clone(),
                 link: *link,
                 ms,
             }));
         }
     }
-    found
+    silences
 }
 
 /// Adds a section to a full status, before those that scripts read to the end of the text.

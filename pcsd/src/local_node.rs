@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 
 /// If the core does not stop in this time, the destruction fails and nothing is removed.
-const DESTROY_STOP_TIME: Duration = Duration::from_secs(120);
+const DESTROY_STOP_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub async fn start(app: &App) -> Result<(), String> {
     app.engine().start().await.map_err(|error| error.to_string())
@@ -59,13 +59,13 @@ pub async fn stop_all(app: &App) -> Result<(), String> {
 /// Stops the cluster here and removes everything that makes this host a node of it.
 pub async fn destroy(app: &App) -> Result<(), String> {
     start_core_for_leftovers(app).await?;
-    match tokio::time::timeout(DESTROY_STOP_TIME, app.engine().stop()).await {
+    match tokio::time::timeout(DESTROY_STOP_TIMEOUT, app.engine().stop()).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => return Err(format!("cannot stop the cluster on this node: {error}")),
         Err(_) => {
             return Err(format!(
                 "the cluster on this node did not stop within {} s; nothing was removed",
-                DESTROY_STOP_TIME.as_secs()
+                DESTROY_STOP_TIMEOUT.as_secs()
             ));
         }
     }
@@ -92,7 +92,7 @@ pub fn select_engine(app: &App, name: &str) -> Result<(), String> {
 }
 
 /// Marks this host as added to an existing cluster. Added hosts must not have quorum among themselves alone.
-pub fn note_added(app: &App) -> Result<(), String> {
+pub fn mark_as_added(app: &App) -> Result<(), String> {
     let path = app.paths.added();
     files::private_folder(&app.paths.cib())
         .and_then(|()| files::write_whole(&path, b"", 0o600))

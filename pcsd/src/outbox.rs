@@ -22,9 +22,9 @@ pub struct Outbox {
 
 #[derive(Default)]
 struct Waiting {
-    last: u64,
+    last_number: u64,
     bytes: usize,
-    answers: BTreeMap<u64, (usize, Arc<Notify>)>,
+    responses: BTreeMap<u64, (usize, Arc<Notify>)>,
 }
 
 impl Outbox {
@@ -32,35 +32,35 @@ impl Outbox {
         self.waiting.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// Returns the body of a response. `cut` closes the client's connection if the response is evicted.
-    pub fn body(self: &Arc<Self>, bytes: Bytes, cut: &Arc<Notify>) -> Body {
+    /// Returns the body of a response. `close` closes the client's connection if the response is evicted.
+    pub fn body(self: &Arc<Self>, bytes: Bytes, close: &Arc<Notify>) -> Body {
         if bytes.len() <= FRAME_BYTES {
             return Body::from(bytes);
         }
         let mut waiting = self.waiting();
-        waiting.last += 1;
-        let number = waiting.last;
+        waiting.last_number += 1;
+        let number = waiting.last_number;
         while waiting.bytes + bytes.len() > BYTES_MAX
-            && let Some((_, (bytes, cut))) = waiting.answers.pop_first()
+            && let Some((_, (bytes, close))) = waiting.responses.pop_first()
         {
             waiting.bytes -= bytes;
-            cut.notify_one();
+            close.notify_one();
         }
         waiting.bytes += bytes.len();
-        waiting.answers.insert(number, (bytes.len(), cut.clone()));
+        waiting.responses.insert(number, (bytes.len(), close.clone()));
         drop(waiting);
-        Body::new(Answer { rest: bytes, number, outbox: self.clone() })
+        Body::new(PendingBody { rest: bytes, number, outbox: self.clone() })
     }
 }
 
 /// A response body that is sent in frames, as fast as the client reads.
-struct Answer {
+struct PendingBody {
     rest: Bytes,
     number: u64,
     outbox: Arc<Outbox>,
 }
 
-impl hyper::body::Body for Answer {
+impl hyper::body::Body for PendingBody {
     type Data = Bytes;
     type Error = Infallible;
 
@@ -82,10 +82,10 @@ impl hyper::body::Body for Answer {
     }
 }
 
-impl Drop for Answer {
+impl Drop for PendingBody {
     fn drop(&mut self) {
         let mut waiting = self.outbox.waiting();
-        if let Some((bytes, _)) = waiting.answers.remove(&self.number) {
+        if let Some((bytes, _)) = waiting.responses.remove(&self.number) {
             waiting.bytes -= bytes;
         }
     }
@@ -102,10 +102,10 @@ mod tests {
         let long = Bytes::from(vec![0; BYTES_MAX / 3]);
         let mut bodies: Vec<Body> = clients.iter().map(|client| outbox.body(long.clone(), client)).collect();
         clients[0].notified().await;
-        assert_eq!(outbox.waiting().answers.len(), 3);
+        assert_eq!(outbox.waiting().responses.len(), 3);
         let taken = axum::body::to_bytes(bodies.remove(1), usize::MAX).await.unwrap();
         assert_eq!(taken, long);
         drop(bodies);
-        assert!(outbox.waiting().answers.is_empty() && outbox.waiting().bytes == 0);
+        assert!(outbox.waiting().responses.is_empty() && outbox.waiting().bytes == 0);
     }
 }

@@ -8,7 +8,7 @@ use std::io::{BufRead, IsTerminal, Read};
 const LINE_BYTES_MAX: u64 = 4096;
 
 pub fn set(user: &str) -> anyhow::Result<()> {
-    let paths = own_accounts(user)?;
+    let paths = check_local_account(user)?;
     let password = if std::io::stdin().is_terminal() {
         let first = rpassword::prompt_password(format!("New password of {user}: "))
             .context("cannot read the password")?;
@@ -28,10 +28,11 @@ pub fn set(user: &str) -> anyhow::Result<()> {
 }
 
 pub fn lock(user: &str) -> anyhow::Result<()> {
-    local::lock(&own_accounts(user)?, user)
+    local::lock(&check_local_account(user)?, user)
 }
 
-fn own_accounts(user: &str) -> anyhow::Result<Paths> {
+/// Returns the paths of this host, if the name is valid and the host uses local accounts.
+fn check_local_account(user: &str) -> anyhow::Result<Paths> {
     let paths = Paths::from_env();
     if user.is_empty() || user.len() > 256 || user.chars().any(|c| c.is_control() || c == ':') {
         bail!("'{}' is not a user name", user.escape_default());

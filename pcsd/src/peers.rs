@@ -20,13 +20,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 /// The default timeout of a request, the same as pcs's `--request-timeout`.
-pub const REQUEST_TIME: Duration = Duration::from_secs(60);
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of status queries. It is short, so that a hung host does not delay a status.
-pub const STATUS_TIME: Duration = Duration::from_secs(2);
+pub const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 const FORM: &str = "application/x-www-form-urlencoded";
-const CONNECT_TIME: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest response that is accepted.
-const ANSWER_BYTES_MAX: usize = 64 << 20;
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
 /// The most cached clients. There is one for each host and pin.
 const CLIENTS_MAX: usize = 128;
 
@@ -64,8 +64,8 @@ impl PeerError {
             PeerError::Unreachable(reason) => {
                 messages::node_communication_error_unable_to_connect(request, reason)
             }
-            PeerError::TimedOut(time) => {
-                messages::node_communication_error_timed_out(request, time.as_secs())
+            PeerError::TimedOut(timeout) => {
+                messages::node_communication_error_timed_out(request, timeout.as_secs())
             }
             PeerError::WrongCertificate => messages::node_communication_error_certificate(request),
             PeerError::Changed { known, shown } => messages::host_certificate_changed(known, shown),
@@ -88,40 +88,40 @@ impl fmt::Display for PeerError {
 
 /// A request to a host. Without a form it is a GET, as with pcs's client.
 #[derive(Clone)]
-pub struct Ask {
+pub struct PeerRequest {
     /// The path without a leading slash, such as `remote/check_host`.
     pub path: String,
     pub form: Option<String>,
     /// The content type of `form`, which may also be JSON.
     pub content_type: &'static str,
-    pub time: Duration,
+    pub timeout: Duration,
     /// The user on whose behalf the request is made.
     pub user: User,
 }
 
 tokio::task_local! {
     /// The running command's `--request-timeout`. It is task-local, so that every request of the command uses it.
-    pub static COMMANDS_REQUEST_TIME: Duration;
+    pub static COMMAND_REQUEST_TIMEOUT: Duration;
 }
 
-impl Ask {
+impl PeerRequest {
     pub fn get(path: &str, user: &User) -> Self {
-        let time = COMMANDS_REQUEST_TIME.try_with(|time| *time).unwrap_or(REQUEST_TIME);
-        Ask { path: path.to_owned(), form: None, content_type: FORM, time, user: user.clone() }
+        let timeout = COMMAND_REQUEST_TIMEOUT.try_with(|timeout| *timeout).unwrap_or(REQUEST_TIMEOUT);
+        PeerRequest { path: path.to_owned(), form: None, content_type: FORM, timeout, user: user.clone() }
     }
 
     pub fn post(path: &str, user: &User, pairs: &[(&str, &str)]) -> Self {
-        Ask { form: Some(http::encode(pairs)), ..Self::get(path, user) }
+        PeerRequest { form: Some(http::encode(pairs)), ..Self::get(path, user) }
     }
 
     /// A request that runs a command on the host. [`result_of`] parses the response.
     fn command(name: &str, user: &User, params: &Value) -> Self {
         let body = json!({"command_name": name, "params": params, "options": {}}).to_string();
-        Ask { form: Some(body), content_type: http::JSON, ..Self::get("api/v2/task/run", user) }
+        PeerRequest { form: Some(body), content_type: http::JSON, ..Self::get("api/v2/task/run", user) }
     }
 
-    pub fn within(mut self, time: Duration) -> Self {
-        self.time = time;
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
         self
     }
 }
@@ -130,9 +130,9 @@ fn not_understood() -> PeerError {
     PeerError::Refused("unrecognized response".to_owned())
 }
 
-/// Extracts the result of an [`Ask::command`], or its first error.
-fn result_of(answer: &str) -> Result<Value, PeerError> {
-    let task: TaskResult = serde_json::from_str(answer).map_err(|_| not_understood())?;
+/// Extracts the result of a [`PeerRequest::command`], or its first error.
+fn result_of(response: &str) -> Result<Value, PeerError> {
+    let task: TaskResult = serde_json::from_str(response).map_err(|_| not_understood())?;
     if task.task_finish_type == TaskFinish::Success {
         return Ok(task.result);
     }
@@ -172,7 +172,7 @@ fn new_client(trust: &Trust) -> Result<(reqwest::Client, Seen), PeerError> {
         .http1_only()
         .no_proxy()
         .redirect(reqwest::redirect::Policy::none())
-        .connect_timeout(CONNECT_TIME)
+        .connect_timeout(CONNECT_TIMEOUT)
         // Shorter than any reboot, after which the host would not know the connection.
         .pool_idle_timeout(Duration::from_millis(200))
         .pool_max_idle_per_host(2)
@@ -190,15 +190,15 @@ fn url(destination: &Destination, path: &str) -> String {
     }
 }
 
-fn error_of(error: &reqwest::Error, time: Duration) -> PeerError {
+fn error_of(error: &reqwest::Error, timeout: Duration) -> PeerError {
     if rhapsody_tls::is_wrong_pin(error) {
         PeerError::WrongCertificate
     } else if let Some(reason) = rhapsody_tls::untrusted(error) {
         PeerError::Untrusted(reason)
     } else if error.is_connect() && error.is_timeout() {
-        PeerError::Unreachable(format!("no answer within {} s", CONNECT_TIME.min(time).as_secs()))
+        PeerError::Unreachable(format!("no answer within {} s", CONNECT_TIMEOUT.min(timeout).as_secs()))
     } else if error.is_timeout() && !is_os_error(error) {
-        PeerError::TimedOut(time)
+        PeerError::TimedOut(timeout)
     } else {
         PeerError::Unreachable(rhapsody_tls::cause(error))
     }
@@ -211,10 +211,10 @@ fn is_os_error(error: &(dyn std::error::Error + 'static)) -> bool {
     causes.any(|cause| cause.downcast_ref::<std::io::Error>().is_some_and(|io| io.raw_os_error().is_some()))
 }
 
-async fn read(mut response: reqwest::Response, time: Duration) -> Result<String, PeerError> {
+async fn read(mut response: reqwest::Response, timeout: Duration) -> Result<String, PeerError> {
     let mut bytes = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| error_of(&error, time))? {
-        if bytes.len() + chunk.len() > ANSWER_BYTES_MAX {
+    while let Some(chunk) = response.chunk().await.map_err(|error| error_of(&error, timeout))? {
+        if bytes.len() + chunk.len() > RESPONSE_BYTES_MAX {
             return Err(PeerError::Refused("the response is too long".to_owned()));
         }
         bytes.extend_from_slice(&chunk);
@@ -227,11 +227,11 @@ pub async fn post_unverified(
     destination: &Destination,
     path: &str,
     body: String,
-    time: Duration,
+    timeout: Duration,
 ) -> Result<String, PeerError> {
     let (client, _) = new_client(&Trust::default())?;
-    let response = client.post(url(destination, path)).timeout(time).body(body).send().await;
-    read(response.map_err(|error| error_of(&error, time))?, time).await
+    let response = client.post(url(destination, path)).timeout(timeout).body(body).send().await;
+    read(response.map_err(|error| error_of(&error, timeout))?, timeout).await
 }
 
 /// Logs in at a host. Returns the token and the fingerprint of the host's certificate. An empty token means wrong
@@ -243,7 +243,7 @@ pub async fn log_in(
     pin: Option<&str>,
     user: &str,
     password: &str,
-    time: Duration,
+    timeout: Duration,
 ) -> Result<(String, String), PeerError> {
     // Use a new connection, so that the recorded certificate is the one that received the password.
     let (client, seen) = new_client(&Trust::new(pin, app.paths.site_authorities(), name, &destination.addr))?;
@@ -252,16 +252,16 @@ pub async fn log_in(
     let response = client
         .post(url(destination, "remote/auth"))
         .header("content-type", FORM)
-        .timeout(time)
+        .timeout(timeout)
         .body(body)
         .send()
         .await
         .map_err(|error| match (rhapsody_tls::is_wrong_pin(&error), pin, seen.take()) {
             (true, Some(known), Some(shown)) => PeerError::Changed { known: known.to_owned(), shown },
-            _ => error_of(&error, time),
+            _ => error_of(&error, timeout),
         })?;
     let status = response.status().as_u16();
-    let text = read(response, time).await?;
+    let text = read(response, timeout).await?;
     let seen = seen.take();
     match (status, seen) {
         (200, Some(seen)) => Ok((text.trim().to_owned(), seen)),
@@ -271,40 +271,40 @@ pub async fn log_in(
 }
 
 /// Sends one request to one host, trying its addresses in order. A 400 is [`PeerError::Refused`].
-pub async fn ask(app: &App, name: &str, host: &Host, ask: &Ask) -> Result<String, PeerError> {
-    let deadline = tokio::time::Instant::now() + ask.time;
-    let mut last = PeerError::TimedOut(ask.time);
+pub async fn send(app: &App, name: &str, host: &Host, request: &PeerRequest) -> Result<String, PeerError> {
+    let deadline = tokio::time::Instant::now() + request.timeout;
+    let mut last_error = PeerError::TimedOut(request.timeout);
     for destination in host.destinations(name) {
-        let left = deadline.saturating_duration_since(tokio::time::Instant::now());
-        if left.is_zero() {
+        let remaining = deadline.saturating_duration_since(tokio::time::Instant::now());
+        if remaining.is_zero() {
             break;
         }
-        let mut answer = ask_at(app, name, host, &destination, ask, left).await;
+        let mut response = send_to(app, name, host, &destination, request, remaining).await;
         // Nothing was sent yet. A node of this cluster can prove that the new certificate is its own.
-        let left = || deadline.saturating_duration_since(tokio::time::Instant::now());
-        if answer == Err(PeerError::WrongCertificate)
-            && let Some(proof) = cluster_key::call(app, name, &destination, Vec::new(), left()).await
+        let remaining = || deadline.saturating_duration_since(tokio::time::Instant::now());
+        if response == Err(PeerError::WrongCertificate)
+            && let Some(proof) = cluster_key::call(app, name, &destination, Vec::new(), remaining()).await
         {
             app.known_hosts.repin(name, &proof.certificate);
             let host = Host { cert_sha256: Some(proof.certificate), ..host.clone() };
-            answer = ask_at(app, name, &host, &destination, ask, left()).await;
+            response = send_to(app, name, &host, &destination, request, remaining()).await;
         }
-        match answer {
+        match response {
             // Try the next address only if the request reached no pcsd, because requests are not idempotent.
-            Err(error @ PeerError::Unreachable(_)) => last = error,
+            Err(error @ PeerError::Unreachable(_)) => last_error = error,
             other => return other,
         }
     }
-    Err(last)
+    Err(last_error)
 }
 
-async fn ask_at(
+async fn send_to(
     app: &App,
     name: &str,
     host: &Host,
     destination: &Destination,
-    ask: &Ask,
-    time: Duration,
+    request: &PeerRequest,
+    timeout: Duration,
 ) -> Result<String, PeerError> {
     let mut learned = None;
     let trust =
@@ -317,25 +317,25 @@ async fn ask_at(
             client
         }
     };
-    let url = url(destination, &ask.path);
+    let url = url(destination, &request.path);
     let mut cookie = format!("token={}", host.token);
-    if !ask.user.is_superuser() {
-        let groups = ask.user.groups(&app.paths).join(" ");
+    if !request.user.is_superuser() {
+        let groups = request.user.groups(&app.paths).join(" ");
         let groups = base64::engine::general_purpose::STANDARD.encode(groups);
-        cookie.push_str(&format!("; CIB_user={}; CIB_user_groups={groups}", ask.user.name));
+        cookie.push_str(&format!("; CIB_user={}; CIB_user_groups={groups}", request.user.name));
     }
-    let request = match &ask.form {
+    let builder = match &request.form {
         None => client.get(url),
-        Some(form) => client.post(url).header("content-type", ask.content_type).body(form.clone()),
+        Some(form) => client.post(url).header("content-type", request.content_type).body(form.clone()),
     };
-    let response = request
+    let response = builder
         .header("cookie", cookie)
-        .timeout(time)
+        .timeout(timeout)
         .send()
         .await
-        .map_err(|error| error_of(&error, ask.time))?;
+        .map_err(|error| error_of(&error, request.timeout))?;
     let status = response.status().as_u16();
-    let text = read(response, ask.time).await?;
+    let text = read(response, request.timeout).await?;
     if let Some(seen) = learned
         && let Some(seen) = seen.take()
         && status == 200
@@ -352,7 +352,7 @@ async fn ask_at(
 }
 
 /// The result of each host, in the order in which the hosts were named.
-pub type Answers<T> = Vec<(String, Result<T, PeerError>)>;
+pub type Responses<T> = Vec<(String, Result<T, PeerError>)>;
 
 /// Runs the same command on many hosts in parallel.
 pub async fn call_all<R: Serialize, T: DeserializeOwned>(
@@ -361,57 +361,65 @@ pub async fn call_all<R: Serialize, T: DeserializeOwned>(
     call: Call<R, T>,
     request: &R,
     user: &User,
-    time: Duration,
-) -> Answers<T> {
-    let ask = Ask::command(call.name, user, &call.params(request)).within(time);
+    timeout: Duration,
+) -> Responses<T> {
+    let peer_request = PeerRequest::command(call.name, user, &call.params(request)).with_timeout(timeout);
     let read = |text: String| call.answer(result_of(&text)?).map_err(|_| not_understood());
-    let mut answers = Vec::new();
-    for (name, answer) in ask_all(app, names, &ask).await {
-        answers.push((name, answer.and_then(read)));
+    let mut responses = Vec::new();
+    for (name, response) in send_all(app, names, &peer_request).await {
+        responses.push((name, response.and_then(read)));
     }
-    answers
+    responses
 }
 
 /// Sends the same request to many hosts in parallel. The responses are in the order of `names`.
-pub async fn ask_all(app: &Arc<App>, names: &[String], what: &Ask) -> Answers<String> {
-    each(app, names, |_| what.clone()).await
+pub async fn send_all(app: &Arc<App>, names: &[String], request: &PeerRequest) -> Responses<String> {
+    send_each(app, names, |_| request.clone()).await
 }
 
 /// Sends each host its own request, in parallel. The responses are in the order of `names`. A repeated name gets one
 /// request; otherwise any reader could exhaust the file descriptors.
-pub async fn each(app: &Arc<App>, names: &[String], what: impl Fn(&str) -> Ask) -> Answers<String> {
+pub async fn send_each(
+    app: &Arc<App>,
+    names: &[String],
+    request_for: impl Fn(&str) -> PeerRequest,
+) -> Responses<String> {
     let names: IndexSet<&String> = names.iter().collect();
-    let known = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
+    let known_hosts = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
     // A nodelist without names has addresses in their place until the nodes have met.
     let needs_addresses =
-        names.iter().any(|name| !known.contains_key(*name) && name.parse::<IpAddr>().is_ok());
-    let by_address = if needs_addresses { names_by_address(&known).await } else { HashMap::new() };
+        names.iter().any(|name| !known_hosts.contains_key(*name) && name.parse::<IpAddr>().is_ok());
+    let by_address = if needs_addresses { names_by_address(&known_hosts).await } else { HashMap::new() };
     let running: Vec<_> = names
         .iter()
         .map(|name| {
-            let known_as = if known.contains_key(*name) { *name } else { by_address.get(*name)? };
-            let host = known.get(known_as)?.clone();
-            let (app, name, what) = (app.clone(), known_as.clone(), what(name));
-            Some(tokio::spawn(async move { ask(&app, &name, &host, &what).await }))
+            let known_as = if known_hosts.contains_key(*name) { *name } else { by_address.get(*name)? };
+            let host = known_hosts.get(known_as)?.clone();
+            let (app, name, request) = (app.clone(), known_as.clone(), request_for(name));
+            Some(tokio::spawn(async move { send(&app, &name, &host, &request).await }))
         })
         .collect();
-    let mut answers = Vec::with_capacity(running.len());
+    let mut responses = Vec::with_capacity(running.len());
     for (name, task) in names.into_iter().zip(running) {
-        let answer = match task {
+        let response = match task {
             Some(task) => task.await.unwrap_or_else(|_| Err(PeerError::Refused("internal error".into()))),
             None => Err(PeerError::Unknown(name.clone())),
         };
-        answers.push((name.clone(), answer));
+        responses.push((name.clone(), response));
     }
-    answers
+    responses
 }
 
 /// Maps each address to the known host that resolves to it. An address of several hosts is left out.
 async fn names_by_address(known: &BTreeMap<String, Host>) -> HashMap<String, String> {
     let lookups = known.iter().flat_map(|(name, host)| {
-        host.destinations(name).into_iter().map(move |at| async move {
-            let found = tokio::time::timeout(STATUS_TIME, tokio::net::lookup_host((at.addr, at.port))).await;
-            (name, found.into_iter().flatten().flatten().collect::<Vec<_>>())
+        host.destinations(name).into_iter().map(move |destination| async move {
+            let resolved = tokio::time::timeout(
+                STATUS_TIMEOUT,
+                tokio::net::lookup_host((destination.addr, destination.port)),
+            )
+            .await;
+            (name, resolved.into_iter().flatten().flatten().collect::<Vec<_>>())
         })
     });
     let lookups: Vec<_> = lookups.collect();

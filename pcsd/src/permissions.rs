@@ -37,7 +37,7 @@ impl Access {
     }
 }
 
-fn granted(user: &User, wanted: Permission, paths: &Paths) -> bool {
+fn granted(user: &User, needed: Permission, paths: &Paths) -> bool {
     let entries = match list(paths) {
         Ok(list) => list.permissions,
         Err(error) => {
@@ -52,16 +52,16 @@ fn granted(user: &User, wanted: Permission, paths: &Paths) -> bool {
             "group" => groups.contains(&entry.name),
             _ => false,
         };
-        named && entry.allow.iter().any(|level| includes(level, wanted))
+        named && entry.allow.iter().any(|level| includes(level, needed))
     })
 }
 
-fn includes(level: &str, wanted: Permission) -> bool {
+fn includes(level: &str, needed: Permission) -> bool {
     match level {
         "full" => true,
-        "write" => matches!(wanted, Permission::Write | Permission::Read),
-        "grant" => wanted == Permission::Grant,
-        "read" => wanted == Permission::Read,
+        "write" => matches!(needed, Permission::Write | Permission::Read),
+        "grant" => needed == Permission::Grant,
+        "read" => needed == Permission::Read,
         _ => false,
     }
 }
@@ -90,8 +90,8 @@ impl List {
             agreed.data_version = newest + 1;
             agreed.permissions.retain_mut(|entry| {
                 let same = |other: &&Entry| (&other.kind, &other.name) == (&entry.kind, &entry.name);
-                let there = other.permissions.iter().find(same).map(|other| other.allow.as_slice());
-                entry.allow.retain(|level| there.unwrap_or_default().contains(level));
+                let other_levels = other.permissions.iter().find(same).map(|other| other.allow.as_slice());
+                entry.allow.retain(|level| other_levels.unwrap_or_default().contains(level));
                 !entry.allow.is_empty()
             });
         }

@@ -4,33 +4,36 @@
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::{Ctx, Sink, hosts};
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use rhapsody_api::task::CommandOptions;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-const FIRST: Duration = Duration::from_secs(60);
+const INITIAL_DELAY: Duration = Duration::from_secs(60);
 const INTERVAL: Duration = Duration::from_secs(3600);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+/// A token is 32 bytes in hexadecimal.
+const TOKEN_CHARS: usize = 64;
 
 pub async fn run(app: Arc<App>) {
-    tokio::time::sleep(FIRST).await;
+    tokio::time::sleep(INITIAL_DELAY).await;
     loop {
-        once(&app).await;
+        renew_tokens(&app).await;
         tokio::time::sleep(INTERVAL).await;
     }
 }
 
-async fn once(app: &Arc<App>) {
+async fn renew_tokens(app: &Arc<App>) {
     let Ok(file) = app.known_hosts.load() else { return };
     let names: Vec<String> = file.known_hosts.keys().cloned().collect();
-    let ask = Ask::get("remote/renew_token", &User::superuser()).within(Duration::from_secs(30));
-    let answers = peers::ask_all(app, &names, &ask).await;
-    let renewed: BTreeMap<String, String> = answers
+    let request = PeerRequest::get("remote/renew_token", &User::superuser()).with_timeout(REQUEST_TIMEOUT);
+    let responses = peers::send_all(app, &names, &request).await;
+    let renewed: BTreeMap<String, String> = responses
         .into_iter()
-        .filter_map(|(name, answer)| Some((name, answer.ok()?.trim().to_owned())))
+        .filter_map(|(name, response)| Some((name, response.ok()?.trim().to_owned())))
         // Another kind of server may respond with a web page.
-        .filter(|(_, token)| token.len() == 64 && token.bytes().all(|byte| byte.is_ascii_hexdigit()))
+        .filter(|(_, token)| token.len() == TOKEN_CHARS && token.bytes().all(|byte| byte.is_ascii_hexdigit()))
         .collect();
     if renewed.is_empty() {
         return;

@@ -27,12 +27,12 @@ fn without_key(conf: String) -> String {
 }
 
 /// Returns the files by name. Those that cannot be read are missing, and `errors.txt` has the reasons.
-pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> {
-    let mut found = BTreeMap::new();
+pub async fn collect(app: &Arc<App>, period: RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> {
+    let mut collected = BTreeMap::new();
     let mut errors = Vec::new();
     let mut put = |name: &str, text: Result<String, String>| match text {
         Ok(text) => {
-            found.insert(name.to_owned(), text.into_bytes());
+            collected.insert(name.to_owned(), text.into_bytes());
         }
         Err(error) => errors.push(format!("{name}: {error}")),
     };
@@ -47,15 +47,16 @@ pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<Stri
             Err(error) => Err(format!("{error:#}")),
         },
     };
-    let of_host = app.clone();
-    let Ok(mut known) = tokio::task::spawn_blocking(move || secrets_of_host(&of_host)).await else {
+    let worker_app = app.clone();
+    let Ok(mut known_secrets) = tokio::task::spawn_blocking(move || secrets_of_host(&worker_app)).await
+    else {
         // Return no files rather than ones with secrets in them.
         return BTreeMap::from([(
             "errors.txt".to_owned(),
             b"the secrets to redact could not be read".to_vec(),
         )]);
     };
-    put("cib.xml", cib.map(|xml| without_secrets(&xml, &mut known)));
+    put("cib.xml", cib.map(|xml| without_secrets(&xml, &mut known_secrets)));
     put("running.txt", Ok(if running.is_ok() { "yes\n" } else { "no\n" }.to_owned()));
     if running.is_ok() {
         put(
@@ -73,30 +74,30 @@ pub async fn collect(app: &Arc<App>, time: RangeInclusive<u64>) -> BTreeMap<Stri
         (app.engine().log_directories(), app.engine().transitions_directory());
     let files = tokio::task::spawn_blocking(move || {
         let mut files: BTreeMap<_, _> =
-            log_directories.iter().flat_map(|directory| logs(directory, &time)).collect();
-        let inputs = inputs(&transitions, &time, &mut known);
+            log_directories.iter().flat_map(|directory| logs(directory, &period)).collect();
+        let inputs = inputs(&transitions, &period, &mut known_secrets);
         for text in files.values_mut() {
-            *text = scrub(std::mem::take(text), &known);
+            *text = scrub(std::mem::take(text), &known_secrets);
         }
         files.extend(inputs);
-        (files, known)
+        (files, known_secrets)
     });
     match files.await {
-        Ok((files, known)) => {
-            for text in found.values_mut() {
-                *text = scrub(std::mem::take(text), &known);
+        Ok((files, known_secrets)) => {
+            for text in collected.values_mut() {
+                *text = scrub(std::mem::take(text), &known_secrets);
             }
-            found.extend(files);
+            collected.extend(files);
         }
         Err(_) => {
-            found.clear();
+            collected.clear();
             errors.push("the logs could not be read".to_owned());
         }
     }
     if !errors.is_empty() {
-        found.insert("errors.txt".to_owned(), errors.join("\n").into_bytes());
+        collected.insert("errors.txt".to_owned(), errors.join("\n").into_bytes());
     }
-    found
+    collected
 }
 
 fn read_text(path: &Path) -> Result<String, String> {
@@ -124,24 +125,24 @@ fn sysinfo(app: &App) -> String {
     text
 }
 
-/// Returns the CIB with its secrets hidden, and adds them to `known`.
-fn without_secrets(xml: &str, known: &mut BTreeSet<String>) -> String {
+/// Returns the CIB with its secrets hidden, and adds them to `known_secrets`.
+fn without_secrets(xml: &str, known_secrets: &mut BTreeSet<String>) -> String {
     let Ok(mut cib) = Cib::parse(xml) else { return "the CIB cannot be read\n".to_owned() };
-    known.extend(secrets::hide(&mut cib));
+    known_secrets.extend(secrets::hide(&mut cib));
     cib.to_xml()
 }
 
 /// Collects the secrets of earlier configurations and the hosts' tokens, which no file may contain.
 fn secrets_of_host(app: &App) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
+    let mut collected = BTreeSet::new();
     for checkpoint in app.engine().checkpoints().unwrap_or_default() {
         if let Ok(Some(xml)) = app.engine().checkpoint(checkpoint.number) {
-            without_secrets(&xml, &mut found);
+            without_secrets(&xml, &mut collected);
         }
     }
-    let known = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
-    found.extend(known.into_values().map(|host| host.token));
-    found
+    let known_hosts = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
+    collected.extend(known_hosts.into_values().map(|host| host.token));
+    collected
 }
 
 /// Hides all occurrences of the secrets, both plain and escaped as in JSON.
@@ -153,27 +154,27 @@ fn scrub(bytes: Vec<u8>, secrets: &BTreeSet<String>) -> Vec<u8> {
 }
 
 /// Collects the journal's events in the period, and the end of each other log that was written since the period began.
-fn logs(directory: &Path, time: &RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> {
-    let mut found = BTreeMap::new();
+fn logs(directory: &Path, period: &RangeInclusive<u64>) -> BTreeMap<String, Vec<u8>> {
+    let mut collected = BTreeMap::new();
     for name in names_in(directory) {
         let path = directory.join(&name);
-        if modified(&path).is_none_or(|modified| modified < *time.start()) {
+        if modified(&path).is_none_or(|modified| modified < *period.start()) {
             continue;
         }
         let Ok(bytes) = tail(&path) else { continue };
         let bytes = match name.starts_with("journal.jsonl") {
-            true => events(&bytes, time),
+            true => events(&bytes, period),
             false => bytes,
         };
-        found.insert(name, bytes);
+        collected.insert(name, bytes);
     }
-    found
+    collected
 }
 
-fn events(bytes: &[u8], time: &RangeInclusive<u64>) -> Vec<u8> {
+fn events(bytes: &[u8], period: &RangeInclusive<u64>) -> Vec<u8> {
     let in_period = |line: &[u8]| {
         let mut event = serde_json::from_slice::<Event>(line).ok()?;
-        time.contains(&(event.wall_ms / 1000)).then_some(())?;
+        period.contains(&(event.wall_ms / 1000)).then_some(())?;
         match crate::event_filter::mask_attribute(&mut event) {
             true => Some([serde_json::to_vec(&event).ok()?, vec![b'\n']].concat()),
             false => Some(line.to_vec()),
@@ -185,13 +186,13 @@ fn events(bytes: &[u8], time: &RangeInclusive<u64>) -> Vec<u8> {
 /// Collects the scheduler's inputs in the period, without secrets and compressed with bzip2 again.
 fn inputs(
     directory: &Path,
-    time: &RangeInclusive<u64>,
-    known: &mut BTreeSet<String>,
+    period: &RangeInclusive<u64>,
+    known_secrets: &mut BTreeSet<String>,
 ) -> BTreeMap<String, Vec<u8>> {
     let mut names: Vec<(u64, String)> = names_in(directory)
         .into_iter()
         .filter(|name| name.ends_with(".bz2"))
-        .filter_map(|name| Some((modified(&directory.join(&name)).filter(|at| time.contains(at))?, name)))
+        .filter_map(|name| Some((modified(&directory.join(&name)).filter(|at| period.contains(at))?, name)))
         .collect();
     names.sort();
     let surplus = names.len().saturating_sub(INPUTS_MAX);
@@ -199,7 +200,7 @@ fn inputs(
         let file = std::fs::File::open(directory.join(name))?;
         let xml = std::io::read_to_string(bzip2::read::BzDecoder::new(file).take(files::FILE_BYTES_MAX))?;
         let mut packer = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
-        packer.write_all(without_secrets(&xml, known).as_bytes())?;
+        packer.write_all(without_secrets(&xml, known_secrets).as_bytes())?;
         packer.finish()
     };
     let names = names.into_iter().skip(surplus);

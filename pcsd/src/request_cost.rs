@@ -1,12 +1,13 @@
 //! Estimates the memory that a request needs, from its text and before it is parsed.
 
-/// Whether parsing would take far more memory than the body's length. A body of only the smallest elements, attributes
-/// or values would take fifty times its length, unlike any real CIB.
+/// Whether parsing would take far more memory than the body's length: more than 2 MiB plus 3.5 times that length. A
+/// body of only the smallest elements, attributes or values would take fifty times its length, unlike any real CIB.
 pub fn is_too_costly(body: &[u8]) -> bool {
     cost(body) > (2 << 20) + body.len() / 2 * 7
 }
 
-/// Roughly the bytes of the parsed request.
+/// Roughly the bytes of the parsed request. Each character that begins a JSON value or an XML node adds the estimated
+/// size of that value or node.
 pub fn cost(body: &[u8]) -> usize {
     let (mut cost, mut in_text, mut escaped) = (0, false, false);
     for byte in body {

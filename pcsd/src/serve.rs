@@ -1,7 +1,7 @@
 //! Listeners and connections. A request becomes a [`Call`] by authentication and authorization, and only then is its
 //! body read.
 
-use crate::admission::{self, Room};
+use crate::admission::{self, MemoryPermit};
 use crate::app::App;
 use crate::auth::{User, accounts};
 use crate::connection_limits::{Slot, Slots};
@@ -32,7 +32,7 @@ use tower::ServiceExt;
 const HEAD_BYTES_MAX: usize = 64 << 10;
 const HEADERS_MAX: usize = 100;
 /// After SIGTERM, requests in flight may go on for this long.
-const GRACE: Duration = Duration::from_millis(500);
+const SHUTDOWN_GRACE: Duration = Duration::from_millis(500);
 
 /// The listening sockets, bound but not yet serving.
 pub struct Listeners {
@@ -74,7 +74,7 @@ impl Listeners {
         }
         accepting.spawn(accept_local(app, self.unix, slots.clone(), stop));
         while accepting.join_next().await.is_some() {}
-        let _ = tokio::time::timeout(GRACE, slots.all_left()).await;
+        let _ = tokio::time::timeout(SHUTDOWN_GRACE, slots.all_released()).await;
     }
 }
 
@@ -156,10 +156,10 @@ fn listen_unix(app: &App) -> anyhow::Result<UnixListener> {
     let listener =
         UnixListener::bind(&path).with_context(|| format!("cannot make the socket {}", path.display()))?;
     let group = accounts::group_id(crate::auth::GROUP);
-    let root = rustix::process::geteuid().is_root();
+    let is_root = rustix::process::geteuid().is_root();
     // A user namespace may not have the group. Only root can use the socket then.
-    let given = group.is_some() && (!root || std::os::unix::fs::chown(&path, None, group).is_ok());
-    let mode = if given { 0o660 } else { 0o600 };
+    let has_group = group.is_some() && (!is_root || std::os::unix::fs::chown(&path, None, group).is_ok());
+    let mode = if has_group { 0o660 } else { 0o600 };
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))?;
     Ok(listener)
 }
@@ -191,10 +191,10 @@ async fn accept_tls(
         let tls = tokio_rustls::TlsAcceptor::from(app.tls.config());
         tokio::spawn(async move {
             let _ = stream.set_nodelay(true);
-            let time = Duration::from_secs(app.settings.limits.header_seconds);
+            let timeout = Duration::from_secs(app.settings.limits.header_seconds);
             let stream = tokio::select! {
-                stream = tokio::time::timeout(time, tls.accept(stream)) => stream,
-                _ = slot.cut.notified() => return,
+                stream = tokio::time::timeout(timeout, tls.accept(stream)) => stream,
+                _ = slot.close.notified() => return,
             };
             let Ok(Ok(stream)) = stream else { return };
             let peer = Peer { name: address.to_string().into(), user: None, slot: Arc::new(slot) };
@@ -247,24 +247,25 @@ pub struct Peer {
     pub slot: Arc<Slot>,
 }
 
+/// Serves the requests of one connection, until it closes, is evicted, or becomes an event stream.
 async fn connection<S>(app: Arc<App>, stream: S, peer: Peer, mut stop: watch::Receiver<bool>)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let header_time = Duration::from_secs(app.settings.limits.header_seconds);
-    let (slot, of_service) = (peer.slot.clone(), peer.slot.cut.clone());
+    let header_timeout = Duration::from_secs(app.settings.limits.header_seconds);
+    let (slot, service_close) = (peer.slot.clone(), peer.slot.close.clone());
     let (hand_over, mut handed_over) = mpsc::channel(1);
     let service = service_fn(move |request: Request<hyper::body::Incoming>| {
-        let (app, peer, cut) = (app.clone(), peer.clone(), of_service.clone());
+        let (app, peer, close) = (app.clone(), peer.clone(), service_close.clone());
         let hand_over = hand_over.clone();
         // Box the future, so that an idle connection does not reserve its memory.
         Box::pin(async move {
             let is_get = request.method() == axum::http::Method::GET;
             let has_body = !hyper::body::Body::is_end_stream(request.body());
-            let is_of_pcs =
+            let is_pcs_path =
                 ["/api/", "/remote/"].iter().any(|prefix| request.uri().path().starts_with(prefix));
-            let response = match is_of_pcs || pcs::find(request.uri().path()).is_some() {
-                true => respond(app, peer, request, &cut).await,
+            let response = match is_pcs_path || pcs::find(request.uri().path()).is_some() {
+                true => respond(app, peer, request, &close).await,
                 false => respond_by_router(app, peer, request).await,
             };
             let mut response = with_default_headers(response);
@@ -272,7 +273,7 @@ where
             if has_body && response.status().as_u16() >= 400 {
                 response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
             }
-            if is_get && event_stream::is_one(&response) {
+            if is_get && event_stream::is_event_stream(&response) {
                 let _ = hand_over.try_send(Box::new(response));
                 return std::future::pending().await;
             }
@@ -281,13 +282,13 @@ where
     });
     let mut serving = http1::Builder::new()
         .timer(TokioTimer::new())
-        .header_read_timeout(header_time)
+        .header_read_timeout(header_timeout)
         .max_headers(HEADERS_MAX)
         .max_buf_size(HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service);
     let (stopping, events) = tokio::select! {
         _ = &mut serving => return,
-        _ = slot.cut.notified() => return,
+        _ = slot.close.notified() => return,
         stopping = stop.wait_for(|stop| *stop) => (stopping.is_ok(), None),
         events = handed_over.recv() => (false, events),
     };
@@ -297,7 +298,7 @@ where
         tokio::spawn(async move {
             tokio::select! {
                 _ = sending => {}
-                _ = slot.cut.notified() => {}
+                _ = slot.close.notified() => {}
             }
         });
     } else if stopping {
@@ -318,31 +319,32 @@ async fn respond_by_router(
     }
 }
 
+/// Handles a request for one of pcs's routes.
 async fn respond(
     app: Arc<App>,
     peer: Peer,
     request: Request<hyper::body::Incoming>,
-    cut: &Arc<Notify>,
+    close: &Arc<Notify>,
 ) -> Response<Body> {
     let outbox = app.outbox.clone();
     // Dropped when the client hangs up.
-    let (_here, waits) = watch::channel(());
+    let (_connection, connected) = watch::channel(());
     let is_v2 = request.uri().path().starts_with("/api/v2/");
     let is_head = request.method() == axum::http::Method::HEAD;
     // Run in a separate task, so that a client that disconnects does not stop a change half way, and a panic becomes an
     // error response.
-    let answer = tokio::spawn(async move {
-        match admit(app, peer, request, waits).await {
-            Ok((route, call, room)) => room.hold_during(route.call(call)).await,
+    let handling = tokio::spawn(async move {
+        match admit(app, peer, request, connected).await {
+            Ok((route, call, memory_permit)) => memory_permit.hold_during(route.call(call)).await,
             Err(reply) => reply,
         }
     });
-    let reply = match answer.await {
+    let reply = match handling.await {
         Ok(reply) => reply,
         Err(_) if is_v2 => Reply::v2_error(500, Some("Internal error; see the log of rhapsody-pcsd.")),
         Err(_) => Reply::new(500, crate::http::HTML, "Internal error; see the log of rhapsody-pcsd"),
     };
-    let body = if is_head { Body::empty() } else { outbox.body(reply.body.clone(), cut) };
+    let body = if is_head { Body::empty() } else { outbox.body(reply.body.clone(), close) };
     let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     (status, [(header::CONTENT_TYPE, HeaderValue::from_static(reply.content_type))], body).into_response()
 }
@@ -352,8 +354,8 @@ async fn admit(
     app: Arc<App>,
     peer: Peer,
     request: Request<hyper::body::Incoming>,
-    waits: watch::Receiver<()>,
-) -> Result<(&'static Route, Call, Room), Reply> {
+    connected: watch::Receiver<()>,
+) -> Result<(&'static Route, Call, MemoryPermit), Reply> {
     let (head, body) = request.into_parts();
     let path = head.uri.path();
     let is_v2 = path.starts_with("/api/v2/");
@@ -390,7 +392,7 @@ async fn admit(
         });
     }
     let received = admission::read_body(&app, user.as_ref(), &head.headers, Body::new(body)).await;
-    let (body, room) = received.map_err(|(status, reason)| error(status, &reason))?;
+    let (body, memory_permit) = received.map_err(|(status, reason)| error(status, &reason))?;
     let content_type = head.headers.get(header::CONTENT_TYPE);
     let call = Call {
         user: user.unwrap_or_else(|| User::in_groups("", Some(Vec::new()))),
@@ -400,10 +402,10 @@ async fn admit(
         query: head.uri.query().unwrap_or_default().to_owned(),
         body,
         token,
-        waits,
+        connected,
         app,
     };
-    Ok((route, call, room))
+    Ok((route, call, memory_permit))
 }
 
 /// Converts bytes to KiB, the unit of the memory budget for large requests.

@@ -19,9 +19,11 @@ pub struct Options {
 
 /// One status, ready to be sent.
 pub struct Rendered {
-    made_of: Option<VersionKey>,
+    version_key: Option<VersionKey>,
+    /// The time that the text shows, in seconds since 1970.
     second: i64,
     options: Options,
+    /// Whether the cluster starts at boot.
     enabled: bool,
     /// True if every user may see it, because ACLs are off and it has no secrets.
     for_all: bool,
@@ -50,14 +52,14 @@ impl Cache {
         let cached = self.cached.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         let fits = |rendered: &&Arc<Rendered>| {
             rendered.options == options
-                && rendered.made_of == Some(version)
+                && rendered.version_key == Some(version)
                 && rendered.second == second
                 && rendered.enabled == enabled
         };
         cached.iter().find(fits).cloned()
     }
 
-    fn keep(&self, rendered: Arc<Rendered>) {
+    fn store(&self, rendered: Arc<Rendered>) {
         let mut cached = self.cached.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
         cached.retain(|old| old.options != rendered.options);
         cached.push(rendered);
@@ -75,8 +77,8 @@ pub async fn get(
     let find = |version: Option<VersionKey>| {
         // The states of other daemons are not part of any version, so they bypass the cache.
         let version = version.filter(|_| pcsd.is_empty())?;
-        let found = app.status.find(options, version, rhapsody_host::unix_seconds() as i64, enabled);
-        found.filter(|found| found.for_all || user.is_superuser())
+        let cached = app.status.find(options, version, rhapsody_host::unix_seconds() as i64, enabled);
+        cached.filter(|cached| cached.for_all || user.is_superuser())
     };
     if let Some(rendered) = find(app.engine().version().await?) {
         return Ok(rendered);
@@ -101,9 +103,9 @@ pub async fn get(
         quorum,
         agent_stderr: Vec::new(),
     };
-    let may_keep = user.is_superuser();
+    let is_superuser = user.is_superuser();
     let (worker_app, user) = (app.clone(), user.clone());
-    let making = tokio::task::spawn_blocking(move || {
+    let rendering = tokio::task::spawn_blocking(move || {
         let second = rhapsody_host::unix_seconds() as i64;
         let cib = Cib::parse(&snapshot.cib)
             .map_err(|error| EngineError::Failed(format!("the live CIB cannot be read: {error}")))?;
@@ -111,7 +113,7 @@ pub async fn get(
         let for_all = !rhapsody_cib::acl::enabled(&cib) && !secrets::of_nodes(&cib);
         let cib = match for_all {
             true => cib,
-            false => acl_filter::of(&worker_app, &user, cib).ok_or_else(|| {
+            false => acl_filter::for_user(&worker_app, &user, cib).ok_or_else(|| {
                 let text = format!("Permission denied: the ACLs let user '{}' see nothing", user.name);
                 EngineError::Core(CoreError::Denied { text })
             })?,
@@ -141,7 +143,7 @@ pub async fn get(
             .map_err(|error| EngineError::Failed(format!("the status cannot be written: {error}")))?;
         let (text, status) = (shown.text, Arc::new(shown.status));
         Ok(Arc::new(Rendered {
-            made_of: snapshot.key,
+            version_key: snapshot.key,
             second,
             options,
             enabled,
@@ -151,11 +153,11 @@ pub async fn get(
             json: json.into(),
         }))
     });
-    let rendered = making
+    let rendered = rendering
         .await
         .unwrap_or_else(|_| Err(EngineError::Failed("cannot compute the status from this CIB".to_owned())))?;
-    if pcsd.is_empty() && rendered.made_of.is_some() && (rendered.for_all || may_keep) {
-        app.status.keep(rendered.clone());
+    if pcsd.is_empty() && rendered.version_key.is_some() && (rendered.for_all || is_superuser) {
+        app.status.store(rendered.clone());
     }
     Ok(rendered)
 }

@@ -16,19 +16,19 @@ use tokio::sync::{mpsc, watch};
 pub fn serve() -> anyhow::Result<()> {
     ensure!(rustix::process::geteuid().is_root(), "only root can use --stdio");
     let (sender, mut lines) = mpsc::channel(1);
-    let (present, client) = watch::channel(());
+    let (connection, client) = watch::channel(());
     std::thread::spawn(move || {
         let _ =
             std::io::stdin().lines().map_while(Result::ok).try_for_each(|line| sender.blocking_send(line));
-        drop(present);
+        drop(connection);
     });
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let result = runtime.block_on(async {
         let app = open(Paths::from_env())?;
         while let Some(line) = lines.recv().await {
             let command = serde_json::from_str(&line).context("the input is not a command")?;
-            let Some(answer) = answer(&app, command, client.clone()).await? else { break };
-            writeln!(std::io::stdout(), "{answer}")?;
+            let Some(response) = run_command(&app, command, client.clone()).await? else { break };
+            writeln!(std::io::stdout(), "{response}")?;
         }
         Ok(())
     });
@@ -66,7 +66,7 @@ fn hosts_of_pcs(paths: &Paths) -> anyhow::Result<Option<KnownHosts>> {
 }
 
 /// Runs a command and returns its result, or `None` if the client left during a read. A change is always completed.
-async fn answer(
+async fn run_command(
     app: &Arc<App>,
     command: Command,
     mut client: watch::Receiver<()>,
@@ -77,6 +77,6 @@ async fn answer(
         done = commands::run(app.clone(), User::root(), command, reports.clone()) => done,
         _ = client.changed(), if is_read => return Ok(None),
     };
-    let result = reports.ready().map_or(Ok(result), |json| serde_json::from_str(&json))?;
+    let result = reports.serialized_result().map_or(Ok(result), |json| serde_json::from_str(&json))?;
     Ok(Some(serde_json::to_string(&commands::task_result(String::new(), shown, reports, finish, result))?))
 }

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 /// A finished task is dropped after this long without a request for it.
-const ABANDONED: Duration = Duration::from_secs(60);
+const DEFAULT_RETENTION: Duration = Duration::from_secs(60);
 /// The most tasks of one user, except the superuser.
 const OF_USER_MAX: usize = 32;
 /// A task that runs longer is killed.
@@ -34,7 +34,7 @@ struct Task {
     command: Command,
     reports: Sink,
     created: Instant,
-    asked: Instant,
+    last_request: Instant,
     handle: tokio::task::AbortHandle,
     /// Closed when the task has ended in any way.
     outcome: watch::Receiver<Option<Ended>>,
@@ -47,7 +47,7 @@ impl Task {
     /// The time of the task's end, or of the last request for it if that is later.
     fn unused_since(&self) -> Instant {
         let ended = self.outcome.borrow();
-        ended.as_ref().map_or(self.asked, |ended| ended.at.max(self.asked))
+        ended.as_ref().map_or(self.last_request, |ended| ended.at.max(self.last_request))
     }
 }
 
@@ -68,13 +68,13 @@ impl Tasks {
     /// Runs a command as a task.
     pub fn create(&self, app: &Arc<App>, user: &User, command: Command) -> Option<String> {
         let (shown, reports) = (commands::without_secrets(&command), Sink::default());
-        let (running, ready) =
+        let (running, sink) =
             (commands::run(app.clone(), user.clone(), command, reports.clone()), reports.clone());
         let work = Box::pin(async move {
             let (finish, value) = running.await;
-            (finish, ready.ready().unwrap_or_else(|| value.to_string().into()))
+            (finish, sink.serialized_result().unwrap_or_else(|| value.to_string().into()))
         });
-        self.spawn(user, shown, reports, ABANDONED, work)
+        self.spawn(user, shown, reports, DEFAULT_RETENTION, work)
     }
 
     /// Starts a task and returns its id, or `None` if too many are running. Finished tasks are evicted, the oldest
@@ -88,13 +88,13 @@ impl Tasks {
         work: Work,
     ) -> Option<String> {
         let mut tasks = self.lock();
-        tidy(&mut tasks);
+        expire(&mut tasks);
         let of_user = tasks.values().filter(|task| task.owner == user.name).count();
         let is_full = |tasks: &HashMap<String, Task>| tasks.len() >= self.max;
         if is_full(&tasks) || (of_user >= OF_USER_MAX && !user.is_superuser()) {
-            let mine = |task: &Task| is_full(&tasks) || task.owner == user.name;
-            let ended = tasks.iter().filter(|(_, task)| task.handle.is_finished() && mine(task));
-            let oldest = ended.min_by_key(|(_, task)| task.asked).map(|(ident, _)| ident.clone())?;
+            let is_evictable = |task: &Task| is_full(&tasks) || task.owner == user.name;
+            let ended = tasks.iter().filter(|(_, task)| task.handle.is_finished() && is_evictable(task));
+            let oldest = ended.min_by_key(|(_, task)| task.last_request).map(|(ident, _)| ident.clone())?;
             tasks.remove(&oldest);
         }
         let ident = uuid::Uuid::new_v4().to_string();
@@ -111,7 +111,7 @@ impl Tasks {
             command,
             reports,
             created: now,
-            asked: now,
+            last_request: now,
             handle,
             outcome,
             retention,
@@ -124,9 +124,9 @@ impl Tasks {
     /// The identifiers of a user's tasks, the oldest first.
     pub fn of_user(&self, user: &User) -> Vec<String> {
         let tasks = self.lock();
-        let mut own: Vec<_> = tasks.iter().filter(|(_, task)| task.owner == user.name).collect();
-        own.sort_by_key(|(_, task)| task.created);
-        own.into_iter().map(|(ident, _)| ident.clone()).collect()
+        let mut owned: Vec<_> = tasks.iter().filter(|(_, task)| task.owner == user.name).collect();
+        owned.sort_by_key(|(_, task)| task.created);
+        owned.into_iter().map(|(ident, _)| ident.clone()).collect()
     }
 
     /// Returns when the task has ended, or at once if the user has no such task.
@@ -141,9 +141,9 @@ impl Tasks {
     /// Returns the state of a task, or `None` if it does not exist or belongs to another user.
     pub fn result(&self, user: &User, ident: &str) -> Option<TaskResult> {
         let mut tasks = self.lock();
-        tidy(&mut tasks);
+        expire(&mut tasks);
         let task = tasks.get_mut(ident).filter(|task| task.owner == user.name)?;
-        task.asked = Instant::now();
+        task.last_request = Instant::now();
         let outcome = task.outcome.borrow().clone();
         let (state, finish, result) = match (outcome, task.kill_reason) {
             (Some(Ended { finish, result, .. }), _) => {
@@ -178,7 +178,8 @@ impl Tasks {
     }
 }
 
-fn tidy(tasks: &mut HashMap<String, Task>) {
+/// Kills the tasks that have run too long, and drops the finished ones whose retention has passed.
+fn expire(tasks: &mut HashMap<String, Task>) {
     for task in tasks.values_mut() {
         if !task.handle.is_finished() && task.created.elapsed() > RUN_TIME_MAX {
             task.kill_reason = Some("COMPLETION_TIMEOUT");

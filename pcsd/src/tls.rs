@@ -194,6 +194,7 @@ fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerCon
     Ok(config)
 }
 
+/// Generates a self-signed pair. Returns the key and the certificate, in PEM.
 fn generate(host: &str) -> anyhow::Result<(Vec<u8>, Vec<u8>)> {
     let key = rcgen::KeyPair::generate()?;
     let mut params = rcgen::CertificateParams::new(crate::host_names::all(host))?;

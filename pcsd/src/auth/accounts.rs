@@ -11,12 +11,12 @@ const GROUPS_MAX: usize = 1024;
 /// Returns the user name for a user id.
 pub fn name_of(uid: u32) -> Option<String> {
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut found = std::ptr::null_mut();
+    let mut result = std::ptr::null_mut();
     // SAFETY: `entry` is plain data, filled by the call; its strings live in `buffer`, read before it ends.
     unsafe {
         let mut entry: libc::passwd = std::mem::zeroed();
-        libc::getpwuid_r(uid, &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut found);
-        if found.is_null() {
+        libc::getpwuid_r(uid, &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
+        if result.is_null() {
             return None;
         }
         CStr::from_ptr(entry.pw_name).to_str().ok().map(str::to_owned)
@@ -27,24 +27,24 @@ pub fn name_of(uid: u32) -> Option<String> {
 pub fn user_ids(name: &str) -> Option<(u32, u32)> {
     let name = CString::new(name).ok()?;
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut found = std::ptr::null_mut();
+    let mut result = std::ptr::null_mut();
     // SAFETY: as in `name_of`; only numbers are taken.
     unsafe {
         let mut entry: libc::passwd = std::mem::zeroed();
-        libc::getpwnam_r(name.as_ptr(), &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut found);
-        (!found.is_null()).then_some((entry.pw_uid, entry.pw_gid))
+        libc::getpwnam_r(name.as_ptr(), &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
+        (!result.is_null()).then_some((entry.pw_uid, entry.pw_gid))
     }
 }
 
 pub fn group_id(name: &str) -> Option<u32> {
     let name = CString::new(name).ok()?;
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut found = std::ptr::null_mut();
+    let mut result = std::ptr::null_mut();
     // SAFETY: as in `name_of`; only a number is taken.
     unsafe {
         let mut entry: libc::group = std::mem::zeroed();
-        libc::getgrnam_r(name.as_ptr(), &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut found);
-        (!found.is_null()).then_some(entry.gr_gid)
+        libc::getgrnam_r(name.as_ptr(), &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
+        (!result.is_null()).then_some(entry.gr_gid)
     }
 }
 
@@ -66,12 +66,12 @@ pub fn groups_of(name: &str) -> Vec<String> {
 
 fn group_name(gid: libc::gid_t) -> Option<String> {
     let mut buffer = vec![0 as c_char; BUFFER_BYTES];
-    let mut found = std::ptr::null_mut();
+    let mut result = std::ptr::null_mut();
     // SAFETY: as in `name_of`.
     unsafe {
         let mut entry: libc::group = std::mem::zeroed();
-        libc::getgrgid_r(gid, &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut found);
-        if found.is_null() {
+        libc::getgrgid_r(gid, &mut entry, buffer.as_mut_ptr(), buffer.len(), &mut result);
+        if result.is_null() {
             return None;
         }
         CStr::from_ptr(entry.gr_name).to_str().ok().map(str::to_owned)

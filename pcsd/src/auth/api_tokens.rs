@@ -18,7 +18,7 @@ use tokio::sync::{Notify, watch};
 /// Distinguishes these secrets from login tokens, also for secret scanners.
 pub const PREFIX: &str = "rhp_";
 /// An expired token is listed for this long, which also covers nodes whose clocks differ.
-const KEPT_SECONDS: u64 = 7 * 86_400;
+const RETENTION_SECONDS: u64 = 7 * 86_400;
 
 type ByHash = BTreeMap<String, TokenRecord>;
 /// The inode and modification time of the file; `None` if there is none.
@@ -65,8 +65,8 @@ impl ApiTokens {
         if !*self.synchronized.borrow() {
             self.synchronized.subscribe().wait_for(|done| *done).await.ok()?;
         }
-        let all = self.load().ok()?;
-        let record = all.get(&fingerprint(secret.as_bytes())).filter(|record| is_valid(record))?;
+        let by_hash = self.load().ok()?;
+        let record = by_hash.get(&fingerprint(secret.as_bytes())).filter(|record| is_valid(record))?;
         Some(User::of_token(&record.token.name, record.token.scope))
     }
 
@@ -90,21 +90,22 @@ impl ApiTokens {
     pub fn merge(&self, records: Vec<TokenRecord>) -> anyhow::Result<()> {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let old = self.load()?;
-        let mut all = ByHash::clone(&old);
+        let mut by_hash = ByHash::clone(&old);
         for record in records {
             let revoked = record.revoked;
-            all.entry(record.sha256.clone()).or_insert(record).revoked |= revoked;
+            by_hash.entry(record.sha256.clone()).or_insert(record).revoked |= revoked;
         }
-        all.retain(|_, record| record.token.expires_at.saturating_add(KEPT_SECONDS) > unix_seconds());
-        if all == *old {
+        by_hash
+            .retain(|_, record| record.token.expires_at.saturating_add(RETENTION_SECONDS) > unix_seconds());
+        if by_hash == *old {
             return Ok(());
         }
         let count = |records: &ByHash| records.values().filter(|record| is_revoked(record)).count();
-        if count(&all) > count(&old) {
+        if count(&by_hash) > count(&old) {
             // Exchange at once, so that this node's status also names the nodes that lack the revocation.
             self.exchange_due.notify_one();
         }
-        let file = OnDisk { format_version: format::CURRENT, records: all.into_values().collect() };
+        let file = OnDisk { format_version: format::CURRENT, records: by_hash.into_values().collect() };
         let written = files::write_whole(&self.path, &serde_json::to_vec_pretty(&file)?, 0o600);
         *self.cached.lock().unwrap_or_else(PoisonError::into_inner) = None;
         written.with_context(|| format!("cannot write {}", self.path.display()))
@@ -113,14 +114,14 @@ impl ApiTokens {
     fn load(&self) -> anyhow::Result<Arc<ByHash>> {
         let stamp = self.path.metadata().ok().map(|file| (file.ino(), file.mtime(), file.mtime_nsec()));
         let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, all)) = cached.as_ref().filter(|(known, _)| *known == stamp) {
-            return Ok(all.clone());
+        if let Some((_, by_hash)) = cached.as_ref().filter(|(cached_stamp, _)| *cached_stamp == stamp) {
+            return Ok(by_hash.clone());
         }
         let records = self.read().with_context(|| format!("cannot use {}", self.path.display()))?;
-        let all: Arc<ByHash> =
+        let by_hash: Arc<ByHash> =
             Arc::new(records.into_iter().map(|record| (record.sha256.clone(), record)).collect());
-        *cached = Some((stamp, all.clone()));
-        Ok(all)
+        *cached = Some((stamp, by_hash.clone()));
+        Ok(by_hash)
     }
 
     fn read(&self) -> anyhow::Result<Vec<TokenRecord>> {

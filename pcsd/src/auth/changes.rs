@@ -18,19 +18,19 @@ pub fn authorize(paths: &Paths, user: &User, old: &Cib, new: &Cib) -> Result<(),
 
 fn changes_acls(old: &Cib, new: &Cib) -> bool {
     acl::enabled(old) != acl::enabled(new)
-        || switches(old) != switches(new)
+        || enable_acl_values(old) != enable_acl_values(new)
         || rules(old, new) != rules(new, new)
 }
 
 fn section(cib: &Cib, name: &str) -> impl Iterator<Item = Element> + use<> {
-    let found =
+    let element =
         cib.child(cib.root(), "configuration").and_then(|configuration| cib.child(configuration, name));
-    let below = found.map(|section| cib.descendants(section).filter(|e| *e != section).collect::<Vec<_>>());
+    let below = element.map(|section| cib.descendants(section).filter(|e| *e != section).collect::<Vec<_>>());
     below.into_iter().flatten()
 }
 
 /// The values of `enable-acl`. They are compared too, because the ACLs may hide the one in force from the user.
-fn switches(cib: &Cib) -> Vec<Option<&str>> {
+fn enable_acl_values(cib: &Cib) -> Vec<Option<&str>> {
     let pairs = section(cib, "crm_config").filter(|pair| cib.attr(*pair, "name") == Some("enable-acl"));
     pairs.map(|pair| cib.attr(pair, "value")).collect()
 }

@@ -42,7 +42,8 @@ pub struct Response {
 struct Key(hmac::Key);
 
 impl Key {
-    fn of(app: &App) -> Option<Key> {
+    /// Returns `None` if this host is no node, or its key is too short.
+    fn load(app: &App) -> Option<Key> {
         let bytes = files::read_optional(&Target::CorosyncAuthkey.path(app)).ok()??;
         (bytes.len() >= KEY_BYTES_MIN && app.paths.corosync_conf().exists()).then(|| Key::derive(&bytes))
     }
@@ -74,12 +75,12 @@ pub async fn call(
     node: &str,
     destination: &Destination,
     revoked: Vec<TokenRecord>,
-    time: Duration,
+    timeout: Duration,
 ) -> Option<Response> {
-    let key = Key::of(app).filter(|_| cluster_files::node_names(app).iter().any(|name| name == node))?;
+    let key = Key::load(app).filter(|_| cluster_files::node_names(app).iter().any(|name| name == node))?;
     let request = Request { to: node.to_owned(), nonce: super::tokens::random().ok()?, revoked };
     let body = key.sign(REQUEST, &request)?;
-    let response = peers::post_unverified(destination, "remote/node_proof", body, time).await.ok()?;
+    let response = peers::post_unverified(destination, "remote/node_proof", body, timeout).await.ok()?;
     key.verify(&request.nonce, response.as_bytes())
 }
 
@@ -87,11 +88,11 @@ pub async fn call(
 pub async fn respond(call: Call) -> Reply {
     let app = &call.app;
     let signed = || {
-        let key = Key::of(app)?;
+        let key = Key::load(app)?;
         let request: Request = key.verify(REQUEST, &call.body)?;
         // A node that has never run may not know which entry of the node list it is.
-        let own = cluster_files::own_name(app);
-        if request.to != own && cluster_files::node_names(app).contains(&own) {
+        let local_name = cluster_files::own_name(app);
+        if request.to != local_name && cluster_files::node_names(app).contains(&local_name) {
             return None;
         }
         let merged = app.api_tokens.merge(request.revoked.into_iter().filter(is_revoked).collect());

@@ -68,12 +68,12 @@ pub fn check(paths: &Paths, user: &str, password: &str) -> bool {
         passes: PASSES,
         locked: true,
     };
-    let tried = account.unwrap_or(&dummy);
-    let same = hash_with(tried, password).is_some_and(|hash| {
-        let wanted = STANDARD_NO_PAD.decode(&tried.hash).unwrap_or_default();
-        bool::from(hash.as_slice().ct_eq(wanted.as_slice()))
+    let checked = account.unwrap_or(&dummy);
+    let is_correct = hash_with(checked, password).is_some_and(|hash| {
+        let expected = STANDARD_NO_PAD.decode(&checked.hash).unwrap_or_default();
+        bool::from(hash.as_slice().ct_eq(expected.as_slice()))
     });
-    same && account.is_some_and(|account| !account.locked)
+    is_correct && account.is_some_and(|account| !account.locked)
 }
 
 fn hash_with(account: &Account, password: &str) -> Option<[u8; HASH_BYTES]> {

@@ -144,12 +144,12 @@ impl Logins {
 
     async fn check(&self, user: &str, password: &str) -> bool {
         // Check invalid credentials as empty ones, so that they take as long as valid ones.
-        let sane = !user.is_empty()
+        let is_well_formed = !user.is_empty()
             && user.len() <= CREDENTIAL_BYTES_MAX
             && password.len() <= CREDENTIAL_BYTES_MAX
             && !user.contains('\0')
             && !password.contains('\0');
-        let (user, password) = if sane { (user, password) } else { ("", "") };
+        let (user, password) = if is_well_formed { (user, password) } else { ("", "") };
         let (user, password, paths) = (user.to_owned(), password.to_owned(), self.paths.clone());
         let Ok(_slot) = self.slots.acquire().await else { return false };
         tokio::task::spawn_blocking(move || {
@@ -161,7 +161,7 @@ impl Logins {
         })
         .await
         .unwrap_or(false)
-            && sane
+            && is_well_formed
     }
 }
 

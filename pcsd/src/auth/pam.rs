@@ -125,8 +125,8 @@ extern "C" fn converse(
     // SAFETY: PAM gives `count` messages and takes as many responses, allocated by malloc; `data` is
     // the password that `check` holds until PAM has ended.
     unsafe {
-        let answers = libc::calloc(count as usize, std::mem::size_of::<Response>()).cast::<Response>();
-        if answers.is_null() {
+        let allocated = libc::calloc(count as usize, std::mem::size_of::<Response>()).cast::<Response>();
+        if allocated.is_null() {
             return PAM_CONV_ERR;
         }
         for index in 0..count as usize {
@@ -136,23 +136,23 @@ extern "C" fn converse(
             }
             if matches!((*message).style, PAM_PROMPT_ECHO_OFF | PAM_PROMPT_ECHO_ON) {
                 let password = CStr::from_ptr(data.cast::<c_char>());
-                (*answers.add(index)).text = libc::strdup(password.as_ptr());
+                (*allocated.add(index)).text = libc::strdup(password.as_ptr());
             }
         }
-        *responses = answers;
+        *responses = allocated;
     }
     PAM_SUCCESS
 }
 
 #[test]
-fn every_service_with_rules_of_its_own_is_asked() {
+fn every_service_with_custom_rules_is_checked() {
     let stock = include_str!("../../../packaging/pam.d/rhapsody");
     let custom = format!("auth requisite pam_succeed_if.so user != former\n{stock}");
-    let asked = |ours: &str, theirs: Option<&str>| {
+    let chosen = |ours: &str, theirs: Option<&str>| {
         services(|name| if name == c"pcsd" { theirs } else { Some(ours) }.map(Vec::from))
     };
-    assert_eq!(asked(stock, None), [c"rhapsody"]);
-    assert_eq!(asked(stock, Some(stock)), [c"rhapsody"]);
-    assert_eq!(asked(stock, Some(&custom)), [c"pcsd"]);
-    assert_eq!(asked(&custom, Some(&custom)), [c"rhapsody", c"pcsd"]);
+    assert_eq!(chosen(stock, None), [c"rhapsody"]);
+    assert_eq!(chosen(stock, Some(stock)), [c"rhapsody"]);
+    assert_eq!(chosen(stock, Some(&custom)), [c"pcsd"]);
+    assert_eq!(chosen(&custom, Some(&custom)), [c"rhapsody", c"pcsd"]);
 }

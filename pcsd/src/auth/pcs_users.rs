@@ -1,4 +1,4 @@
-//! The tokens in pcs's `pcs_users.conf`, which roles write instead of running `host auth`.
+//! The tokens in pcs's `pcs_users.conf`, which Ansible roles write instead of running `host auth`.
 //!
 //! The file is read at each use and never copied, so a token is valid for exactly as long as it is listed.
 
@@ -11,6 +11,8 @@ use serde_json::Value;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
+/// A shorter token is refused even if it is listed, because it could be guessed. `pcsd accept_token` has the same
+/// minimum.
 const TOKEN_BYTES_MIN: usize = 16;
 
 fn path(app: &App) -> PathBuf {
@@ -19,16 +21,19 @@ fn path(app: &App) -> PathBuf {
 
 /// Reads the file. It is ignored if other users can write it, or if it belongs to pcs's pcsd on another port.
 fn entries(app: &App) -> Vec<Value> {
-    let is_own = |file: std::fs::Metadata| {
+    let is_protected = |file: std::fs::Metadata| {
         file.is_file() && file.uid() == rustix::process::geteuid().as_raw() && file.mode() & 0o022 == 0
     };
-    if !path(app).metadata().is_ok_and(is_own) || crate::mirror::is_foreign(&app.paths, app.settings.port) {
+    if !path(app).metadata().is_ok_and(is_protected)
+        || crate::mirror::is_foreign(&app.paths, app.settings.port)
+    {
         return Vec::new();
     }
     serde_json::from_str(&text_file::read_settings(path(app)).unwrap_or_default()).unwrap_or_default()
 }
 
-/// Compares hashes, so that the time reveals nothing of the token.
+/// Whether the entry has this token. It compares hashes to prevent a timing attack: the duration of a direct comparison
+/// would reveal how many leading bytes are right.
 fn is_token(entry: &Value, token: &str) -> bool {
     entry["token"]
         .as_str()
@@ -40,22 +45,23 @@ pub fn user(app: &App, token: &str) -> Option<String> {
     let entry =
         entries(app).into_iter().find(|entry| token.len() >= TOKEN_BYTES_MIN && is_token(entry, token))?;
     let name = entry["username"].as_str()?;
-    (name == SUPERUSER || standing::of(&app.paths, name).is_some()).then(|| name.to_owned())
+    (name == SUPERUSER || standing::current(&app.paths, name).is_some()).then(|| name.to_owned())
 }
 
+/// Whether the file lists this token.
 pub fn has(app: &App, token: &str) -> bool {
     entries(app).iter().any(|entry| is_token(entry, token))
 }
 
 /// Removes these tokens, or all if none is given.
 pub fn remove(app: &App, tokens: &[String]) -> anyhow::Result<()> {
-    let mut kept = entries(app);
-    let count = kept.len();
-    kept.retain(|entry| !tokens.is_empty() && !tokens.iter().any(|token| is_token(entry, token)));
-    if kept.len() == count {
+    let mut remaining = entries(app);
+    let count = remaining.len();
+    remaining.retain(|entry| !tokens.is_empty() && !tokens.iter().any(|token| is_token(entry, token)));
+    if remaining.len() == count {
         return Ok(());
     }
-    files::write_whole(&path(app), &serde_json::to_vec_pretty(&kept)?, 0o600)
+    files::write_whole(&path(app), &serde_json::to_vec_pretty(&remaining)?, 0o600)
         .with_context(|| format!("cannot write {}", path(app).display()))
 }
 

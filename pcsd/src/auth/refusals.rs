@@ -11,6 +11,7 @@ const NAME_CHARS_MAX: usize = 32;
 #[derive(Default)]
 pub struct Refusals(Mutex<Option<Minute>>);
 
+/// The counters of the current minute.
 struct Minute {
     began: Instant,
     logged: u32,
@@ -24,6 +25,7 @@ impl Refusals {
         }
     }
 
+    /// Counts a refusal, and returns its line unless the limit is reached.
     fn line(&self, user: &str, from: &str, now: Instant) -> Option<String> {
         let mut minute = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let before = minute.take().unwrap_or(Minute { began: now, logged: 0, suppressed: 0 });
@@ -51,9 +53,9 @@ impl Refusals {
 
 /// Truncates and quotes an untrusted user name for the log.
 pub fn short(user: &str) -> String {
-    let begin: String = user.chars().take(NAME_CHARS_MAX).collect();
-    let more = if begin.len() < user.len() { "..." } else { "" };
-    format!("{begin:?}{more}")
+    let prefix: String = user.chars().take(NAME_CHARS_MAX).collect();
+    let ellipsis = if prefix.len() < user.len() { "..." } else { "" };
+    format!("{prefix:?}{ellipsis}")
 }
 
 #[cfg(test)]

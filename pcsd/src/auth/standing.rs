@@ -7,7 +7,7 @@ use rhapsody_host::Paths;
 use rhapsody_tls::fingerprint;
 
 /// Returns a fingerprint that changes with the password, or `None` if the account cannot log in.
-pub fn of(paths: &Paths, user: &str) -> Option<String> {
+pub fn current(paths: &Paths, user: &str) -> Option<String> {
     if !uses_pam(paths) {
         return local::secret_of(paths, user).map(|secret| fingerprint(secret.as_bytes()));
     }
@@ -16,10 +16,10 @@ pub fn of(paths: &Paths, user: &str) -> Option<String> {
 }
 
 /// The value to record for a token that was issued without one; `None` if the account is locked. It does not ask
-/// the name service, which may be unreachable at startup: [`of`] checks the account at each request.
+/// the name service, which may be unreachable at startup: [`current`] checks the account at each request.
 pub fn for_old_token(paths: &Paths, user: &str) -> Option<String> {
     if !uses_pam(paths) {
-        return of(paths, user);
+        return current(paths, user);
     }
     let shadow = shadow();
     let is_locked = shadow.lines().any(|line| line.starts_with(&format!("{user}:!$")));
@@ -42,6 +42,7 @@ fn of_password(user: &str, shadow: &str) -> Option<String> {
     }
 }
 
+/// The fingerprint of the password in a line of `/etc/shadow`, or `None` if the account has expired.
 fn in_shadow(line: &str, today: u64) -> Option<String> {
     let fields: Vec<&str> = line.split(':').collect();
     // `*` and `!` rule out a Unix password, but another PAM module may accept the user. Locking an account still
@@ -49,6 +50,7 @@ fn in_shadow(line: &str, today: u64) -> Option<String> {
     let password = fields.get(1)?;
     let days = |field: usize| fields.get(field)?.parse::<u32>().ok().map(u64::from);
     // The fields of shadow(5): the day of the last change, the maximum password age, and the inactivity period.
+    // Field 7 is the day on which the account expires.
     let inactive = || Some(days(2).filter(|day| *day > 0)? + days(4)? + days(6)? + 1);
     [days(7), inactive()]
         .into_iter()

@@ -15,7 +15,10 @@ const FAILURE_LIFETIME: Duration = Duration::from_secs(600);
 const WAITING_MAX: u32 = 4;
 /// The most entries that are tracked. The oldest is evicted first.
 const ENTRIES_MAX: usize = 4096;
+/// User names are truncated to this length, which bounds the size of an entry.
+const USER_CHARS_MAX: usize = 64;
 
+/// The client's network and the user name.
 type Key = (String, String);
 
 #[derive(Default)]
@@ -47,7 +50,7 @@ impl Throttle {
     pub fn enter(&self, address: &str, user: &str) -> Option<Attempt> {
         let now = Instant::now();
         let address = address.parse().map_or_else(|_| address.to_owned(), |at| network(at).to_string());
-        let key = (address, user.chars().take(64).collect::<String>());
+        let key = (address, user.chars().take(USER_CHARS_MAX).collect::<String>());
         let mut entries = lock(&self.entries);
         if entries.len() >= ENTRIES_MAX && !entries.contains_key(&key) {
             entries.retain(|_, entry| entry.waiting > 0 || now - entry.last < FAILURE_LIFETIME);
@@ -70,7 +73,7 @@ impl Throttle {
         entry.waiting += 1;
         let delay = match entry.failures.checked_sub(FREE_FAILURES) {
             None => Duration::ZERO,
-            Some(more) => DELAY_MAX.min(DELAY_FIRST * 2u32.pow(more.min(10))),
+            Some(excess) => DELAY_MAX.min(DELAY_FIRST * 2u32.pow(excess.min(10))),
         };
         drop(entries);
         Some(Attempt { entries: self.entries.clone(), key, delay, accepted: false })

@@ -39,7 +39,8 @@ impl Confirmations {
         serde_json::from_slice(&bytes).unwrap_or_default()
     }
 
-    /// `reported` has the revocations that each node listed in this exchange.
+    /// Removes the nodes that have confirmed a revocation. `reported` has the records that each node sent in this
+    /// exchange.
     fn update(
         &mut self,
         revoked: &[TokenRecord],
@@ -51,14 +52,14 @@ impl Confirmations {
             let all = || nodes.iter().cloned().collect();
             let missing = self.missing.entry(record.sha256.clone()).or_insert_with(all);
             missing.retain(|node| {
-                nodes.contains(node) && !reported.get(node).is_some_and(|theirs| revokes(theirs, record))
+                nodes.contains(node) && !reported.get(node).is_some_and(|records| revokes(records, record))
             });
         }
     }
 }
 
-fn revokes(records: &[TokenRecord], wanted: &TokenRecord) -> bool {
-    records.iter().any(|record| record.revoked && record.sha256 == wanted.sha256)
+fn revokes(records: &[TokenRecord], token: &TokenRecord) -> bool {
+    records.iter().any(|record| record.revoked && record.sha256 == token.sha256)
 }
 
 fn revoked(app: &App) -> anyhow::Result<Vec<TokenRecord>> {
@@ -67,19 +68,19 @@ fn revoked(app: &App) -> anyhow::Result<Vec<TokenRecord>> {
 
 /// Exchanges lists with all other nodes. Returns those with which that failed; they may still have received the
 /// revocations, which [`unconfirmed`] shows.
-pub async fn exchange(app: &Arc<App>, time: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
+pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
     static UPDATING: Mutex<()> = Mutex::new(());
-    let (own, revoked_before) = (Records { records: app.api_tokens.records()? }, revoked(app)?);
+    let (local, revoked_before) = (Records { records: app.api_tokens.records()? }, revoked(app)?);
     let nodes = cluster_files::other_names(app);
     let (mut reported, mut failed) = (BTreeMap::new(), Vec::new());
-    for (node, answer) in peers::call_all(app, &nodes, TOKEN_SYNC, &own, &User::superuser(), time).await {
-        match answer {
-            Ok(theirs) => drop(reported.insert(node, theirs.records)),
+    for (node, reply) in peers::call_all(app, &nodes, TOKEN_SYNC, &local, &User::superuser(), timeout).await {
+        match reply {
+            Ok(response) => drop(reported.insert(node, response.records)),
             Err(error) => failed.push((node, error)),
         }
     }
     let refusing = failed.iter().filter(|(_, error)| !error.is_silence()).map(|(node, _)| async {
-        Some((node.clone(), exchange_revocations(app, node, &revoked_before, time).await?))
+        Some((node.clone(), exchange_revocations(app, node, &revoked_before, timeout).await?))
     });
     let refusing: Vec<_> = refusing.collect();
     reported.extend(futures_util::future::join_all(refusing).await.into_iter().flatten());
@@ -107,18 +108,18 @@ async fn exchange_revocations(
     app: &App,
     node: &str,
     revoked: &[TokenRecord],
-    time: Duration,
+    timeout: Duration,
 ) -> Option<Vec<TokenRecord>> {
-    let known = app.known_hosts.load().ok().and_then(|mut file| file.known_hosts.remove(node));
+    let known_host = app.known_hosts.load().ok().and_then(|mut file| file.known_hosts.remove(node));
     let by_name = || vec![Destination { addr: node.to_owned(), port: app.settings.port }];
-    for destination in known.map_or_else(by_name, |host| host.destinations(node)) {
+    for destination in known_host.map_or_else(by_name, |host| host.destinations(node)) {
         let call =
-            |records: &[TokenRecord]| cluster_key::call(app, node, &destination, records.to_vec(), time);
+            |records: &[TokenRecord]| cluster_key::call(app, node, &destination, records.to_vec(), timeout);
         let Some(mut response) = call(&[]).await else { continue };
         let lacking: Vec<TokenRecord> =
             revoked.iter().filter(|record| !revokes(&response.revoked, record)).cloned().collect();
-        for part in lacking.chunks(cluster_key::RECORDS_MAX) {
-            response = call(part).await?;
+        for batch in lacking.chunks(cluster_key::RECORDS_MAX) {
+            response = call(batch).await?;
         }
         return Some(response.revoked);
     }
@@ -128,18 +129,18 @@ async fn exchange_revocations(
 /// Returns the nodes that may still accept a revoked token, by the token's name.
 pub fn unconfirmed(app: &App) -> BTreeMap<String, BTreeSet<String>> {
     let revoked = revoked(app).unwrap_or_default();
-    let mut found = BTreeMap::<_, BTreeSet<_>>::new();
+    let mut by_token = BTreeMap::<_, BTreeSet<_>>::new();
     if !revoked.is_empty() {
         let mut missing = Confirmations::load(app).missing;
         for record in revoked {
-            found
+            by_token
                 .entry(record.token.name)
                 .or_default()
                 .extend(missing.remove(&record.sha256).unwrap_or_default());
         }
     }
-    found.retain(|_, nodes| !nodes.is_empty());
-    found
+    by_token.retain(|_, nodes| !nodes.is_empty());
+    by_token
 }
 
 /// Returns a status warning for each unconfirmed revocation.
@@ -161,7 +162,7 @@ pub async fn keep_synchronized(app: Arc<App>) {
     loop {
         let is_awaited = !*tokens.synchronized.borrow();
         if (is_awaited || was_woken || tokens.records().is_ok_and(|records| !records.is_empty()))
-            && let Err(error) = exchange(&app, peers::STATUS_TIME).await
+            && let Err(error) = exchange(&app, peers::STATUS_TIMEOUT).await
         {
             tracing::error!("cannot synchronize the API tokens: {error:#}");
         }

@@ -25,13 +25,13 @@ const SECONDS_A_DAY: u64 = 86_400;
 struct OnDisk {
     #[serde(default)]
     format_version: u32,
-    tokens: Vec<Line>,
+    tokens: Vec<StoredToken>,
     /// The checksum of `tokens` as compact JSON.
     sha256: String,
 }
 
 #[derive(Serialize, Deserialize)]
-struct Line {
+struct StoredToken {
     sha256: String,
     user: String,
     created: u64,
@@ -52,7 +52,7 @@ struct Token {
 pub struct Tokens {
     path: PathBuf,
     lifetimes: settings::Tokens,
-    known: RwLock<HashMap<[u8; 32], Token>>,
+    by_hash: RwLock<HashMap<[u8; 32], Token>>,
     /// Held while the file is written.
     writing: Mutex<()>,
 }
@@ -64,9 +64,9 @@ impl Tokens {
         let bytes = files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
         let marker = format::check_json(bytes.as_deref().unwrap_or_default(), format::CURRENT)
             .with_context(|| format!("cannot use {}", path.display()))?;
-        let mut known = match bytes.map(|bytes| read(&bytes)) {
+        let mut by_hash = match bytes.map(|bytes| read(&bytes)) {
             None => HashMap::new(),
-            Some(Some(known)) => known,
+            Some(Some(by_hash)) => by_hash,
             Some(None) => {
                 let aside = files::set_aside(&path);
                 tracing::error!(
@@ -78,12 +78,13 @@ impl Tokens {
             }
         };
         // Format 1 had no marker at first; it differs from format 0 by the `standing` of users' tokens.
-        let is_format_0 =
-            marker.is_none() && !known.is_empty() && known.values().all(|token| token.standing.is_empty());
+        let is_format_0 = marker.is_none()
+            && !by_hash.is_empty()
+            && by_hash.values().all(|token| token.standing.is_empty());
         if is_format_0 {
-            migrate(&mut known, paths, &lifetimes);
+            migrate(&mut by_hash, paths, &lifetimes);
         }
-        let tokens = Tokens { path, lifetimes, known: RwLock::new(known), writing: Mutex::new(()) };
+        let tokens = Tokens { path, lifetimes, by_hash: RwLock::new(by_hash), writing: Mutex::new(()) };
         if is_format_0 && let Err(error) = tokens.store() {
             tracing::warn!("the tokens will be migrated again at the next start: {error:#}");
         }
@@ -92,7 +93,7 @@ impl Tokens {
 
     /// Creates a token for a user. It is stored durably before this returns.
     pub fn create(&self, user: &str, paths: &Paths) -> anyhow::Result<String> {
-        let standing = standing::of(paths, user).context("the account changed during the login")?;
+        let standing = standing::current(paths, user).context("the account changed during the login")?;
         let token = random()?;
         self.add(&token, user, standing)?;
         Ok(token)
@@ -114,8 +115,8 @@ impl Tokens {
     /// expires, because other hosts may still have it.
     pub fn renew(&self, token: &str) -> anyhow::Result<Option<String>> {
         let age = {
-            let known = self.known.read().unwrap_or_else(|poisoned| poisoned.into_inner());
-            let of_host = known.get(&hash(token)).filter(|token| token.standing.is_empty());
+            let by_hash = self.by_hash.read().unwrap_or_else(|poisoned| poisoned.into_inner());
+            let of_host = by_hash.get(&hash(token)).filter(|token| token.standing.is_empty());
             of_host.map(|token| rhapsody_host::unix_seconds().saturating_sub(token.created))
         };
         match age {
@@ -127,17 +128,17 @@ impl Tokens {
     fn add(&self, token: &str, user: &str, standing: String) -> anyhow::Result<()> {
         let now = rhapsody_host::unix_seconds();
         {
-            let mut known = self.write();
-            if known.len() >= TOKENS_MAX {
-                let oldest = known
+            let mut by_hash = self.write();
+            if by_hash.len() >= TOKENS_MAX {
+                let oldest = by_hash
                     .iter()
                     .min_by_key(|(_, token)| (token.used_day.load(Ordering::Relaxed), token.created))
                     .map(|(hash, _)| *hash);
                 if let Some(hash) = oldest {
-                    known.remove(&hash);
+                    by_hash.remove(&hash);
                 }
             }
-            known.insert(
+            by_hash.insert(
                 hash(token),
                 Token {
                     user: user.into(),
@@ -158,26 +159,26 @@ impl Tokens {
             return None;
         }
         // The token is looked up by its hash, so the time of a lookup reveals nothing about it.
-        let known = self.known.read().unwrap_or_else(|poisoned| poisoned.into_inner());
-        let found = known.get(&hash(token))?;
+        let by_hash = self.by_hash.read().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let entry = by_hash.get(&hash(token))?;
         let now = rhapsody_host::unix_seconds();
-        let hours = match found.standing.is_empty() {
+        let hours = match entry.standing.is_empty() {
             true => self.lifetimes.host_hours,
             false => self.lifetimes.user_hours,
         };
-        let is_expired = hours > 0 && now.saturating_sub(found.created) >= hours * 3600;
+        let is_expired = hours > 0 && now.saturating_sub(entry.created) >= hours * 3600;
         let is_account_unchanged = || {
-            let of_host = found.standing.is_empty() && &*found.user == super::SUPERUSER;
-            of_host || standing::of(paths, &found.user).as_ref() == Some(&found.standing)
+            let of_host = entry.standing.is_empty() && &*entry.user == super::SUPERUSER;
+            of_host || standing::current(paths, &entry.user).as_ref() == Some(&entry.standing)
         };
         if is_expired || !is_account_unchanged() {
             return None;
         }
         let today = now / SECONDS_A_DAY;
-        if found.used_day.load(Ordering::Relaxed) != today {
-            found.used_day.store(today, Ordering::Relaxed);
+        if entry.used_day.load(Ordering::Relaxed) != today {
+            entry.used_day.store(today, Ordering::Relaxed);
         }
-        Some(found.user.clone())
+        Some(entry.user.clone())
     }
 
     /// Removes all tokens.
@@ -189,31 +190,31 @@ impl Tokens {
     /// Removes these tokens. If any is unknown, removes none and returns the unknown ones.
     pub fn remove(&self, tokens: &[String]) -> anyhow::Result<Vec<String>> {
         {
-            let mut known = self.write();
+            let mut by_hash = self.write();
             let unknown: Vec<String> =
-                tokens.iter().filter(|token| !known.contains_key(&hash(token))).cloned().collect();
+                tokens.iter().filter(|token| !by_hash.contains_key(&hash(token))).cloned().collect();
             if !unknown.is_empty() {
                 return Ok(unknown);
             }
             for token in tokens {
-                known.remove(&hash(token));
+                by_hash.remove(&hash(token));
             }
         }
         self.store().map(|()| Vec::new())
     }
 
     fn write(&self) -> std::sync::RwLockWriteGuard<'_, HashMap<[u8; 32], Token>> {
-        self.known.write().unwrap_or_else(|poisoned| poisoned.into_inner())
+        self.by_hash.write().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
     fn store(&self) -> anyhow::Result<()> {
         let _writing = self.writing.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-        let mut tokens: Vec<Line> = self
-            .known
+        let mut tokens: Vec<StoredToken> = self
+            .by_hash
             .read()
             .unwrap_or_else(|poisoned| poisoned.into_inner())
             .iter()
-            .map(|(hash, token)| Line {
+            .map(|(hash, token)| StoredToken {
                 sha256: hex(hash),
                 user: token.user.to_string(),
                 created: token.created,
@@ -232,11 +233,11 @@ impl Tokens {
 /// Migrates tokens of format 0, which neither expire nor depend on a password. Their lifetime starts at the migration,
 /// and those of users are bound to the current password. The superuser's tokens stay unbound, because they cannot be
 /// distinguished from those of hosts.
-fn migrate(known: &mut HashMap<[u8; 32], Token>, paths: &Paths, lifetimes: &settings::Tokens) {
+fn migrate(by_hash: &mut HashMap<[u8; 32], Token>, paths: &Paths, lifetimes: &settings::Tokens) {
     // Format 0 had no setting for lifetimes: with one, these are hosts' tokens of format 1 and keep their age.
     let restarts_hosts = *lifetimes == settings::Tokens::default();
     let now = rhapsody_host::unix_seconds();
-    known.retain(|_, token| {
+    by_hash.retain(|_, token| {
         let is_host = &*token.user == super::SUPERUSER;
         if !is_host {
             let Some(standing) = standing::for_old_token(paths, &token.user) else { return false };
@@ -259,7 +260,7 @@ fn hash(token: &str) -> [u8; 32] {
     Sha256::digest(token.as_bytes()).into()
 }
 
-fn checksum(tokens: &[Line]) -> anyhow::Result<String> {
+fn checksum(tokens: &[StoredToken]) -> anyhow::Result<String> {
     Ok(hex(&Sha256::digest(serde_json::to_vec(tokens)?)))
 }
 
@@ -272,7 +273,7 @@ fn read(bytes: &[u8]) -> Option<HashMap<[u8; 32], Token>> {
         .into_iter()
         .map(|line| {
             let used_day = AtomicU64::new(line.used_day);
-            let Line { sha256, user, created, standing, .. } = line;
+            let StoredToken { sha256, user, created, standing, .. } = line;
             Some((unhex(&sha256)?, Token { user: user.into(), created, standing, used_day }))
         })
         .collect()

@@ -5,9 +5,9 @@ use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::link_addresses::ServiceAddresses;
 
-/// Refuses the address resources that are in `cib` but not in `other`, if a link uses their address.
-pub async fn check(ctx: &Ctx, cib: &Cib, other: &Cib, forced: bool) -> Done {
-    let (addresses, paths) = (ServiceAddresses::only_in(cib, other), ctx.app.paths.clone());
+/// Refuses the address resources that are in `cib` but not in `baseline`, if a link uses their address.
+pub async fn check(ctx: &Ctx, cib: &Cib, baseline: &Cib, forced: bool) -> Done {
+    let (addresses, paths) = (ServiceAddresses::only_in(cib, baseline), ctx.app.paths.clone());
     if addresses.is_empty() {
         return Ok(());
     }

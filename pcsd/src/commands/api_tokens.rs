@@ -9,16 +9,18 @@ use rhapsody_rest::tokens::{Create, Created, Records, Revoke, Token, TokenRecord
 use rhapsody_rest::{Nothing, TOKEN_SYNC};
 use std::time::Duration;
 
-const EXCHANGE_TIME: Duration = Duration::from_secs(5);
+const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 const DAY_SECONDS: u64 = 86_400;
+/// Ten years, including leap days.
+const LIFETIME_DAYS_MAX: u64 = 3653;
 /// The most tokens. Revoked ones count too, since every exchange carries them.
 const RECORDS_MAX: usize = 2000;
 
 fn records(ctx: &Ctx) -> Done<Vec<TokenRecord>> {
-    stored(ctx, ctx.app.api_tokens.records())
+    or_storage_error(ctx, ctx.app.api_tokens.records())
 }
 
-fn stored<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
+fn or_storage_error<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
     result.map_err(|error| ctx.stop(messages::unable_to_save_tokens(error)))
 }
 
@@ -41,22 +43,23 @@ pub async fn create(ctx: &Ctx, request: Create) -> Done<Created> {
         let allowed = "a lifetime of up to ten years, such as 15min, 12h or 30d";
         return Err(ctx.stop(messages::invalid_option_value("expires", expires, allowed)));
     };
-    let known = records(ctx)?;
-    if known.iter().any(|record| is_valid(record) && record.token.name == name) {
+    let existing = records(ctx)?;
+    if existing.iter().any(|record| is_valid(record) && record.token.name == name) {
         return Err(ctx.stop(messages::id_already_exists_for_token(&name)));
     }
-    if known.len() >= RECORDS_MAX {
+    if existing.len() >= RECORDS_MAX {
         let reason =
             format!("there are {RECORDS_MAX} tokens already; each counts until a week after its expiry");
         return Err(ctx.stop(messages::request_refused(reason)));
     }
     let (created_by, created_at) = (ctx.user.name.clone(), unix_seconds());
     let token = Token { name, scope, created_by, created_at, expires_at: created_at + seconds };
-    let secret = stored(ctx, ctx.app.api_tokens.create(token.clone()))?;
+    let secret = or_storage_error(ctx, ctx.app.api_tokens.create(token.clone()))?;
     distribute(ctx).await?;
     Ok(Created { secret, token })
 }
 
+/// Parses a lifetime such as `30d`.
 fn lifetime_seconds(text: &str) -> Option<u64> {
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit())?);
     let (_, factor) = [("s", 1), ("min", 60), ("h", 3600), ("d", DAY_SECONDS)]
@@ -66,9 +69,10 @@ fn lifetime_seconds(text: &str) -> Option<u64> {
         .parse::<u64>()
         .ok()?
         .checked_mul(factor)
-        .filter(|seconds| (1..=3653 * DAY_SECONDS).contains(seconds))
+        .filter(|seconds| (1..=LIFETIME_DAYS_MAX * DAY_SECONDS).contains(seconds))
 }
 
+/// Revokes a token on all nodes. Fails if a node that may be serving requests has not confirmed the revocation.
 pub async fn revoke(ctx: &Ctx, request: Revoke) -> Done {
     let named =
         records(ctx)?.into_iter().filter(|record| !record.revoked && record.token.name == request.name);
@@ -77,7 +81,7 @@ pub async fn revoke(ctx: &Ctx, request: Revoke) -> Done {
     if revoked.is_empty() && !token_sync::unconfirmed(&ctx.app).contains_key(&request.name) {
         return Err(ctx.stop(messages::token_not_found(&[request.name])));
     }
-    stored(ctx, ctx.app.api_tokens.merge(revoked))?;
+    or_storage_error(ctx, ctx.app.api_tokens.merge(revoked))?;
     let mut failed = exchange(ctx).await?;
     let unconfirmed = token_sync::unconfirmed(&ctx.app).remove(&request.name).unwrap_or_default();
     failed.retain(|(node, _)| unconfirmed.contains(node));
@@ -87,7 +91,7 @@ pub async fn revoke(ctx: &Ctx, request: Revoke) -> Done {
     let offline = offline_nodes(ctx).await;
     let serving = failed.iter().filter(|(node, error)| !(error.is_silence() && offline.contains(node)));
     let serving: Vec<&str> = serving.map(|(node, _)| node.as_str()).collect();
-    warn_of(ctx, &failed);
+    warn_not_sent(ctx, &failed);
     if !serving.is_empty() {
         return Err(ctx.stop(messages::token_revocation_failed(&request.name, &serving)));
     }
@@ -97,8 +101,8 @@ pub async fn revoke(ctx: &Ctx, request: Revoke) -> Done {
 /// The nodes that are outside the partition with quorum. Without quorum none is known: the others may be serving.
 async fn offline_nodes(ctx: &Ctx) -> Vec<String> {
     match tokio::join!(ctx.app.engine().quorum(), ctx.app.engine().members()) {
-        (Ok(quorum), Ok(all)) if quorum.quorate => {
-            all.members.into_iter().filter(|member| !member.online).map(|member| member.name).collect()
+        (Ok(quorum), Ok(view)) if quorum.quorate => {
+            view.members.into_iter().filter(|member| !member.online).map(|member| member.name).collect()
         }
         _ => Vec::new(),
     }
@@ -108,23 +112,23 @@ async fn offline_nodes(ctx: &Ctx) -> Vec<String> {
 pub async fn sync(ctx: &Ctx, theirs: Records) -> Done<Records> {
     // Fail on a host that has left the cluster: it must not get the tokens back.
     ctx.nodes()?;
-    stored(ctx, ctx.app.api_tokens.merge(theirs.records))?;
+    or_storage_error(ctx, ctx.app.api_tokens.merge(theirs.records))?;
     Ok(Records { records: records(ctx)? })
 }
 
 /// Sends the tokens to all nodes, and warns of each that does not receive them.
 pub async fn distribute(ctx: &Ctx) -> Done {
     if !records(ctx)?.is_empty() {
-        warn_of(ctx, &exchange(ctx).await?);
+        warn_not_sent(ctx, &exchange(ctx).await?);
     }
     Ok(())
 }
 
 async fn exchange(ctx: &Ctx) -> Done<Vec<(String, PeerError)>> {
-    stored(ctx, token_sync::exchange(&ctx.app, ctx.at_least(EXCHANGE_TIME)).await)
+    or_storage_error(ctx, token_sync::exchange(&ctx.app, ctx.timeout_at_least(EXCHANGE_TIMEOUT)).await)
 }
 
-fn warn_of(ctx: &Ctx, failed: &[(String, PeerError)]) {
+fn warn_not_sent(ctx: &Ctx, failed: &[(String, PeerError)]) {
     for (node, error) in failed {
         ctx.report(Report::warning(messages::tokens_not_sent(error.message(TOKEN_SYNC.name))).on_node(node));
     }

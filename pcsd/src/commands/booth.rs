@@ -4,22 +4,23 @@ use super::hosts::{unreachable_report, warn_unreachable};
 use super::{Ctx, Done, Stop};
 use crate::booth::{self, Instance};
 use crate::cluster_files;
-use crate::peers::{self, Ask, PeerError};
+use crate::peers::{self, PeerError, PeerRequest};
 use rhapsody_api::{Report, messages};
 use rhapsody_rest::files::{BoothOf, BoothSync};
 use serde_json::json;
 
-async fn ask(ctx: &Ctx, of: &BoothOf) -> Result<Instance, Stop> {
-    let ask = Ask::post("remote/booth_get_config", &ctx.user, &[("name", &of.instance_name)]);
-    let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
-    for (node, answer) in peers::ask_all(&ctx.app, std::slice::from_ref(&of.node), &ask).await {
-        let answer = answer.and_then(|text| {
-            let odd = |_| PeerError::Refused("unrecognized response".to_owned());
-            serde_json::from_str::<Instance>(&text).map_err(odd)
+/// Fetches an instance's files from another node.
+async fn fetch_instance(ctx: &Ctx, source: &BoothOf) -> Result<Instance, Stop> {
+    let request = PeerRequest::post("remote/booth_get_config", &ctx.user, &[("name", &source.instance_name)]);
+    let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
+    for (node, response) in peers::send_all(&ctx.app, std::slice::from_ref(&source.node), &request).await {
+        let response = response.and_then(|text| {
+            let unrecognized = |_| PeerError::Refused("unrecognized response".to_owned());
+            serde_json::from_str::<Instance>(&text).map_err(unrecognized)
         });
-        match answer {
+        match response {
             Ok(instance) => return Ok(instance),
-            Err(error) => ctx.report(unreachable_report(&node, &ask.path, &error)),
+            Err(error) => ctx.report(unreachable_report(&node, &request.path, &error)),
         }
     }
     Err(Stop)
@@ -27,12 +28,12 @@ async fn ask(ctx: &Ctx, of: &BoothOf) -> Result<Instance, Stop> {
 
 /// The text of another node's configuration.
 pub async fn config(ctx: &Ctx, params: BoothOf) -> Done<Option<String>> {
-    Ok(ask(ctx, &params).await?.config.data)
+    Ok(fetch_instance(ctx, &params).await?.config.data)
 }
 
 /// Copies another node's files to this node.
 pub async fn pull(ctx: &Ctx, params: BoothOf) -> Done {
-    let instance = ask(ctx, &params).await?;
+    let instance = fetch_instance(ctx, &params).await?;
     booth::write(&ctx.app.paths, &instance)
         .map_err(|error| ctx.stop(messages::booth_config_write_error(error)))?;
     ctx.info(messages::booth_config_accepted_by_node());
@@ -51,16 +52,16 @@ pub async fn sync(ctx: &Ctx, params: BoothSync) -> Done {
     }
     let skip_offline = params.force_flags.skip_offline();
     let data = json!(instance).to_string();
-    let ask = Ask::post("remote/booth_set_config", &ctx.user, &[("data_json", &data)]);
-    let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
+    let request = PeerRequest::post("remote/booth_set_config", &ctx.user, &[("data_json", &data)]);
+    let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut all_ok = true;
-    for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
-        match answer {
+    for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
+        match response {
             Ok(_) => ctx.report(Report::info(messages::booth_config_accepted_by_node()).on_node(node)),
-            Err(error) if skip_offline => warn_unreachable(ctx, &node, &ask.path, &error),
+            Err(error) if skip_offline => warn_unreachable(ctx, &node, &request.path, &error),
             Err(error) => {
                 all_ok = false;
-                ctx.report(unreachable_report(&node, &ask.path, &error).forceable("SKIP_OFFLINE_NODES"));
+                ctx.report(unreachable_report(&node, &request.path, &error).forceable("SKIP_OFFLINE_NODES"));
             }
         }
     }

@@ -3,12 +3,13 @@
 
 use super::hosts::{self, unreachable_report};
 use super::{Ctx, Done, Stop};
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use crate::{cluster_files, tls};
 use rhapsody_api::{Report, messages};
 use rhapsody_rest::Nothing;
 use rhapsody_rest::hosts::CertKey;
 
+/// Replaces this host's certificate and key, and updates the pins of the old certificate.
 pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
     // `--force` is always needed, because pcsd creates a certificate at its first start.
     if !params.force_flags.force() {
@@ -36,28 +37,31 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     let fingerprint = tls::fingerprint(certificate.as_bytes()).ok_or_else(|| {
         ctx.stop(messages::invalid_certificate("the certificate file contains no certificate"))
     })?;
-    let known = hosts::load(ctx)?.known_hosts;
+    let known_hosts = hosts::load(ctx)?.known_hosts;
     for node in &nodes {
-        let addresses =
-            known.get(node).into_iter().flat_map(|host| host.destinations(node)).map(|at| at.addr);
+        let addresses = known_hosts
+            .get(node)
+            .into_iter()
+            .flat_map(|host| host.destinations(node))
+            .map(|destination| destination.addr);
         let names: Vec<String> = [node.clone()].into_iter().chain(addresses).collect();
         let checked = ctx.app.tls.check_issuer(certificate.as_bytes(), &names);
         checked.map_err(|error| ctx.stop(messages::invalid_certificate(error)))?;
     }
     let form = [("ssl_cert", certificate.as_str()), ("ssl_key", key.as_str())];
-    let ask = Ask::post("remote/set_certs", &ctx.user, &form);
-    let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
+    let request = PeerRequest::post("remote/set_certs", &ctx.user, &form);
+    let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut updated = Vec::new();
     let mut all_ok = true;
-    for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
-        match answer {
+    for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
+        match response {
             Ok(_) => {
                 ctx.report(Report::info(messages::pcsd_ssl_cert_and_key_set_success()).on_node(&*node));
                 updated.push(node);
             }
             Err(error) => {
                 all_ok = false;
-                ctx.report(unreachable_report(&node, &ask.path, &error));
+                ctx.report(unreachable_report(&node, &request.path, &error));
             }
         }
     }
@@ -66,6 +70,7 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     if all_ok { Ok(()) } else { Err(Stop) }
 }
 
+/// Warns that clients' pins are out of date, unless the site verifies certificates by its authorities.
 fn warn_of_pins(ctx: &Ctx) {
     if !ctx.app.paths.site_authorities().exists() {
         ctx.warning(messages::pcsd_certificate_changed());

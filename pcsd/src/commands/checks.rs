@@ -20,9 +20,10 @@ use serde_json::json;
 use std::time::Duration;
 
 /// The timeout of the agent, which uses at most half of it for one attempt.
-const AGENT_TIME: Duration = Duration::from_secs(30);
-const NODE_TIME: Duration = Duration::from_secs(40);
+const AGENT_TIMEOUT: Duration = Duration::from_secs(30);
+const NODE_TIMEOUT: Duration = Duration::from_secs(40);
 
+/// The request to try one check, which every online node receives.
 #[derive(Serialize, Deserialize)]
 struct Trial {
     id: String,
@@ -32,6 +33,7 @@ struct Trial {
     runs_on: Vec<String>,
 }
 
+/// A node's response to a [`Trial`].
 #[derive(Serialize, Deserialize, PartialEq)]
 enum Outcome {
     NoAgent,
@@ -42,23 +44,25 @@ enum Outcome {
 
 /// Runs the checks that `new` adds or changes, unless it is a dry run.
 pub async fn before_change(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, dry_run: bool) -> Done {
-    let ours = |e: Element| [SERVICE_CHECK, NODE_CHECK].contains(&tree::agent_of(new, e).as_str());
+    let is_check = |e: Element| [SERVICE_CHECK, NODE_CHECK].contains(&tree::agent_of(new, e).as_str());
     let checks: Vec<Element> = new
         .resources()
         .into_iter()
-        .flat_map(|all| new.with_attr(all, "provider", "rhapsody", ours))
+        .flat_map(|all| new.with_attr(all, "provider", "rhapsody", is_check))
         .collect();
     if checks.is_empty() {
         return Ok(());
     }
-    let known = check::not_awaited(old);
-    for (id, dependent) in check::not_awaited(new).into_iter().filter(|pair| !known.contains(pair)) {
+    let previously_not_awaited = check::not_awaited(old);
+    for (id, dependent) in
+        check::not_awaited(new).into_iter().filter(|pair| !previously_not_awaited.contains(pair))
+    {
         ctx.warning(messages::check_not_awaited(&id, &dependent));
     }
     let nodes = node_state::all(old).filter(|(_, state)| node_state::is_online(old, *state));
     let members = crate::cluster_files::node_names(&ctx.app);
     let nodes: Vec<String> =
-        nodes.map(|(name, _)| name.to_owned()).filter(|it| members.contains(it)).collect();
+        nodes.map(|(name, _)| name.to_owned()).filter(|name| members.contains(name)).collect();
     let trials: Vec<Trial> = checks.into_iter().filter_map(|check| trial(old, new, check, &nodes)).collect();
     if dry_run || trials.is_empty() {
         return Ok(());
@@ -93,12 +97,14 @@ fn trial(old: &Cib, new: &Cib, check: Element, nodes: &[String]) -> Option<Trial
     Some(Trial { parameters: parameters(new, &id)?, id, agent, runs_on })
 }
 
+/// Runs a trial on the nodes, and returns the reasons to refuse the change.
 async fn problems(ctx: &Ctx, (old, new): (&Cib, &Cib), trial: &Trial, nodes: &[String]) -> Vec<Message> {
     let (id, mut problems, mut failures, mut passes) = (&trial.id, Vec::new(), Vec::new(), false);
     let is_new_node_check = trial.agent == NODE_CHECK && tree::find(old, id).is_none();
-    for (node, answer) in on_nodes::run(ctx, nodes, rhapsody_rest::CHECK_PART, json!(trial), NODE_TIME).await
+    for (node, response) in
+        on_nodes::run(ctx, nodes, rhapsody_rest::CHECK_PART, json!(trial), NODE_TIMEOUT).await
     {
-        match &answer {
+        match &response {
             Ok(Outcome::NoAgent) => {
                 problems.push(messages::check_agent_missing(id, &node, "it lacks the agent"))
             }
@@ -111,7 +117,7 @@ async fn problems(ctx: &Ctx, (old, new): (&Cib, &Cib), trial: &Trial, nodes: &[S
             Err(error) => super::hosts::warn_unreachable(ctx, &node, rhapsody_rest::CHECK_PART.name, error),
         }
         // Publish the result in advance. Otherwise the first node to publish its own would attract the resource.
-        if is_new_node_check && answer == Ok(Outcome::Passes) {
+        if is_new_node_check && response == Ok(Outcome::Passes) {
             let (name, value) = (check::attribute(id), Some("1".to_owned()));
             let update = AttributeUpdate { node: Some(node), name, value, dampen_ms: None };
             let _ = ctx.app.engine().set_attribute(update).await;
@@ -136,10 +142,11 @@ fn bans_running(old: &Cib, new: &Cib, check: &str) -> bool {
         .any(|location| new.attr(location, "rsc").is_some_and(|id| !nodes_of(old, id, false).is_empty()))
 }
 
-pub async fn part(ctx: &Ctx, request: Document) -> Done<Document> {
+/// Handles a [`Trial`] on this node, by running the agent's `test` action.
+pub async fn try_locally(ctx: &Ctx, request: Document) -> Done<Document> {
     let app = ctx.app.clone();
     on_nodes::serve(ctx, request, move |trial: Trial| {
-        let agent = AgentName::parse(&trial.agent).ok().filter(|it| app.agents.program(it).is_some());
+        let agent = AgentName::parse(&trial.agent).ok().filter(|agent| app.agents.program(agent).is_some());
         let Some(agent) = agent else { return Outcome::NoAgent };
         if !trial.runs_on.contains(&crate::cluster_files::own_name(&app)) {
             return Outcome::NotRun;
@@ -151,7 +158,7 @@ pub async fn part(ctx: &Ctx, request: Document) -> Done<Document> {
             instance: &trial.id,
             options: &trial.parameters,
             meta: &[],
-            timeout_ms: AGENT_TIME.as_millis() as u64,
+            timeout_ms: AGENT_TIMEOUT.as_millis() as u64,
             surroundings: &Surroundings::find(
                 &paths.run(),
                 &paths.log(),

@@ -15,21 +15,21 @@ pub async fn snapshot(ctx: &Ctx) -> Result<Snapshot, Stop> {
 
 /// The live CIB, as far as this user may see it.
 pub async fn current(ctx: &Ctx) -> Result<Cib, Stop> {
-    seen(ctx, whole(ctx).await?)
+    filter_for_user(ctx, whole(ctx).await?)
 }
 
 /// Like [`current`], for a copy that the user may edit and push back. Reports if elements or secrets are hidden.
 pub async fn copy(ctx: &Ctx) -> Result<Cib, Stop> {
     let whole = whole(ctx).await?;
-    let there = acl_filter::elements(&whole);
-    let seen = seen(ctx, whole)?;
-    if acl_filter::elements(&seen) < there {
+    let element_count = acl_filter::elements(&whole);
+    let visible = filter_for_user(ctx, whole)?;
+    if acl_filter::elements(&visible) < element_count {
         ctx.report(Report::debug(messages::cib_seen_in_part(&ctx.user.name)));
     }
-    if secrets::are_hidden(&seen) {
+    if secrets::are_hidden(&visible) {
         ctx.report(Report::debug(messages::secrets_are_hidden(secrets::HIDDEN)));
     }
-    Ok(seen)
+    Ok(visible)
 }
 
 /// The unfiltered live CIB. It is for decisions, and not for output to the user.
@@ -39,14 +39,15 @@ pub async fn whole(ctx: &Ctx) -> Result<Cib, Stop> {
 }
 
 /// Filters a CIB to the part that this user may see.
-fn seen(ctx: &Ctx, cib: Cib) -> Result<Cib, Stop> {
-    acl_filter::of(&ctx.app, &ctx.user, cib).ok_or_else(|| nothing_seen(ctx))
+fn filter_for_user(ctx: &Ctx, cib: Cib) -> Result<Cib, Stop> {
+    acl_filter::for_user(&ctx.app, &ctx.user, cib).ok_or_else(|| nothing_visible(ctx))
 }
 
-pub fn nothing_seen(ctx: &Ctx) -> Stop {
+pub fn nothing_visible(ctx: &Ctx) -> Stop {
     ctx.stop(messages::not_authorized_to_see(&ctx.user.name))
 }
 
+/// `cluster cib`: the CIB or one section of it, as XML.
 pub async fn get(ctx: &Ctx, params: CibOf) -> Done<String> {
     let Some(scope) = params.scope else {
         if ctx.user.is_superuser() {

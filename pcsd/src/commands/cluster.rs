@@ -3,7 +3,7 @@
 use super::preview::Scenario;
 use super::{Ctx, Done, Stop};
 use crate::cluster_files;
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use crate::status::{self, Options};
 use rhapsody_api::core::{CoreError, FenceAction};
 use rhapsody_api::{Report, messages};
@@ -18,7 +18,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 
-const REQUEST_TIME: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const EVENTS_MAX: usize = 1000;
 /// A subscription that is quiet this long has delivered its backlog.
 const EVENTS_QUIET: Duration = Duration::from_millis(50);
@@ -55,7 +55,7 @@ pub async fn preview_fence(ctx: &Ctx, old: &Cib, params: Fence) -> Done<Scenario
     old.node_state(&params.node).ok_or_else(|| ctx.stop(messages::node_not_found(&params.node)))?;
     check_acls(ctx).await?;
     let actions = super::readiness::preview::of_fencing(ctx, &params.node).await;
-    Ok(Scenario { fenced: Some(params.node), actions, ..Scenario::of(old.clone()) })
+    Ok(Scenario { fenced: Some(params.node), actions, ..Scenario::new(old.clone()) })
 }
 
 pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
@@ -66,6 +66,7 @@ pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
     Ok(())
 }
 
+/// Returns one page of the events after `params.since`, without waiting for new ones.
 pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
     let filter = crate::event_filter::EventFilter::for_user(ctx).await?;
     let _reading = EVENT_READERS.acquire().await;
@@ -103,6 +104,7 @@ pub async fn expected_votes(ctx: &Ctx, params: Votes) -> Done {
     Ok(())
 }
 
+/// `quorum unblock`: stops waiting for all nodes (`wait_for_all`).
 pub async fn unblock(ctx: &Ctx, _: Nothing) -> Done {
     ctx.app.engine().cancel_wait_for_all().await.map_err(|error| refused(ctx, &error))?;
     Ok(())
@@ -115,7 +117,7 @@ pub async fn quorum_text(ctx: &Ctx, nothing: Nothing) -> Done<String> {
 pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Arc<status::Rendered>> {
     let options = Options { full: params.full, hide_inactive: params.hide_inactive };
     let pcsd = match options.full {
-        true => answering(ctx).await,
+        true => pcsd_states(ctx).await,
         false => Vec::new(),
     };
     status::get(&ctx.app, &ctx.user, options, pcsd).await.map_err(|error| {
@@ -126,7 +128,7 @@ pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Arc<status::Rendered>> 
     })
 }
 
-async fn answering(ctx: &Ctx) -> Vec<(String, String)> {
+async fn pcsd_states(ctx: &Ctx) -> Vec<(String, String)> {
     let nodes = cluster_files::node_names(&ctx.app);
     super::hosts::pcsd_status_of(ctx, &nodes).await
 }
@@ -146,21 +148,22 @@ pub async fn corosync_conf(ctx: &Ctx, _: Nothing) -> Done<String> {
 
 fn local_conf(ctx: &Ctx) -> Done<String> {
     let path = ctx.app.paths.corosync_conf();
-    let why = match crate::corosync::text(&ctx.app.paths) {
+    let reason = match crate::corosync::text(&ctx.app.paths) {
         Ok(Some(text)) => return Ok(text),
         Ok(None) => "it does not exist; is this node in a cluster?".to_owned(),
         Err(error) => error.to_string(),
     };
-    Err(ctx.stop(messages::unable_to_read_corosync_config(&path.display().to_string(), &why)))
+    Err(ctx.stop(messages::unable_to_read_corosync_config(&path.display().to_string(), &reason)))
 }
 
 pub async fn corosync_conf_of(ctx: &Ctx, params: ConfOf) -> Done<String> {
     let Some(node) = params.node else { return local_conf(ctx) };
-    let ask = Ask::get("remote/get_corosync_conf", &ctx.user).within(ctx.request_time(REQUEST_TIME));
-    for (node, answer) in peers::ask_all(&ctx.app, &[node], &ask).await {
-        match answer {
+    let request = PeerRequest::get("remote/get_corosync_conf", &ctx.user)
+        .with_timeout(ctx.request_timeout(REQUEST_TIMEOUT));
+    for (node, response) in peers::send_all(&ctx.app, &[node], &request).await {
+        match response {
             Ok(text) => return Ok(text),
-            Err(error) => ctx.report(super::hosts::unreachable_report(&node, &ask.path, &error)),
+            Err(error) => ctx.report(super::hosts::unreachable_report(&node, &request.path, &error)),
         }
     }
     Err(Stop)

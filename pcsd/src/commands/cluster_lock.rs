@@ -31,30 +31,30 @@ const PAUSE_MAX: Duration = Duration::from_millis(250);
 pub struct Lease(Mutex<Option<(Holder, Instant)>>);
 
 impl Lease {
-    fn now(&self) -> MutexGuard<'_, Option<(Holder, Instant)>> {
+    fn state(&self) -> MutexGuard<'_, Option<(Holder, Instant)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn is_held(&self) -> bool {
-        self.now().as_ref().is_some_and(|(_, until)| *until > Instant::now())
+        self.state().as_ref().is_some_and(|(_, until)| *until > Instant::now())
     }
 
     /// Grants or renews the lease. Returns the holder if that is another command.
-    fn take(&self, wanted: &Holder) -> Option<Holder> {
-        let mut lease = self.now();
+    fn take(&self, requester: &Holder) -> Option<Holder> {
+        let mut lease = self.state();
         match &*lease {
-            Some((holder, until)) if holder.id != wanted.id && *until > Instant::now() => {
+            Some((holder, until)) if holder.id != requester.id && *until > Instant::now() => {
                 Some(holder.clone())
             }
             _ => {
-                *lease = Some((wanted.clone(), Instant::now() + LEASE));
+                *lease = Some((requester.clone(), Instant::now() + LEASE));
                 None
             }
         }
     }
 
     fn release(&self, id: &str) {
-        let mut lease = self.now();
+        let mut lease = self.state();
         if lease.as_ref().is_some_and(|(holder, _)| holder.id == id) {
             *lease = None;
         }
@@ -62,75 +62,78 @@ impl Lease {
 }
 
 /// Handles a peer's request for the lease. Returns the holder if that is another command.
-pub async fn at_this_node(ctx: &Ctx, asking: Holder) -> Done<Option<Holder>> {
+pub async fn handle_request(ctx: &Ctx, requester: Holder) -> Done<Option<Holder>> {
     if !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths) {
         return Err(ctx.stop(messages::not_authorized_to_change_all_nodes()));
     }
-    if asking.what.is_none() {
-        ctx.app.lease.release(&asking.id);
+    // A request without a description releases the lease.
+    if requester.what.is_none() {
+        ctx.app.lease.release(&requester.id);
         return Ok(None);
     }
-    Ok(ctx.app.lease.take(&asking))
+    Ok(ctx.app.lease.take(&requester))
 }
 
 /// Holds the lock until it is dropped.
 pub struct Guard(#[allow(dead_code)] oneshot::Sender<()>);
 
-/// Waits for the lock. After `timeout`, the error describes the holder's command. `more` has the hosts that the command
-/// adds to the cluster.
+/// Waits for the lock. After `timeout`, the error describes the holder's command. `joining` has the hosts that the
+/// command adds to the cluster.
 pub async fn take(
     app: &Arc<App>,
-    what: String,
-    more: &BTreeSet<String>,
+    description: String,
+    joining: &BTreeSet<String>,
     timeout: Duration,
 ) -> Result<Guard, String> {
     let requested_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-    let wanted =
-        Holder { id: format!("{requested_ms:016}-{}", uuid::Uuid::new_v4().simple()), what: Some(what) };
+    let requester = Holder {
+        id: format!("{requested_ms:016}-{}", uuid::Uuid::new_v4().simple()),
+        what: Some(description),
+    };
     let deadline = Instant::now() + timeout;
     let mut pause = PAUSE_MIN;
-    let mut asked = BTreeSet::new();
-    let mut answering: Vec<String> = Vec::new();
+    let mut contacted = BTreeSet::new();
+    let mut reachable: Vec<String> = Vec::new();
     loop {
-        let new: Vec<String> = others(app, more).difference(&asked).cloned().collect();
-        asked.extend(new.iter().cloned());
-        answering.extend(new);
-        let Some(other) = take_at(app, &mut answering, &wanted).await else {
+        let new: Vec<String> = others(app, joining).difference(&contacted).cloned().collect();
+        contacted.extend(new.iter().cloned());
+        reachable.extend(new);
+        let Some(competitor) = acquire_on(app, &mut reachable, &requester).await else {
             // The previous holder may have changed the node list.
-            if others(app, more).is_subset(&asked) {
-                return Ok(hold(app.clone(), asked.into_iter().collect(), wanted));
+            if others(app, joining).is_subset(&contacted) {
+                return Ok(hold(app.clone(), contacted.into_iter().collect(), requester));
             }
             continue;
         };
         let is_late = Instant::now() >= deadline;
-        if is_late || other.id < wanted.id {
-            release(app, &answering, &wanted.id).await;
+        if is_late || competitor.id < requester.id {
+            release(app, &reachable, &requester.id).await;
         }
         if is_late {
-            return Err(other.what.unwrap_or_default());
+            return Err(competitor.what.unwrap_or_default());
         }
         tokio::time::sleep(pause).await;
         pause = PAUSE_MAX.min(pause * 2);
     }
 }
 
-fn others(app: &App, more: &BTreeSet<String>) -> BTreeSet<String> {
-    let nodes = cluster_files::node_names(app).into_iter().chain(more.iter().cloned());
+fn others(app: &App, joining: &BTreeSet<String>) -> BTreeSet<String> {
+    let nodes = cluster_files::node_names(app).into_iter().chain(joining.iter().cloned());
     nodes.filter(|name| *name != app.host).collect()
 }
 
 /// Takes or renews the lease here and on `nodes`, and drops those that do not answer from the list. Returns the
 /// earliest other holder.
-async fn take_at(app: &Arc<App>, nodes: &mut Vec<String>, wanted: &Holder) -> Option<Holder> {
-    if let Some(other) = app.lease.take(wanted) {
+async fn acquire_on(app: &Arc<App>, nodes: &mut Vec<String>, requester: &Holder) -> Option<Holder> {
+    if let Some(other) = app.lease.take(requester) {
         return Some(other);
     }
     let mut others: Vec<Holder> = Vec::new();
-    let answers = ask(app, nodes, wanted).await;
+    let responses = request_lease(app, nodes, requester).await;
     nodes.clear();
-    for (node, answer) in answers {
-        if let Ok(answer) = answer {
-            others.extend(answer);
+    for (node, response) in responses {
+        if let Ok(response) = response {
+            others.extend(response);
             nodes.push(node);
         }
     }
@@ -139,19 +142,24 @@ async fn take_at(app: &Arc<App>, nodes: &mut Vec<String>, wanted: &Holder) -> Op
 
 async fn release(app: &Arc<App>, nodes: &[String], id: &str) {
     app.lease.release(id);
-    ask(app, nodes, &Holder { id: id.to_owned(), what: None }).await;
+    request_lease(app, nodes, &Holder { id: id.to_owned(), what: None }).await;
 }
 
-async fn ask(app: &Arc<App>, nodes: &[String], holder: &Holder) -> peers::Answers<Option<Holder>> {
+/// Sends a request for the lease, or its release, to the nodes.
+async fn request_lease(
+    app: &Arc<App>,
+    nodes: &[String],
+    holder: &Holder,
+) -> peers::Responses<Option<Holder>> {
     // The command that wants the lock is already authorised.
-    peers::call_all(app, nodes, rest::CLUSTER_TURN, holder, &User::superuser(), peers::STATUS_TIME).await
+    peers::call_all(app, nodes, rest::CLUSTER_TURN, holder, &User::superuser(), peers::STATUS_TIMEOUT).await
 }
 
 fn hold(app: Arc<App>, nodes: Vec<String>, holder: Holder) -> Guard {
     let (guard, mut ended) = oneshot::channel::<()>();
     tokio::spawn(async move {
         while tokio::time::timeout(RENEWAL, &mut ended).await.is_err() {
-            take_at(&app, &mut nodes.clone(), &holder).await;
+            acquire_on(&app, &mut nodes.clone(), &holder).await;
         }
         release(&app, &nodes, &holder.id).await;
     });
@@ -174,7 +182,7 @@ mod tests {
         lease.release("1");
         assert_eq!(lease.take(&holder("2")), None);
         // The lease of a crashed holder expires.
-        lease.now().as_mut().unwrap().1 = Instant::now();
+        lease.state().as_mut().unwrap().1 = Instant::now();
         assert_eq!(lease.take(&holder("3")), None);
     }
 }

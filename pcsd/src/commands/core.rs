@@ -14,7 +14,7 @@ use rhapsody_ops::cib_diff::masked;
 use rhapsody_rest::state::Asked;
 
 /// The permission for a request; `None` if it is for root only.
-fn needs(request: &Request) -> Option<Permission> {
+fn required_permission(request: &Request) -> Option<Permission> {
     Some(match request {
         Request::Snapshot
         | Request::Version
@@ -37,14 +37,16 @@ fn needs(request: &Request) -> Option<Permission> {
 /// Describes a request for the audit record, if it changes something other than the configuration. Values are left out
 /// because they may be secrets.
 fn audit_text(request: &Request) -> Option<String> {
-    let of = |name: &Option<String>| name.clone().unwrap_or_else(|| "all".to_owned());
+    let or_all = |name: &Option<String>| name.clone().unwrap_or_else(|| "all".to_owned());
     Some(match request {
-        Request::Cleanup { resource, .. } => format!("a cleanup of {}", of(resource)),
-        Request::Refresh { resource, .. } => format!("a refresh of {}", of(resource)),
+        Request::Cleanup { resource, .. } => format!("a cleanup of {}", or_all(resource)),
+        Request::Refresh { resource, .. } => format!("a refresh of {}", or_all(resource)),
         Request::SetAttribute { name, .. } => format!("a change of the attribute {name}"),
         Request::SetTicket { ticket, .. } => format!("a change of the ticket {ticket}"),
         Request::Fence { node, .. } => format!("a fence action on {node}"),
-        Request::CleanFenceHistory { node } => format!("a cleanup of the fencing history of {}", of(node)),
+        Request::CleanFenceHistory { node } => {
+            format!("a cleanup of the fencing history of {}", or_all(node))
+        }
         Request::ConfirmFenced { node } => format!("a confirmation that {node} is down"),
         _ => return None,
     })
@@ -59,9 +61,9 @@ async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option
         return Ok(None);
     }
     let old = cib::whole(ctx).await?;
-    let now = ConfigVersion { admin_epoch: old.version().admin_epoch, epoch: old.version().epoch };
+    let current = ConfigVersion { admin_epoch: old.version().admin_epoch, epoch: old.version().epoch };
     if now != base {
-        return Ok(Some(CoreError::Stale { now }));
+        return Ok(Some(CoreError::Stale { now: current }));
     }
     let mut new = old.clone();
     if let Err(error) = Patch::parse(patch).and_then(|patch| patch.apply_unchecked(&mut new)) {
@@ -71,10 +73,11 @@ async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option
     Ok(guard.check_change(&old, &new).err().map(|refusal| CoreError::Refused { text: refusal.message }))
 }
 
-pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
-    let Asked { mut request } = asked;
-    let allowed =
-        needs(&request).is_some_and(|needed| Access::Needs(needed).allows(&ctx.user, &ctx.app.paths));
+/// Authorizes a tool's request, and forwards it to the engine.
+pub async fn request(ctx: &Ctx, forwarded: Asked) -> Done<Response> {
+    let Asked { mut request } = forwarded;
+    let allowed = required_permission(&request)
+        .is_some_and(|needed| Access::Needs(needed).allows(&ctx.user, &ctx.app.paths));
     if !allowed {
         return Err(ctx.stop(messages::not_authorized_to_ask(&ctx.user.name)));
     }
@@ -87,12 +90,13 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
             return Ok(Response::Snapshot { cib });
         }
         Request::GetAttribute { .. } => {
+            // The core's response is not filtered, so refuse a user from whom the ACLs hide any node attribute.
             let count = |cib: Cib| {
                 cib.status()
                     .map_or(0, |all| cib.descendants(all).filter(|e| cib.name(*e) == "nvpair").count())
             };
             let whole = cib::whole(ctx).await?;
-            if acl_filter::of(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
+            if acl_filter::for_user(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
                 return Err(
                     ctx.stop(messages::not_authorized_by_acls("they hide node attributes".to_owned()))
                 );
@@ -114,12 +118,12 @@ pub async fn request(ctx: &Ctx, asked: Asked) -> Done<Response> {
         | Request::ConfirmFenced { .. } => cluster::check_acls(ctx).await?,
         _ => {}
     }
-    let note = audit_text(&request).map(|text| audit::note(&ctx.app, &ctx.user, &text));
-    let answer = rhapsody_engine::protocol::dispatch(ctx.app.engine(), request).await;
-    if let Some(note) = note {
-        note.write(answer.is_ok()).await;
+    let record = audit_text(&request).map(|text| audit::begin(&ctx.app, &ctx.user, &text));
+    let reply = rhapsody_engine::protocol::dispatch(ctx.app.engine(), request).await;
+    if let Some(record) = record {
+        record.write(reply.is_ok()).await;
     }
-    match answer {
+    match reply {
         Ok(Response::Attributes { mut values }) if !acl_filter::knows_secrets(&ctx.app, &ctx.user) => {
             for attribute in &mut values {
                 attribute.value = attribute.value.take().map(|value| masked(&attribute.name, &value));

@@ -4,7 +4,7 @@
 use super::preview::Scenario;
 use super::{
     Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
-    fence_test, history, hosts, lifecycle, live, log, permissions, preview, qdevice, quorum_device,
+    fence_history, fence_test, hosts, lifecycle, live, log, permissions, preview, qdevice, quorum_device,
     remote_node, report, resource, rolling, sbd, scsi, secrets, services, setup, start_progress, stored_cib,
     sync_options, tickets, tokens, transitions, wait,
 };
@@ -24,26 +24,27 @@ type Handler = for<'a> fn(&'a Ctx, Value) -> Running<'a, Value>;
 type Previewer = for<'a> fn(&'a Ctx, &'a Cib, Value) -> Running<'a, Scenario>;
 
 /// A type that a handler may return if its command declares the result type `T`.
-trait Answer<T> {
+trait HandlerOutput<T> {
     fn into_value(self, ctx: &Ctx) -> Done<Value>;
 }
 
-impl<T: Serialize> Answer<T> for T {
+impl<T: Serialize> HandlerOutput<T> for T {
     fn into_value(self, ctx: &Ctx) -> Done<Value> {
         serde_json::to_value(self).map_err(|error| ctx.stop(messages::api_invalid_result(&error.to_string())))
     }
 }
 
 /// A status is serialized once for all clients.
-impl Answer<Shown> for Arc<Rendered> {
+impl HandlerOutput<Shown> for Arc<Rendered> {
     fn into_value(self, ctx: &Ctx) -> Done<Value> {
-        ctx.reports.set_ready(self.json.clone());
+        ctx.reports.set_serialized_result(self.json.clone());
         Ok(Value::Null)
     }
 }
 
-fn result<R, T>(ctx: &Ctx, _: Call<R, T>, answer: impl Answer<T>) -> Done<Value> {
-    answer.into_value(ctx)
+/// Serializes a handler's output. The `Call` ties its type to the declared one.
+fn serialize_output<R, T>(ctx: &Ctx, _: Call<R, T>, output: impl HandlerOutput<T>) -> Done<Value> {
+    output.into_value(ctx)
 }
 
 macro_rules! previewer {
@@ -72,7 +73,7 @@ macro_rules! handlers {
             rhapsody_rest::$id.name,
             |ctx, params| Box::pin(async move {
                 let request = ctx.request(rhapsody_rest::$id, params)?;
-                result(ctx, rhapsody_rest::$id, $handler(ctx, request).await?)
+                serialize_output(ctx, rhapsody_rest::$id, $handler(ctx, request).await?)
             }),
             previewer!($id $($preview)?),
         )),*];
@@ -137,9 +138,9 @@ handlers! {
 
     ENGINE => engine::show;
     ENGINE_SWITCH => engine::switch;
-    ENGINE_SWITCH_PART => engine::node::part;
+    ENGINE_SWITCH_PART => engine::node::handle_task;
 
-    CLUSTER_TURN => cluster_lock::at_this_node;
+    CLUSTER_TURN => cluster_lock::handle_request;
     CLUSTER_ADD_NODES => conf::nodes::add;
     CLUSTER_REMOVE_NODES => conf::nodes::remove;
     CLUSTER_NODE_CLEAR => conf::nodes::clear;
@@ -230,15 +231,15 @@ handlers! {
     RESOURCE_STOP_BEFORE_REMOVAL => resource::remove::stop_these;
     RESOURCE_RELOCATE_RUN => resource::relocate::run;
     RESOURCE_RELOCATE_CLEAR => resource::relocate::clear;
-    STONITH_HISTORY => history::show;
-    STONITH_HISTORY_PART => history::part;
-    STONITH_HISTORY_FORGET => history::forget;
-    STONITH_HISTORY_CLEANUP => history::cleanup;
+    STONITH_HISTORY => fence_history::show;
+    STONITH_HISTORY_PART => fence_history::journal_events;
+    STONITH_HISTORY_FORGET => fence_history::forget;
+    STONITH_HISTORY_CLEANUP => fence_history::cleanup;
     STONITH_FENCE => cluster::fence, preview cluster::preview_fence;
     STONITH_CONFIRM => cluster::confirm;
     STONITH_TEST => fence_test::run;
     STONITH_TEST_FORCED => fence_test::run_forced;
-    STONITH_TEST_PART => fence_test::probe::part;
+    STONITH_TEST_PART => fence_test::probe::query_locally;
     STATUS => cluster::status;
     STATUS_XML => cluster::status_xml;
     STATUS_FULL_CLUSTER_STATUS_PLAINTEXT => cluster::status_text;
@@ -262,17 +263,17 @@ handlers! {
     CLUSTER_FINGERPRINTS => rolling::rehearsal::proofs::fingerprints;
     NODE_WAIT => wait::command;
     CLUSTER_REPORT => report::run;
-    CLUSTER_REPORT_PART => report::part;
+    CLUSTER_REPORT_PART => report::local_files;
     ALERT_TEST => super::alerts::test;
-    ALERT_TEST_PART => super::alerts::test_part;
-    CHECK_PART => super::checks::part;
+    ALERT_TEST_PART => super::alerts::test_locally;
+    CHECK_PART => super::checks::try_locally;
     UNIT_FAILURES => super::units::failures;
-    UNIT_JOURNAL_PART => super::units::journal::part;
-    UNIT_STAYS_UP_PART => super::units::stay_up::part;
+    UNIT_JOURNAL_PART => super::units::journal::local_excerpt;
+    UNIT_STAYS_UP_PART => super::units::stay_up::watch_locally;
     LOG => log::show;
-    LOG_PART => log::part;
+    LOG_PART => log::local_events;
     TRANSITIONS => transitions::list;
-    TRANSITIONS_PART => transitions::part;
+    TRANSITIONS_PART => transitions::local_inputs;
     TRANSITION_INPUT => transitions::input;
     EVENTS => cluster::events;
     CORE_STATISTICS => cluster::statistics;
@@ -287,7 +288,7 @@ pub fn run<'a>(ctx: &'a Ctx, command: &Declaration, params: Value) -> Running<'a
     let name = command.name();
     let mut all =
         HANDLERS.iter().map(|(name, handler, _)| (*name, *handler)).chain(OPERATIONS.iter().copied());
-    match all.find(|(found, _)| *found == name) {
+    match all.find(|(candidate, _)| *candidate == name) {
         Some((_, handler)) => handler(ctx, params),
         None if rhapsody_ops::conf::declaration(name).is_some() => Box::pin(conf::run(ctx, name, params)),
         None => Box::pin(live::run(ctx, name, params)),

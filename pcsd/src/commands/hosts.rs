@@ -4,7 +4,7 @@ use super::{Ctx, Done, Stop};
 use crate::app::App;
 use crate::cluster_files;
 use crate::known_hosts::{Host, HostsFile};
-use crate::peers::{self, Ask, PeerError};
+use crate::peers::{self, PeerError, PeerRequest};
 use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
 use rhapsody_rest::Nothing;
@@ -15,16 +15,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The timeout of a login. Servers delay a refusal on purpose.
-const LOGIN_TIME: Duration = Duration::from_secs(30);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
+/// The timeout for a node to send or store its known hosts.
+const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most hosts in one request.
 const HOSTS_MAX: usize = 128;
 
+/// `host auth`: logs in at all hosts in parallel, and stores their tokens and pins.
 pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
     if params.hosts.is_empty() || params.hosts.len() > HOSTS_MAX {
         return Err(ctx.stop(messages::invalid_hosts(HOSTS_MAX)));
     }
-    let time = ctx.request_time(LOGIN_TIME);
-    let known = match params.force_flags.force() {
+    let timeout = ctx.request_timeout(LOGIN_TIMEOUT);
+    let known_hosts = match params.force_flags.force() {
         true => BTreeMap::new(),
         false => ctx.app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default(),
     };
@@ -32,8 +35,8 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         .hosts
         .into_iter()
         .map(|(name, credentials)| {
-            let pin = pin_of(&known, &name, &credentials);
-            let task = tokio::spawn(log_in(ctx.app.clone(), name.clone(), credentials, pin, time));
+            let pin = pin_of(&known_hosts, &name, &credentials);
+            let task = tokio::spawn(log_in(ctx.app.clone(), name.clone(), credentials, pin, timeout));
             (name, task)
         })
         .collect();
@@ -61,13 +64,15 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
 }
 
 /// Returns the pinned certificate of a host, even if it is known by another name at the same address.
-fn pin_of(known: &BTreeMap<String, Host>, name: &str, credentials: &Credentials) -> Option<String> {
-    let asked = Host { dest_list: credentials.dest_list.clone(), token: String::new(), cert_sha256: None };
-    let asked = asked.destinations(name);
+fn pin_of(known_hosts: &BTreeMap<String, Host>, name: &str, credentials: &Credentials) -> Option<String> {
+    let requested =
+        Host { dest_list: credentials.dest_list.clone(), token: String::new(), cert_sha256: None };
+    let requested = requested.destinations(name);
     let is_same = |(other, host): &(&String, &Host)| {
-        other.eq_ignore_ascii_case(name) || host.destinations(other).iter().any(|at| asked.contains(at))
+        other.eq_ignore_ascii_case(name)
+            || host.destinations(other).iter().any(|destination| requested.contains(destination))
     };
-    known.get(name).or_else(|| Some(known.iter().find(is_same)?.1))?.cert_sha256.clone()
+    known_hosts.get(name).or_else(|| Some(known_hosts.iter().find(is_same)?.1))?.cert_sha256.clone()
 }
 
 fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Result<HostsFile, Stop> {
@@ -81,46 +86,48 @@ pub fn load(ctx: &Ctx) -> Result<HostsFile, Stop> {
 
 /// Adds the hosts that already accept the given token to the known hosts.
 pub async fn auth_token(ctx: &Ctx, params: AuthToken) -> Done {
-    let ask = Ask::get("remote/check_auth", &ctx.user).within(ctx.request_time(LOGIN_TIME));
+    let request =
+        PeerRequest::get("remote/check_auth", &ctx.user).with_timeout(ctx.request_timeout(LOGIN_TIMEOUT));
     let mut added = BTreeMap::new();
     for (name, addresses) in params.hosts {
         let host = Host { dest_list: addresses.dest_list, token: params.token.clone(), cert_sha256: None };
-        match peers::ask(&ctx.app, &name, &host, &ask).await {
+        match peers::send(&ctx.app, &name, &host, &request).await {
             Ok(_) => {
                 ctx.report(Report::info(messages::authorization_successful()).on_node(name.clone()));
                 let dest_list = host.destinations(&name);
                 added.insert(name, Host { dest_list, ..host });
             }
-            Err(error) => ctx.report(unreachable_report(&name, &ask.path, &error)),
+            Err(error) => ctx.report(unreachable_report(&name, &request.path, &error)),
         }
     }
     distribute(ctx, add(ctx, added)?).await;
     Ok(())
 }
 
+/// Tries the host's addresses in order. Returns `None` if the credentials are wrong.
 async fn log_in(
     app: Arc<App>,
     name: String,
     credentials: Credentials,
     pin: Option<String>,
-    time: Duration,
+    timeout: Duration,
 ) -> Result<Option<Host>, PeerError> {
     let Credentials { username, password, dest_list } = credentials;
-    let unknown = Host { dest_list, token: String::new(), cert_sha256: None };
-    let mut last = PeerError::TimedOut(time);
-    for destination in unknown.destinations(&name) {
+    let host = Host { dest_list, token: String::new(), cert_sha256: None };
+    let mut last_error = PeerError::TimedOut(timeout);
+    for destination in host.destinations(&name) {
         let result =
-            peers::log_in(&app, &name, &destination, pin.as_deref(), &username, &password, time).await;
+            peers::log_in(&app, &name, &destination, pin.as_deref(), &username, &password, timeout).await;
         match result {
             Ok((token, _)) if token.is_empty() => return Ok(None),
-            Ok((token, seen)) => {
-                let dest_list = unknown.destinations(&name);
-                return Ok(Some(Host { dest_list, token, cert_sha256: Some(seen) }));
+            Ok((token, fingerprint)) => {
+                let dest_list = host.destinations(&name);
+                return Ok(Some(Host { dest_list, token, cert_sha256: Some(fingerprint) }));
             }
-            Err(error) => last = error,
+            Err(error) => last_error = error,
         }
     }
-    Err(last)
+    Err(last_error)
 }
 
 /// Builds the error report for a failed request to a node.
@@ -139,20 +146,20 @@ pub async fn distribute(ctx: &Ctx, file: HostsFile) {
     let Some(cluster) = cluster_files::cluster_name(&ctx.app).filter(|_| !nodes.is_empty()) else {
         return;
     };
-    let send = |file: &HostsFile, force: bool| {
+    let set_configs = |file: &HostsFile, force: bool| {
         let configs = json!({
             "cluster_name": cluster,
             "force": force,
             "configs": {"known-hosts": {"type": "file", "text": file.text()}},
         });
-        Ask::post("remote/set_configs", &ctx.user, &[("configs", &configs.to_string())])
-            .within(ctx.at_least(Duration::from_secs(30)))
+        PeerRequest::post("remote/set_configs", &ctx.user, &[("configs", &configs.to_string())])
+            .with_timeout(ctx.timeout_at_least(SYNC_TIMEOUT))
     };
     // The list includes this node, which accepts its own file as unchanged.
-    let answers = peers::ask_all(&ctx.app, &nodes, &send(&file, false)).await;
+    let responses = peers::send_all(&ctx.app, &nodes, &set_configs(&file, false)).await;
     let mut rejected = false;
-    for (node, answer) in answers {
-        match answer.as_deref().map(outcome_of) {
+    for (node, response) in responses {
+        match response.as_deref().map(outcome_of) {
             Ok(Some("accepted")) => {}
             Ok(Some("rejected")) => rejected = true,
             Ok(_) => ctx.report(not_distributed(&node, "the node rejected them")),
@@ -163,18 +170,18 @@ pub async fn distribute(ctx: &Ctx, file: HostsFile) {
         return;
     }
     // A node has a newer file. Merge the files of all nodes, preferring this node's entries, and send the result.
-    let ask = Ask::post("remote/get_configs", &ctx.user, &[("cluster_name", &cluster)]);
+    let request = PeerRequest::post("remote/get_configs", &ctx.user, &[("cluster_name", &cluster)]);
     let mut newest = file.data_version;
     let mut merged = BTreeMap::new();
-    for (_, answer) in
-        peers::ask_all(&ctx.app, &nodes, &ask.within(ctx.at_least(Duration::from_secs(30)))).await
+    for (_, response) in
+        peers::send_all(&ctx.app, &nodes, &request.with_timeout(ctx.timeout_at_least(SYNC_TIMEOUT))).await
     {
-        let Ok(answer) = answer else { continue };
-        let value: Value = serde_json::from_str(&answer).unwrap_or_default();
+        let Ok(response) = response else { continue };
+        let value: Value = serde_json::from_str(&response).unwrap_or_default();
         let text = value["configs"]["known-hosts"]["text"].as_str().unwrap_or_default();
-        if let Ok(theirs) = HostsFile::parse(text) {
-            newest = newest.max(theirs.data_version);
-            merged.extend(theirs.known_hosts);
+        if let Ok(their_file) = HostsFile::parse(text) {
+            newest = newest.max(their_file.data_version);
+            merged.extend(their_file.known_hosts);
         }
     }
     merged.extend(file.known_hosts.clone());
@@ -184,8 +191,8 @@ pub async fn distribute(ctx: &Ctx, file: HostsFile) {
     if let Err(error) = ctx.app.known_hosts.accept(combined.clone(), true) {
         ctx.warning(messages::unable_to_save_known_hosts(error));
     }
-    for (node, answer) in peers::ask_all(&ctx.app, &nodes, &send(&combined, false)).await {
-        match answer.as_deref().map(outcome_of) {
+    for (node, response) in peers::send_all(&ctx.app, &nodes, &set_configs(&combined, false)).await {
+        match response.as_deref().map(outcome_of) {
             Ok(Some("accepted")) => {}
             Ok(_) => ctx.report(not_distributed(&node, "the node rejected them")),
             Err(error) => ctx.report(not_distributed(&node, &error.to_string())),
@@ -193,8 +200,9 @@ pub async fn distribute(ctx: &Ctx, file: HostsFile) {
     }
 }
 
-fn outcome_of(answer: &str) -> Option<&'static str> {
-    let value: Value = serde_json::from_str(answer).ok()?;
+/// Extracts the result for the known hosts from a response of `set_configs`.
+fn outcome_of(response: &str) -> Option<&'static str> {
+    let value: Value = serde_json::from_str(response).ok()?;
     match value["result"]["known-hosts"].as_str()? {
         "accepted" => Some("accepted"),
         "rejected" => Some("rejected"),
@@ -202,8 +210,8 @@ fn outcome_of(answer: &str) -> Option<&'static str> {
     }
 }
 
-fn not_distributed(node: &str, why: &str) -> Report {
-    Report::warning(messages::unable_to_synchronize_known_hosts(why)).on_node(node)
+fn not_distributed(node: &str, reason: &str) -> Report {
+    Report::warning(messages::unable_to_synchronize_known_hosts(reason)).on_node(node)
 }
 
 pub async fn change(ctx: &Ctx, params: Change) -> Done {
@@ -258,12 +266,13 @@ pub async fn pcsd_status(ctx: &Ctx, params: PcsdStatus) -> Done<IndexMap<String,
 }
 
 pub async fn pcsd_status_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, String)> {
-    let ask = Ask::get("remote/check_auth", &ctx.user).within(ctx.at_least(peers::STATUS_TIME));
-    peers::ask_all(&ctx.app, nodes, &ask)
+    let request = PeerRequest::get("remote/check_auth", &ctx.user)
+        .with_timeout(ctx.timeout_at_least(peers::STATUS_TIMEOUT));
+    peers::send_all(&ctx.app, nodes, &request)
         .await
         .into_iter()
-        .map(|(node, answer)| {
-            let text = match answer {
+        .map(|(node, response)| {
+            let text = match response {
                 Ok(_) => "Online",
                 Err(
                     PeerError::NotAuthenticated

@@ -5,7 +5,7 @@ use super::quorum_view::{self, QuorumView};
 use super::start_progress::overdue;
 use super::wait::start_wait;
 use super::{Ctx, Done, Stop};
-use crate::peers::{self, Ask, PeerError};
+use crate::peers::{self, PeerError, PeerRequest};
 use crate::{cluster_files, local_node};
 use rhapsody_api::{Report, messages};
 use rhapsody_rest::Nothing;
@@ -15,10 +15,10 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The timeout of one stop request. A slow node gets up to [`STOP_TRIES`] requests, as with pcs.
-const STOP_TIME: Duration = Duration::from_secs(120);
+const STOP_TIMEOUT: Duration = Duration::from_secs(120);
 const STOP_TRIES: usize = 15;
 /// The start timeout for each [`START_GROUP`] nodes. Starting many nodes at once loads their shared infrastructure.
-const START_TIME_PER_GROUP: Duration = Duration::from_secs(60);
+const START_TIMEOUT_PER_GROUP: Duration = Duration::from_secs(60);
 const START_GROUP: usize = 8;
 
 /// Enables and starts nodes that have been added to a cluster. Failures are reported, but not rolled back.
@@ -26,15 +26,15 @@ pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: 
     // A new node needs the secrets for its first probes.
     if ctx.app.secrets.are_used()
         && let Err(error) =
-            crate::secrets::exchange(&ctx.app, ctx.at_least(crate::secrets::EXCHANGE_TIME)).await
+            crate::secrets::exchange(&ctx.app, ctx.timeout_at_least(crate::secrets::EXCHANGE_TIMEOUT)).await
     {
         ctx.warning(messages::secret_error(&format!("{error:#}")));
     }
     let mut all_ok = super::api_tokens::distribute(ctx).await.is_ok();
     if enable {
         ctx.info(messages::cluster_enable_started(nodes));
-        let ask = Ask::get("remote/cluster_enable", &ctx.user);
-        all_ok &= everywhere(ctx, nodes, &ask, "CLUSTER_ENABLE_SUCCESS").await;
+        let request = PeerRequest::get("remote/cluster_enable", &ctx.user);
+        all_ok &= everywhere(ctx, nodes, &request, "CLUSTER_ENABLE_SUCCESS").await;
     }
     if start {
         ctx.info(messages::cluster_start_started(nodes));
@@ -51,28 +51,28 @@ pub(super) fn names(ctx: &Ctx, params: &Where) -> Result<Vec<String>, Stop> {
     if params.all {
         return ctx.nodes();
     }
-    let known = cluster_files::node_names(&ctx.app);
+    let cluster_nodes = cluster_files::node_names(&ctx.app);
     let unknown: Vec<&str> =
-        params.nodes.iter().filter(|name| !known.contains(name)).map(String::as_str).collect();
+        params.nodes.iter().filter(|name| !cluster_nodes.contains(name)).map(String::as_str).collect();
     // Outside of a cluster the names are those of known hosts.
-    if !unknown.is_empty() && !known.is_empty() {
-        return Err(ctx.stop(messages::node_not_found_in_cluster(&unknown, &known)));
+    if !unknown.is_empty() && !cluster_nodes.is_empty() {
+        return Err(ctx.stop(messages::node_not_found_in_cluster(&unknown, &cluster_nodes)));
     }
     Ok(params.nodes.clone())
 }
 
 /// Sends the same request to all nodes and reports each response. Returns whether all succeeded.
-pub async fn everywhere(ctx: &Ctx, nodes: &[String], ask: &Ask, code: &str) -> bool {
+pub async fn everywhere(ctx: &Ctx, nodes: &[String], request: &PeerRequest, code: &str) -> bool {
     let mut all_ok = true;
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, ask).await {
-        match answer {
+    for (node, response) in peers::send_all(&ctx.app, nodes, request).await {
+        match response {
             Ok(text) if text.contains(r#""error""#) => {
-                ctx.report(unreachable_report(&node, &ask.path, &PeerError::Refused(text)));
+                ctx.report(unreachable_report(&node, &request.path, &PeerError::Refused(text)));
                 all_ok = false;
             }
             Ok(text) => ctx.report(Report::info(messages::done_by_node(code, &text)).on_node(node)),
             Err(error) => {
-                ctx.report(unreachable_report(&node, &ask.path, &error));
+                ctx.report(unreachable_report(&node, &request.path, &error));
                 all_ok = false;
             }
         }
@@ -80,7 +80,7 @@ pub async fn everywhere(ctx: &Ctx, nodes: &[String], ask: &Ask, code: &str) -> b
     all_ok
 }
 
-fn result(all_ok: bool) -> Done {
+fn stop_unless(all_ok: bool) -> Done {
     if all_ok { Ok(()) } else { Err(Stop) }
 }
 
@@ -104,11 +104,13 @@ pub async fn start(ctx: &Ctx, params: Where) -> Done {
 pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
     let nodes: Vec<String> = nodes.iter().cloned().collect::<indexmap::IndexSet<_>>().into_iter().collect();
     let groups = nodes.len().div_ceil(START_GROUP) as u32;
-    let time = ctx.request_time(START_TIME_PER_GROUP * groups);
-    let ask = Ask::get("remote/cluster_start", &ctx.user).within(time + rhapsody_engine::systemd::START_TIME);
-    let reports =
-        futures_util::future::join_all(nodes.iter().map(|node| start_node(ctx, node, &ask, wait, time)))
-            .await;
+    let timeout = ctx.request_timeout(START_TIMEOUT_PER_GROUP * groups);
+    let request = PeerRequest::get("remote/cluster_start", &ctx.user)
+        .with_timeout(timeout + rhapsody_engine::systemd::START_TIME);
+    let reports = futures_util::future::join_all(
+        nodes.iter().map(|node| start_node(ctx, node, &request, wait, timeout)),
+    )
+    .await;
     let mut started = Vec::new();
     for (node, report) in nodes.iter().zip(reports) {
         started.extend((!report.is_error()).then(|| node.clone()));
@@ -116,27 +118,36 @@ pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
     }
     let all_ok = started.len() == nodes.len();
     start_wait(ctx, &started, wait).await?;
-    result(all_ok)
+    stop_unless(all_ok)
 }
 
-async fn start_node(ctx: &Ctx, node: &String, ask: &Ask, wait: Wait, silence: Duration) -> Report {
-    let answer = tokio::select! {
-        mut answers = peers::ask_all(&ctx.app, std::slice::from_ref(node), ask) => answers.pop(),
+/// Starts one node and returns its report. `silence` is the timeout while the node waits for no systemd unit.
+async fn start_node(
+    ctx: &Ctx,
+    node: &String,
+    request: &PeerRequest,
+    wait: Wait,
+    silence: Duration,
+) -> Report {
+    let response = tokio::select! {
+        mut responses = peers::send_all(&ctx.app, std::slice::from_ref(node), request) => responses.pop(),
         units = overdue(ctx, Some(node), wait, silence) => match units.is_empty() {
             true => None,
             false => return Report::error(messages::cluster_start_still_waiting(&units)).on_node(&**node),
         },
     };
-    match answer.map_or(Err(PeerError::TimedOut(silence)), |(_, answer)| answer) {
+    match response.map_or(Err(PeerError::TimedOut(silence)), |(_, response)| response) {
         Ok(text) => Report::info(messages::done_by_node("CLUSTER_START_SUCCESS", &text)).on_node(&**node),
-        Err(error) => unreachable_report(node, &ask.path, &error),
+        Err(error) => unreachable_report(node, &request.path, &error),
     }
 }
 
+/// Stops the resources on all selected nodes first, and then their membership, so that quorum lasts until the resources
+/// are down.
 pub async fn stop(ctx: &Ctx, params: Where) -> Done {
     let nodes = names(ctx, &params)?;
-    let all: BTreeSet<String> = cluster_files::node_names(&ctx.app).into_iter().collect();
-    let stops_all = !nodes.is_empty() && all.iter().all(|name| nodes.contains(name));
+    let cluster_nodes: BTreeSet<String> = cluster_files::node_names(&ctx.app).into_iter().collect();
+    let stops_all = !nodes.is_empty() && cluster_nodes.iter().all(|name| nodes.contains(name));
     if !stops_all && !params.force_flags.force() {
         quorum_check(ctx, &nodes).await?;
         let here = [cluster_files::own_name(&ctx.app)];
@@ -157,49 +168,51 @@ pub async fn stop(ctx: &Ctx, params: Where) -> Done {
         ctx.info(messages::cluster_stop_success("corosync"));
         return Ok(());
     }
-    result(stop_nodes(ctx, &nodes).await)?;
+    stop_unless(stop_nodes(ctx, &nodes).await)?;
     let form = [("component", "corosync"), ("force", "1")];
-    let ask = Ask::post("remote/cluster_stop", &ctx.user, &form).within(ctx.request_time(STOP_TIME));
+    let request = PeerRequest::post("remote/cluster_stop", &ctx.user, &form)
+        .with_timeout(ctx.request_timeout(STOP_TIMEOUT));
     let mut all_ok = true;
-    for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
-        all_ok &= answer.is_ok();
-        ctx.report(match answer {
+    for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
+        all_ok &= response.is_ok();
+        ctx.report(match response {
             Ok(_) => Report::info(messages::cluster_stop_success("corosync")).on_node(node),
-            Err(error) => unreachable_report(&node, &ask.path, &error),
+            Err(error) => unreachable_report(&node, &request.path, &error),
         });
     }
-    result(all_ok)
+    stop_unless(all_ok)
 }
 
 /// Stops the resources on the nodes. A node that times out gets the request again, without delaying the others.
 async fn stop_nodes(ctx: &Ctx, nodes: &[String]) -> bool {
-    let first = Instant::now();
-    let mut left: Vec<String> = nodes.to_vec();
+    let began = Instant::now();
+    let mut pending: Vec<String> = nodes.to_vec();
     let mut all_ok = true;
     for attempt in 1..=STOP_TRIES {
-        let mut again = Vec::new();
-        let asked = first.elapsed().as_secs().to_string();
-        let form = [("component", "pacemaker"), ("force", "1"), ("first_asked", asked.as_str())];
-        let ask = Ask::post("remote/cluster_stop", &ctx.user, &form).within(ctx.request_time(STOP_TIME));
-        for (node, answer) in peers::ask_all(&ctx.app, &left, &ask).await {
-            match answer {
+        let mut timed_out = Vec::new();
+        let elapsed_s = began.elapsed().as_secs().to_string();
+        let form = [("component", "pacemaker"), ("force", "1"), ("first_asked", elapsed_s.as_str())];
+        let request = PeerRequest::post("remote/cluster_stop", &ctx.user, &form)
+            .with_timeout(ctx.request_timeout(STOP_TIMEOUT));
+        for (node, response) in peers::send_all(&ctx.app, &pending, &request).await {
+            match response {
                 Ok(_) => {
                     ctx.report(Report::info(messages::cluster_stop_success("pacemaker")).on_node(node));
                 }
                 Err(PeerError::TimedOut(_)) if attempt < STOP_TRIES => {
                     ctx.report(Report::info(messages::cluster_stop_waiting()).on_node(&*node));
-                    again.push(node);
+                    timed_out.push(node);
                 }
                 Err(error) => {
-                    ctx.report(unreachable_report(&node, &ask.path, &error));
+                    ctx.report(unreachable_report(&node, &request.path, &error));
                     all_ok = false;
                 }
             }
         }
-        if again.is_empty() {
+        if timed_out.is_empty() {
             break;
         }
-        left = again;
+        pending = timed_out;
     }
     all_ok
 }
@@ -217,13 +230,13 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     if local.is_some() {
         texts.extend(local_node::quorum_text(&ctx.app).await.ok());
     } else {
-        texts = quorum_view::texts_of(ctx, &stopping).await;
+        texts = quorum_view::query_texts(ctx, &stopping).await;
     }
-    let mut seen = false;
+    let mut any_stopped = false;
     for text in texts {
         if text.contains("Cannot initialize CMAP service") {
             // The node is already stopped, so it has no vote to lose.
-            seen = true;
+            any_stopped = true;
         } else if let Some(view) = QuorumView::parse(&text) {
             if view.is_lost_without(&stopping) {
                 let report = Report::error(messages::corosync_quorum_will_be_lost(&stopping));
@@ -232,7 +245,7 @@ pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
             return Ok(());
         }
     }
-    if seen {
+    if any_stopped {
         return Ok(());
     }
     Err(ctx.fail(Report::error(messages::corosync_quorum_loss_unable_to_check()).forceable("FORCE")))
@@ -261,7 +274,7 @@ async fn set_enabled(ctx: &Ctx, params: &Where, enabled: bool) -> Done {
         let set = ctx.app.engine().set_enabled(enabled).await;
         return set.map_err(|error| ctx.stop(messages::cluster_enable_failed(error)));
     }
-    result(everywhere(ctx, &nodes, &Ask::get(path, &ctx.user), code).await)
+    stop_unless(everywhere(ctx, &nodes, &PeerRequest::get(path, &ctx.user), code).await)
 }
 
 pub async fn destroy(ctx: &Ctx, params: Where) -> Done {
@@ -277,6 +290,7 @@ pub async fn destroy(ctx: &Ctx, params: Where) -> Done {
     }
     // Stop all nodes together, so that none takes over the resources that another one stops.
     let stopped = stop_nodes(ctx, &nodes).await;
-    let ask = Ask::get("remote/cluster_destroy", &ctx.user).within(ctx.request_time(STOP_TIME));
-    result(everywhere(ctx, &nodes, &ask, "CLUSTER_DESTROY_SUCCESS").await && stopped)
+    let request =
+        PeerRequest::get("remote/cluster_destroy", &ctx.user).with_timeout(ctx.request_timeout(STOP_TIMEOUT));
+    stop_unless(everywhere(ctx, &nodes, &request, "CLUSTER_DESTROY_SUCCESS").await && stopped)
 }

@@ -32,12 +32,12 @@ pub struct Request {
 
 impl Request {
     pub fn parse(ctx: &Ctx, name: &str, mut params: Value) -> Done<Request> {
-        let mut taken = |key: &str| {
+        let mut take_param = |key: &str| {
             params.as_object_mut().and_then(|params| params.shift_remove(key)).unwrap_or_default()
         };
-        let wait =
-            Wait::parse(&taken("wait")).ok_or_else(|| ctx.stop(messages::command_invalid_payload_wait()))?;
-        let dry_run = taken("dry_run") == Value::Bool(true);
+        let wait = Wait::parse(&take_param("wait"))
+            .ok_or_else(|| ctx.stop(messages::command_invalid_payload_wait()))?;
+        let dry_run = take_param("dry_run") == Value::Bool(true);
         Ok(Request { step: Step { command: name.to_owned(), params }, dry_run, wait })
     }
 
@@ -96,7 +96,7 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
 pub async fn preview(ctx: &Ctx, name: &str, old: &Cib, params: Value) -> Done<Scenario> {
     let (new, outcome) = operate(ctx, name, params, old.clone()).await?;
     outcome.reports.into_iter().for_each(|report| ctx.report(report));
-    outcome.done.then(|| Scenario { result: outcome.result, ..Scenario::of(new) }).ok_or(Stop)
+    outcome.done.then(|| Scenario { result: outcome.result, ..Scenario::new(new) }).ok_or(Stop)
 }
 
 /// Lets the engine upgrade the schema if it can, and otherwise runs the operation.
@@ -168,7 +168,7 @@ fn patch(old: &Cib, mut new: Cib) -> String {
 fn newly_unsupported(ctx: &Ctx, old: &Cib, new: &Cib) -> Vec<rhapsody_api::Message> {
     let unsupported = |cib| migration::unsupported_resources(ctx.app.engine().capabilities(), cib);
     let before = std::cell::LazyCell::new(|| unsupported(old));
-    let added = unsupported(new).into_iter().filter(|found| !before.contains(found));
+    let added = unsupported(new).into_iter().filter(|resource| !before.contains(resource));
     added
         .map(|(subject, feature)| messages::needs_pacemaker_engine(&subject, feature.description()))
         .collect()
@@ -204,27 +204,27 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_re
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
     let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
     let mut change = Change { patch, base, force: false, user: ctx.user.name.clone(), groups };
-    let mut answer = ctx.app.engine().apply(change.clone()).await;
+    let mut response = ctx.app.engine().apply(change.clone()).await;
     // Retry once. The first node of a new cluster may make changes alone, but not one received before its first view.
-    if answer == Err(EngineError::Core(CoreError::NoQuorum)) && !force {
-        answer = ctx.app.engine().apply(change.clone()).await;
+    if response == Err(EngineError::Core(CoreError::NoQuorum)) && !force {
+        response = ctx.app.engine().apply(change.clone()).await;
     }
-    let lacks_quorum = answer == Err(EngineError::Core(CoreError::NoQuorum));
-    if answer.is_ok() && !is_empty && node_state::lacks_quorum(old) && still_lacks_quorum(ctx).await {
+    let lacks_quorum = response == Err(EngineError::Core(CoreError::NoQuorum));
+    if response.is_ok() && !is_empty && node_state::lacks_quorum(old) && still_lacks_quorum(ctx).await {
         ctx.warning(messages::changed_before_quorum());
     }
     if force && lacks_quorum {
         change.force = true;
-        answer = ctx.app.engine().apply(change).await;
-        if answer.is_ok() && !is_empty {
+        response = ctx.app.engine().apply(change).await;
+        if response.is_ok() && !is_empty {
             ctx.warning(messages::changed_without_quorum());
         }
     }
     let mut retry_lock = ctx.retry_lock.lock().await;
-    match answer {
+    match response {
         Err(EngineError::Core(CoreError::Stale { .. })) if may_retry => {
             if retry_lock.is_none() {
-                *retry_lock = Some(ctx.app.changes.clone().lock_owned().await);
+                *retry_lock = Some(ctx.app.retry_lock.clone().lock_owned().await);
             }
             return Ok(false);
         }
@@ -233,7 +233,7 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, force: bool, may_re
     if is_empty && lacks_quorum && !force {
         return Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")));
     }
-    let version = answer.map_err(|error| cluster::refused(ctx, &error))?;
+    let version = response.map_err(|error| cluster::refused(ctx, &error))?;
     unsupported.into_iter().for_each(|message| ctx.warning(message));
     ctx.reports.versions().record(version, !is_empty);
     *ctx.reports.expectation() = expectation;

@@ -11,13 +11,14 @@ use rhapsody_rest::journal::{Log, OfNode, Period};
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
-const TIME: Duration = Duration::from_secs(30);
+const NODE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Only this many of each node's newest events are returned, so that frequent requests cannot fill the memory.
 const EVENTS_MAX: usize = 5000;
 /// Lets one request at a time read the journal's files, to limit memory.
 pub static READING: Semaphore = Semaphore::const_new(1);
 
-pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
+/// Returns this node's events in the period, filtered for the user.
+pub async fn local_events(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     let filter = EventFilter::for_user(ctx).await?;
     let _reading = READING.acquire().await;
     let app = ctx.app.clone();
@@ -33,15 +34,17 @@ pub async fn part(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
 
 /// Returns the events, grouped by node.
 pub async fn show(ctx: &Ctx, params: Log) -> Done<Vec<OfNode>> {
-    let (here, asked) = (cluster_files::own_name(&ctx.app), Period { from: params.from, to: params.to });
-    let mut found = vec![OfNode { node: here, events: part(ctx, asked.clone()).await? }];
+    let (here, period) = (cluster_files::own_name(&ctx.app), Period { from: params.from, to: params.to });
+    let mut by_node = vec![OfNode { node: here, events: local_events(ctx, period.clone()).await? }];
     let others = if params.all { cluster_files::other_names(&ctx.app) } else { Vec::new() };
-    let time = ctx.request_time(TIME);
-    for (node, answer) in peers::call_all(&ctx.app, &others, rest::LOG_PART, &asked, &ctx.user, time).await {
-        match answer {
-            Ok(events) => found.push(OfNode { node, events }),
+    let timeout = ctx.request_timeout(NODE_TIMEOUT);
+    for (node, response) in
+        peers::call_all(&ctx.app, &others, rest::LOG_PART, &period, &ctx.user, timeout).await
+    {
+        match response {
+            Ok(events) => by_node.push(OfNode { node, events }),
             Err(error) => warn_unreachable(ctx, &node, rest::LOG_PART.name, &error),
         }
     }
-    Ok(found)
+    Ok(by_node)
 }

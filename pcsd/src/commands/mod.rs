@@ -16,9 +16,9 @@ mod config;
 mod core;
 mod dr;
 pub mod engine;
+mod fence_history;
 mod fence_test;
 mod handlers;
-mod history;
 pub mod hosts;
 mod lifecycle;
 mod live;
@@ -71,7 +71,8 @@ const ERRORS_MAX: usize = 100;
 #[derive(Clone, Default)]
 pub struct Sink {
     reports: Arc<Mutex<Vec<Report>>>,
-    ready: Arc<Mutex<Option<Arc<str>>>>,
+    /// A result that is already serialized; see [`Sink::set_serialized_result`].
+    serialized_result: Arc<Mutex<Option<Arc<str>>>>,
     versions: Arc<Mutex<versions::Versions>>,
     /// Set if the caller waits. Each change of the CIB replaces it.
     expectation: Arc<Mutex<Option<Expectation>>>,
@@ -80,11 +81,12 @@ pub struct Sink {
 }
 
 impl Sink {
+    /// A sink whose command can find out that the client has disconnected.
     pub fn read_by(client: tokio::sync::watch::Receiver<()>) -> Sink {
         Sink { client: Some(client), ..Sink::default() }
     }
 
-    /// The client has disconnected, as by Ctrl-C.
+    /// Whether the client has disconnected, for example after Ctrl-C.
     pub fn is_abandoned(&self) -> bool {
         self.client.as_ref().is_some_and(|client| client.has_changed().is_err())
     }
@@ -98,12 +100,12 @@ impl Sink {
     }
 
     /// Sets a result that is already serialized as JSON. It is sent instead of the command's return value.
-    pub fn set_ready(&self, json: Arc<str>) {
-        *self.ready.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(json);
+    pub fn set_serialized_result(&self, json: Arc<str>) {
+        *self.serialized_result.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(json);
     }
 
-    pub fn ready(&self) -> Option<Arc<str>> {
-        self.ready.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
+    pub fn serialized_result(&self) -> Option<Arc<str>> {
+        self.serialized_result.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).clone()
     }
 
     pub fn versions(&self) -> std::sync::MutexGuard<'_, versions::Versions> {
@@ -129,37 +131,38 @@ pub struct Ctx {
     /// The lock that serializes retries. It is held from the first conflict of a change until the change is applied.
     pub retry_lock: Arc<tokio::sync::Mutex<Option<OwnedMutexGuard<()>>>>,
     /// The cluster lock, if the command is declared `alone`.
-    alone: Arc<Mutex<Option<cluster_lock::Guard>>>,
+    cluster_guard: Arc<Mutex<Option<cluster_lock::Guard>>>,
 }
 
 /// The error of a failed command. Its reports have the reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stop;
 
+/// The result of a command, or of one of its steps.
 pub type Done<T = ()> = Result<T, Stop>;
 
 impl Ctx {
     pub fn new(app: Arc<App>, user: User, options: CommandOptions, reports: Sink) -> Ctx {
-        Ctx { app, user, options, reports, retry_lock: Default::default(), alone: Default::default() }
+        Ctx { app, user, options, reports, retry_lock: Default::default(), cluster_guard: Default::default() }
     }
 
-    /// Takes the cluster lock, also on hosts that are to become nodes: another command may want them.
+    /// Takes the cluster lock, also on hosts that are to become nodes: another command could add them too.
     async fn lock_cluster(&self, command: &str, params: &Value) -> Result<(), Stop> {
-        let named = params["nodes"].as_array().into_iter().flatten();
-        let named = named.filter_map(|node| Some(node["name"].as_str()?.to_owned())).collect();
+        let new_nodes = params["nodes"].as_array().into_iter().flatten();
+        let new_nodes = new_nodes.filter_map(|node| Some(node["name"].as_str()?.to_owned())).collect();
         let words = command.trim_start_matches("rhapsody.").replace(['.', '_'], " ");
-        let what = format!("'{words}' of {} on {}", self.user.name, self.app.host);
-        let timeout = self.request_time(cluster_lock::TIMEOUT);
-        let lease = cluster_lock::take(&self.app, what, &named, timeout)
+        let description = format!("'{words}' of {} on {}", self.user.name, self.app.host);
+        let timeout = self.request_timeout(cluster_lock::TIMEOUT);
+        let lease = cluster_lock::take(&self.app, description, &new_nodes, timeout)
             .await
             .map_err(|other| self.stop(messages::another_change_in_progress(&other)))?;
-        *self.alone.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(lease);
+        *self.cluster_guard.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(lease);
         Ok(())
     }
 
     /// Releases the cluster lock early, once the shared files are written.
     pub fn unlock_cluster(&self) {
-        *self.alone.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = None;
+        *self.cluster_guard.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = None;
     }
 
     pub fn report(&self, report: Report) {
@@ -200,12 +203,13 @@ impl Ctx {
             .map_err(|error| self.stop(messages::command_invalid_payload(without_values(&error))))
     }
 
-    /// Returns `time`, or `--request-timeout` if that is longer. The option must not cut a step short.
-    pub fn at_least(&self, time: std::time::Duration) -> std::time::Duration {
-        self.request_time(time).max(time)
+    /// Returns `timeout`, or `--request-timeout` if that is longer. The option must not cut a step short.
+    pub fn timeout_at_least(&self, timeout: std::time::Duration) -> std::time::Duration {
+        self.request_timeout(timeout).max(timeout)
     }
 
-    pub fn request_time(&self, default: std::time::Duration) -> std::time::Duration {
+    /// Returns `--request-timeout` if it is given and at most a day, and otherwise `default`.
+    pub fn request_timeout(&self, default: std::time::Duration) -> std::time::Duration {
         let seconds = self.options.request_timeout.filter(|seconds| (1..=86_400).contains(seconds));
         seconds.map_or(default, std::time::Duration::from_secs)
     }
@@ -256,17 +260,17 @@ pub async fn run(app: Arc<App>, user: User, command: Command, reports: Sink) -> 
     if command.alone && ctx.lock_cluster(&command_name, &params).await.is_err() {
         return (TaskFinish::Fail, Value::Null);
     }
-    let note = command
+    let audit_record = command
         .audited
-        .then(|| audit::note(&app, &user, &crate::auth::audit_target::describe(&command_name, &params)));
-    let time = ctx.request_time(peers::REQUEST_TIME);
-    let requested = ctx.options.request_timeout.map(|_| time);
+        .then(|| audit::begin(&app, &user, &crate::auth::audit_target::describe(&command_name, &params)));
+    let timeout = ctx.request_timeout(peers::REQUEST_TIMEOUT);
+    let requested = ctx.options.request_timeout.map(|_| timeout);
     let work = handlers::run(&ctx, command, params);
-    let done = peers::COMMANDS_REQUEST_TIME
-        .scope(time, rhapsody_engine::with_request_timeout(requested, work))
+    let done = peers::COMMAND_REQUEST_TIMEOUT
+        .scope(timeout, rhapsody_engine::with_request_timeout(requested, work))
         .await;
-    if let Some(note) = note {
-        note.write(done.is_ok()).await;
+    if let Some(audit_record) = audit_record {
+        audit_record.write(done.is_ok()).await;
     }
     match done {
         Ok(value) if !reports.list().iter().any(Report::is_error) => (TaskFinish::Success, value),

@@ -1,9 +1,9 @@
-//! Runs the part of a command that belongs to each node, this one included.
+//! Runs a node-local command on several nodes. On this node it is called directly, without a request.
 
 use super::{Ctx, Done};
 use crate::auth::User;
 use crate::cluster_files;
-use crate::peers::{self, Answers, PeerError};
+use crate::peers::{self, PeerError, Responses};
 use rhapsody_rest::Call;
 use rhapsody_rest::readiness::Document;
 use serde::Serialize;
@@ -17,26 +17,27 @@ pub async fn run<T: DeserializeOwned>(
     nodes: &[String],
     call: Call<Document, Document>,
     request: serde_json::Value,
-    time: Duration,
-) -> Answers<T> {
+    timeout: Duration,
+) -> Responses<T> {
     let (here, user) = (cluster_files::own_name(&ctx.app), User::superuser());
     let others: Vec<String> = nodes.iter().filter(|node| **node != here).cloned().collect();
-    let sent = Document::new(request);
-    let own = async {
+    let document = Document::new(request);
+    let local = async {
         let command = super::declaration(call.name).filter(|_| nodes.contains(&here))?;
         let ctx = Ctx::new(ctx.app.clone(), user.clone(), Default::default(), Default::default());
-        let answer = super::handlers::run(&ctx, command, json!(sent)).await;
-        Some(answer.and_then(|answer| serde_json::from_value(answer).map_err(|_| super::Stop)))
+        let response = super::handlers::run(&ctx, command, json!(document)).await;
+        Some(response.and_then(|response| serde_json::from_value(response).map_err(|_| super::Stop)))
     };
-    let (own, mut answers) = tokio::join!(own, peers::call_all(&ctx.app, &others, call, &sent, &user, time));
+    let (local, mut responses) =
+        tokio::join!(local, peers::call_all(&ctx.app, &others, call, &document, &user, timeout));
     let failed = || PeerError::Refused("its answer is not valid".to_owned());
-    answers.extend(own.map(|own| (here.clone(), own.map_err(|_| failed()))));
-    answers.sort_by(|one, other| one.0.cmp(&other.0));
-    let read = |answer: Document| serde_json::from_value(answer.json).map_err(|_| failed());
-    answers.into_iter().map(|(node, answer)| (node, answer.and_then(read))).collect()
+    responses.extend(local.map(|local| (here.clone(), local.map_err(|_| failed()))));
+    responses.sort_by(|a, b| a.0.cmp(&b.0));
+    let read = |response: Document| serde_json::from_value(response.json).map_err(|_| failed());
+    responses.into_iter().map(|(node, response)| (node, response.and_then(read))).collect()
 }
 
-/// Handles a node's part on a blocking thread.
+/// Handles a request from [`run`] on a blocking thread.
 pub async fn serve<R: DeserializeOwned + Send + 'static, T: Serialize + Send + 'static>(
     ctx: &Ctx,
     request: Document,
@@ -46,8 +47,8 @@ pub async fn serve<R: DeserializeOwned + Send + 'static, T: Serialize + Send + '
         ctx.stop(rhapsody_api::messages::command_invalid_payload(super::without_values(&error)))
     };
     let request = serde_json::from_value(request.json).map_err(invalid)?;
-    let answer = tokio::task::spawn_blocking(move || work(request)).await;
-    answer
-        .map(|answer| Document::new(json!(answer)))
+    let response = tokio::task::spawn_blocking(move || work(request)).await;
+    response
+        .map(|response| Document::new(json!(response)))
         .map_err(|_| ctx.stop(rhapsody_api::messages::internal_error()))
 }

@@ -4,7 +4,7 @@ use super::{Ctx, Done, Stop};
 use crate::app::App;
 use crate::auth::{self, User, accounts, local};
 use crate::cluster_files;
-use crate::peers::{self, Ask, PeerError};
+use crate::peers::{self, PeerError, PeerRequest};
 use crate::permissions::{self, Access, LEVELS, List, Permission};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_host::Paths;
@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-const TIME: Duration = Duration::from_secs(30);
-const INTERVAL: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+const SYNC_INTERVAL: Duration = Duration::from_secs(60);
 const KINDS: &[&str] = &["user", "group"];
 
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Listed> {
@@ -51,11 +51,11 @@ pub async fn replace(ctx: &Ctx, request: ReplacePermissions) -> Done {
     let mut new =
         request.permissions.into_iter().map(|entry| validated(ctx, entry)).collect::<Done<Vec<_>>>()?;
     new.sort_by(|a, b| (&a.kind, &a.name).cmp(&(&b.kind, &b.name)));
-    if let Some(twice) =
+    if let Some(duplicate) =
         new.windows(2).find(|pair| (&pair[0].kind, &pair[0].name) == (&pair[1].kind, &pair[1].name))
     {
         return Err(
-            ctx.stop(messages::command_invalid_payload(format!("'{}' is listed twice", twice[0].name)))
+            ctx.stop(messages::command_invalid_payload(format!("'{}' is listed twice", duplicate[0].name)))
         );
     }
     new.retain(|entry| !entry.allow.is_empty());
@@ -90,17 +90,17 @@ pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
     {
         return Err(ctx.stop(messages::not_authorized_to_grant_full()));
     }
-    let more = more_by_groups(ctx, &entry);
-    let no_effect = without_effect(&ctx.app.paths, &entry);
+    let wider_by_group = wider_group_warning(ctx, &entry);
+    let no_effect = no_effect_warning(&ctx.app.paths, &entry);
     let text = permissions::change(&ctx.app.paths, entry)
         .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
-    no_effect.into_iter().chain(more).for_each(|message| ctx.warning(message));
+    no_effect.into_iter().chain(wider_by_group).for_each(|message| ctx.warning(message));
     distribute(ctx, &text).await;
     Ok(())
 }
 
 /// Returns a warning if the entry has no effect on this node. Other nodes may have different accounts.
-fn without_effect(paths: &Paths, entry: &Entry) -> Option<Message> {
+fn no_effect_warning(paths: &Paths, entry: &Entry) -> Option<Message> {
     let Entry { kind, name, allow } = entry;
     if allow.is_empty() {
         return None;
@@ -120,19 +120,19 @@ fn without_effect(paths: &Paths, entry: &Entry) -> Option<Message> {
 }
 
 /// Returns a warning if a group gives the user more permissions than the entry does.
-fn more_by_groups(ctx: &Ctx, entry: &Entry) -> Option<Message> {
+fn wider_group_warning(ctx: &Ctx, entry: &Entry) -> Option<Message> {
     let groups = User::named(&entry.name).groups(&ctx.app.paths);
-    let all = permissions::list(&ctx.app.paths).ok().filter(|_| entry.kind == "user")?;
-    let more = all.permissions.into_iter().find(|other| {
+    let list = permissions::list(&ctx.app.paths).ok().filter(|_| entry.kind == "user")?;
+    let group = list.permissions.into_iter().find(|other| {
         let adds = other.allow.iter().any(|level| !entry.allow.contains(level));
         other.kind == "group" && groups.contains(&other.name) && adds
     })?;
-    Some(messages::permissions_of_group(&entry.name, &more.name, &more.allow))
+    Some(messages::permissions_of_group(&entry.name, &group.name, &group.allow))
 }
 
 /// Synchronizes the list periodically, so that a node that was off or cut off gets the changes that it missed.
 pub async fn keep_synchronized(app: Arc<App>) {
-    let mut interval = tokio::time::interval(INTERVAL);
+    let mut interval = tokio::time::interval(SYNC_INTERVAL);
     loop {
         interval.tick().await;
         if super::sync_options::is_on(&app.paths) {
@@ -143,36 +143,42 @@ pub async fn keep_synchronized(app: Arc<App>) {
 
 /// Adopts the list that is current in the cluster. This node may have been off when it was changed.
 pub async fn catch_up(app: &Arc<App>) {
-    let Ok(own) = permissions::list(&app.paths) else { return };
+    let Ok(local) = permissions::list(&app.paths) else { return };
     let (nodes, user) = (cluster_files::other_names(app), User::superuser());
-    let answers =
-        peers::call_all(app, &nodes, rest::PERMISSIONS_LIST, &Nothing {}, &user, peers::STATUS_TIME).await;
-    let theirs = answers.into_iter().filter_map(|(_, answer)| {
-        let Listed { permissions, data_version } = answer.ok()?;
+    let responses =
+        peers::call_all(app, &nodes, rest::PERMISSIONS_LIST, &Nothing {}, &user, peers::STATUS_TIMEOUT).await;
+    let of_peers = responses.into_iter().filter_map(|(_, response)| {
+        let Listed { permissions, data_version } = response.ok()?;
         Some(List { permissions, data_version: data_version? })
     });
-    let agreed = List::agreed(theirs.chain([own.clone()]).collect());
+    let agreed = List::agreed(of_peers.chain([local.clone()]).collect());
     // A newer list may have arrived during the requests.
-    let is_still = permissions::list(&app.paths).is_ok_and(|now| now == own);
-    let Some(agreed) = agreed.filter(|agreed| *agreed != own && is_still) else { return };
+    let is_unchanged = permissions::list(&app.paths).is_ok_and(|current| current == local);
+    let Some(agreed) = agreed.filter(|agreed| *agreed != local && is_unchanged) else { return };
     match permissions::write(&app.paths, &agreed) {
         Ok(_) => tracing::warn!("the permissions differed between nodes; see 'rhapsody permission'"),
         Err(error) => tracing::error!("cannot synchronize the permissions with the cluster: {error:#}"),
     }
 }
 
+/// Sends the file to the other nodes, and warns of each that does not store it.
 async fn distribute(ctx: &Ctx, text: &str) {
     let file = json!({"permissions": {
         "type": "pcs_settings_conf", "data": text, "rewrite_existing": true, "if_newer": true,
     }});
     // Send as the superuser, because the user is already authorized.
-    let ask = Ask::post("remote/put_file", &User::superuser(), &[("data_json", &file.to_string())]);
-    for (node, answer) in
-        peers::ask_all(&ctx.app, &cluster_files::other_names(&ctx.app), &ask.within(ctx.at_least(TIME))).await
+    let request =
+        PeerRequest::post("remote/put_file", &User::superuser(), &[("data_json", &file.to_string())]);
+    for (node, response) in peers::send_all(
+        &ctx.app,
+        &cluster_files::other_names(&ctx.app),
+        &request.with_timeout(ctx.timeout_at_least(REQUEST_TIMEOUT)),
+    )
+    .await
     {
-        let answer = answer.and_then(|answer| {
-            let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
-            let file = &answer["files"]["permissions"];
+        let response = response.and_then(|response| {
+            let response: Value = serde_json::from_str(&response).unwrap_or_default();
+            let file = &response["files"]["permissions"];
             match file["code"].as_str().unwrap_or_default() {
                 "written" | "rewritten" | "same_content" => Ok(()),
                 "conflict" => {
@@ -183,7 +189,7 @@ async fn distribute(ctx: &Ctx, text: &str) {
                 )),
             }
         });
-        if let Err(error) = answer {
+        if let Err(error) = response {
             let message = messages::permissions_not_sent(error.message("remote/put_file"));
             ctx.report(Report::warning(message).on_node(node));
         }
@@ -202,7 +208,7 @@ mod tests {
         let warning = |kind: &str, name: &str, allow: &[&str]| {
             let allow = allow.iter().map(|level| (*level).to_owned()).collect();
             let entry = Entry { kind: kind.into(), name: name.into(), allow };
-            without_effect(&paths, &entry).map_or_else(String::new, |message| message.message)
+            no_effect_warning(&paths, &entry).map_or_else(String::new, |message| message.message)
         };
         assert_eq!(warning("user", "joe", &["read"]), "");
         assert_eq!(warning("user", "no-such-user-here", &[]), "", "removing an entry gives no warning");

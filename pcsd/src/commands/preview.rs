@@ -19,6 +19,7 @@ pub struct Scenario {
     pub cib: Cib,
     /// A resource that the command stops first.
     pub restarted: Option<String>,
+    /// A node that the command fences.
     pub fenced: Option<String>,
     /// Replaces the scheduler's actions, where quorum decides what happens.
     pub actions: Option<Vec<String>>,
@@ -27,7 +28,7 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    pub fn of(cib: Cib) -> Scenario {
+    pub fn new(cib: Cib) -> Scenario {
         Scenario { cib, restarted: None, fenced: None, actions: None, result: Value::Null }
     }
 }
@@ -48,7 +49,7 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<(Preview, Value)>
         return Err(ctx.stop(messages::request_refused(format!("'{name}' has no dry run"))));
     };
     let old = cib::current(ctx).await?;
-    let Scenario { cib: new, restarted, fenced, actions: known, result } =
+    let Scenario { cib: new, restarted, fenced, actions: predicted, result } =
         handlers::preview(ctx, command, &old, params).await?;
     // Only configuration commands have a diff. Other commands roll back their temporary changes.
     let mut diff = Vec::new();
@@ -57,20 +58,21 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<(Preview, Value)>
         diff = cib_diff::lines(&old, &new);
         super::readiness::preview::warn_of_change(ctx, &old, &new).await;
     }
-    ctx.reports.versions().produced = Some(versions::of(&old));
-    if let Some(actions) = known {
+    ctx.reports.versions().produced = Some(versions::of_cib(&old));
+    if let Some(actions) = predicted {
         return Ok((Preview { diff, actions }, result));
     }
     let mut simulation = Request { now: unix_seconds() as i64, ..Request::default() };
     simulation.injections.nodes_fail.extend(fenced);
     let actions = resource::simulate(ctx, move || {
+        // Resources that are restarted or removed stop in a transition of their own, which is listed first.
         let restarted = restarted.and_then(|id| tree::find(&old, &id));
         let stopped = restarted.map_or_else(|| tree::gone(&old, &new), |resource| vec![resource]);
-        let first = preview::with_stopped(&old, stopped, simulation.now);
+        let while_stopped = preview::with_stopped(&old, stopped, simulation.now);
         let now = simulation.now;
         let mut planned = actions(&new, simulation)?;
-        let Some(first) = first else { return Ok(planned) };
-        let mut lines = actions(&first, Request { now, ..Request::default() })?;
+        let Some(while_stopped) = while_stopped else { return Ok(planned) };
+        let mut lines = actions(&while_stopped, Request { now, ..Request::default() })?;
         planned.retain(|action| !lines.contains(action));
         lines.push("Then what was stopped may start again, unless it was deleted".to_owned());
         lines.extend(planned);

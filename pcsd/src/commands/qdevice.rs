@@ -14,10 +14,12 @@ pub async fn setup(ctx: &Ctx, request: SetupServer) -> Done {
     if qnetd::is_initialized(&ctx.app.paths) {
         return Err(ctx.stop(messages::qdevice_already_initialized()));
     }
-    step(ctx, "set up the quorum device", qnetd::initialize(&ctx.app.paths).await)?;
+    certificate_step(ctx, "set up the quorum device", qnetd::initialize(&ctx.app.paths).await)?;
     ctx.info(messages::qdevice_initialization_success());
-    for (wanted, action) in [(request.enable, ServiceAction::Enable), (request.start, ServiceAction::Start)] {
-        if wanted {
+    for (is_requested, action) in
+        [(request.enable, ServiceAction::Enable), (request.start, ServiceAction::Start)]
+    {
+        if is_requested {
             services::control(ctx, qnetd::daemon(&ctx.app.paths), action).await?;
         }
     }
@@ -31,7 +33,7 @@ pub async fn destroy(ctx: &Ctx, request: DestroyServer) -> Done {
         services::control(ctx, daemon, ServiceAction::Stop).await?;
         services::control(ctx, daemon, ServiceAction::Disable).await?;
     }
-    step(ctx, "remove the certificates", qnetd::destroy(&ctx.app.paths).await)?;
+    certificate_step(ctx, "remove the certificates", qnetd::destroy(&ctx.app.paths).await)?;
     if existed {
         ctx.info(messages::qdevice_destroy_success());
     }
@@ -54,19 +56,23 @@ pub async fn status(ctx: &Ctx, request: ServerStatus) -> Done<String> {
 
 pub async fn ca_certificate(ctx: &Ctx, _: Nothing) -> Done<String> {
     require_server(ctx)?;
-    Ok(BASE64_STANDARD.encode(step(ctx, "read the CA certificate", qnetd::ca_certificate(&ctx.app.paths))?))
+    Ok(BASE64_STANDARD.encode(certificate_step(
+        ctx,
+        "read the CA certificate",
+        qnetd::ca_certificate(&ctx.app.paths),
+    )?))
 }
 
 pub async fn sign(ctx: &Ctx, request: SignRequest) -> Done<String> {
     require_server(ctx)?;
     let der = decode(ctx, &request.certificate_request)?;
     let signed = qnetd::sign(&ctx.app.paths, &der, &request.cluster_name).await;
-    Ok(BASE64_STANDARD.encode(step(ctx, "sign the certificate", signed)?))
+    Ok(BASE64_STANDARD.encode(certificate_step(ctx, "sign the certificate", signed)?))
 }
 
 pub async fn client_setup(ctx: &Ctx, request: SetupClient) -> Done {
     let ca = decode(ctx, &request.ca_certificate)?;
-    step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)
+    certificate_step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)
 }
 
 pub async fn client_import(ctx: &Ctx, request: ImportCertificate) -> Done {
@@ -74,11 +80,11 @@ pub async fn client_import(ctx: &Ctx, request: ImportCertificate) -> Done {
         return Err(ctx.stop(messages::qdevice_not_initialized("qdevice net-client setup")));
     }
     let pkcs12 = decode(ctx, &request.certificate)?;
-    step(ctx, "import the certificate", qdevice::import(&ctx.app, &pkcs12).await)
+    certificate_step(ctx, "import the certificate", qdevice::import(&ctx.app, &pkcs12).await)
 }
 
 pub async fn client_destroy(ctx: &Ctx, _: Nothing) -> Done {
-    step(ctx, "remove the certificates", qdevice::destroy(&ctx.app.paths).await)
+    certificate_step(ctx, "remove the certificates", qdevice::destroy(&ctx.app.paths).await)
 }
 
 fn require_server(ctx: &Ctx) -> Done {
@@ -98,12 +104,12 @@ async fn refuse_if_used(ctx: &Ctx, force: bool) -> Done {
 }
 
 /// Reports the failure of one step with certificates.
-pub fn step<T>(ctx: &Ctx, what: &str, result: anyhow::Result<T>) -> Done<T> {
+pub fn certificate_step<T>(ctx: &Ctx, what: &str, result: anyhow::Result<T>) -> Done<T> {
     result.map_err(|error| ctx.stop(messages::qdevice_certificate_error(what, error)))
 }
 
 /// Decodes base64 and ignores white space, because pcsd and base64(1) wrap their lines.
 pub fn decode(ctx: &Ctx, text: &str) -> Done<Vec<u8>> {
     let decoded = BASE64_STANDARD.decode(text.split_whitespace().collect::<String>());
-    step(ctx, "decode the certificate from base64", decoded.map_err(Into::into))
+    certificate_step(ctx, "decode the certificate from base64", decoded.map_err(Into::into))
 }

@@ -3,12 +3,12 @@
 
 use super::conf::push::{self, Nodes};
 use super::hosts::warn_unreachable;
-use super::qdevice::{decode, step};
-use super::services::{self, ask_all, control_on};
+use super::qdevice::{certificate_step, decode};
+use super::services::{self, control_on, send_all};
 use super::{Ctx, Done, Stop, conf, quorum_device_status};
 use crate::app::App;
 use crate::daemons::{Daemon, node_certificates, qdevice, tool};
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
@@ -18,7 +18,7 @@ use rhapsody_rest::daemons::{ClientCertificate, ClientStatus, ServiceAction};
 use std::time::Duration;
 
 const CA_PATH: &str = "remote/qdevice_net_get_ca_certificate";
-const CA_TIME: Duration = Duration::from_secs(10);
+const CA_TIMEOUT: Duration = Duration::from_secs(10);
 const NEEDS_VOTE: &str =
     "these nodes need the vote of the quorum device; start the others before it is replaced";
 
@@ -58,9 +58,9 @@ pub async fn renew_certificates(ctx: &Ctx, conf: &Conf, skip_offline: bool) -> D
         return Ok(());
     };
     let Some(host) = known_host(ctx, &server)? else { return Ok(()) };
-    let ask = Ask::get(CA_PATH, &ctx.user).within(ctx.request_time(CA_TIME));
-    let ca = match peers::ask_all(&ctx.app, &[host], &ask).await.pop().ok_or(Stop)? {
-        (_, Ok(answer)) => decode(ctx, &answer)?,
+    let request = PeerRequest::get(CA_PATH, &ctx.user).with_timeout(ctx.request_timeout(CA_TIMEOUT));
+    let ca = match peers::send_all(&ctx.app, &[host], &request).await.pop().ok_or(Stop)? {
+        (_, Ok(response)) => decode(ctx, &response)?,
         // Options can be changed while the witness is down.
         (host, Err(error)) => {
             warn_unreachable(ctx, &host, CA_PATH, &error);
@@ -77,10 +77,11 @@ pub async fn renew_certificates(ctx: &Ctx, conf: &Conf, skip_offline: bool) -> D
     if needs_vote(ctx).await {
         return Err(ctx.stop(messages::corosync_config_reload_error(NEEDS_VOTE)));
     }
-    let nodes = push::ask_nodes(ctx, &push::names(conf), skip_offline).await?;
+    let nodes = push::query_nodes(ctx, &push::names(conf), skip_offline).await?;
     install(ctx, &nodes.reached, enroll(ctx, &server, &cluster).await?).await
 }
 
+/// Whether the members have quorum only with the device's vote.
 async fn needs_vote(ctx: &Ctx) -> bool {
     let quorum = ctx.app.engine().quorum().await;
     quorum.is_ok_and(|quorum| quorum.members.iter().map(|member| member.votes).sum::<u32>() < quorum.quorum)
@@ -127,7 +128,9 @@ pub async fn activate(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> 
 }
 
 async fn remove_certificates(ctx: &Ctx, nodes: &Nodes) -> Done {
-    ask_all(ctx, &nodes.reached, &Ask::get("remote/qdevice_net_client_destroy", &ctx.user)).await.map(drop)
+    send_all(ctx, &nodes.reached, &PeerRequest::get("remote/qdevice_net_client_destroy", &ctx.user))
+        .await
+        .map(drop)
 }
 
 /// Refuses nodes without the client, if the cluster has a quorum device.
@@ -136,8 +139,8 @@ pub async fn check_installed(ctx: &Ctx, conf: &Conf, nodes: &[String]) -> Done {
         return Ok(());
     }
     let mut done = Ok(());
-    for (node, answer) in ask_all(ctx, nodes, &Ask::get("remote/check_host", &ctx.user)).await? {
-        if !services::state_in(&serde_json::from_str(&answer).unwrap_or_default(), "qdevice").installed {
+    for (node, response) in send_all(ctx, nodes, &PeerRequest::get("remote/check_host", &ctx.user)).await? {
+        if !services::state_in(&serde_json::from_str(&response).unwrap_or_default(), "qdevice").installed {
             let missing = messages::service_not_installed(&[Daemon::Qdevice.name()]);
             done = Err(ctx.fail(Report::error(missing).on_node(node)));
         }
@@ -151,18 +154,20 @@ pub async fn distribute_certificate(ctx: &Ctx, conf: &Conf, nodes: &[String]) ->
     let cluster = conf.settings().cluster_name.unwrap_or_default();
     // All nodes share one key, so the server need not be reachable.
     let certificates = match node_certificates::read(&ctx.app.paths, &cluster) {
-        Some(own) if qdevice::is_built_in(&ctx.app) => own,
+        Some(local) if qdevice::is_built_in(&ctx.app) => local,
         _ => enroll(ctx, &server, &cluster).await?,
     };
     install(ctx, nodes, certificates).await
 }
 
+/// Installs the CA certificate, and the key with its certificate, on the nodes.
 async fn install(ctx: &Ctx, nodes: &[String], (ca, identity): (Vec<u8>, Vec<u8>)) -> Done {
     for (path, field, bytes) in [
         ("remote/qdevice_net_client_init_certificate_storage", "ca_certificate", ca),
         ("remote/qdevice_net_client_import_certificate", "certificate", identity),
     ] {
-        ask_all(ctx, nodes, &Ask::post(path, &ctx.user, &[(field, &BASE64_STANDARD.encode(bytes))])).await?;
+        send_all(ctx, nodes, &PeerRequest::post(path, &ctx.user, &[(field, &BASE64_STANDARD.encode(bytes))]))
+            .await?;
     }
     for node in nodes {
         ctx.report(Report::info(messages::qdevice_certificate_accepted_by_node()).on_node(node));
@@ -175,49 +180,55 @@ async fn enroll(ctx: &Ctx, server: &str, cluster: &str) -> Done<(Vec<u8>, Vec<u8
     let paths = &ctx.app.paths;
     let ca = ca_certificate(ctx, server).await?;
     if qdevice::is_built_in(&ctx.app) {
-        let (key, request) = step(ctx, "generate a key", node_certificates::request(cluster))?;
-        let identity = node_certificates::identity(&signed(ctx, server, cluster, &request).await?, &key);
-        let identity = step(ctx, "import the certificate", identity)?;
-        step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)?;
-        step(ctx, "import the certificate", qdevice::import(&ctx.app, &identity).await)?;
+        let (key, request) = certificate_step(ctx, "generate a key", node_certificates::request(cluster))?;
+        let identity =
+            node_certificates::identity(&request_signature(ctx, server, cluster, &request).await?, &key);
+        let identity = certificate_step(ctx, "import the certificate", identity)?;
+        certificate_step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)?;
+        certificate_step(ctx, "import the certificate", qdevice::import(&ctx.app, &identity).await)?;
         return Ok((ca, identity));
     }
     // A working client keeps its certificate, also if a later step fails.
     if !(qdevice::trusts(paths, &ca).await && qdevice::has_certificate(paths, cluster).await) {
-        step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)?;
+        certificate_step(ctx, "store the CA certificate", qdevice::initialize(&ctx.app, &ca).await)?;
     }
-    let request = step(ctx, "generate a key", qdevice::certificate_request(paths, cluster).await)?;
-    let signed = signed(ctx, server, cluster, &request).await?;
-    Ok((ca, step(ctx, "import the certificate", qdevice::accept_signed(paths, &signed).await)?))
+    let request =
+        certificate_step(ctx, "generate a key", qdevice::certificate_request(paths, cluster).await)?;
+    let signed = request_signature(ctx, server, cluster, &request).await?;
+    Ok((ca, certificate_step(ctx, "import the certificate", qdevice::accept_signed(paths, &signed).await)?))
 }
 
-async fn signed(ctx: &Ctx, server: &str, cluster: &str, request: &[u8]) -> Done<Vec<u8>> {
+/// Has the server sign a certificate request.
+async fn request_signature(ctx: &Ctx, server: &str, cluster: &str, request: &[u8]) -> Done<Vec<u8>> {
     let request = BASE64_STANDARD.encode(request);
     let form = [("certificate_request", request.as_str()), ("cluster_name", cluster)];
-    fetch(ctx, server, Ask::post("remote/qdevice_net_sign_node_certificate", &ctx.user, &form)).await
+    fetch(ctx, server, PeerRequest::post("remote/qdevice_net_sign_node_certificate", &ctx.user, &form)).await
 }
 
 async fn ca_certificate(ctx: &Ctx, server: &str) -> Done<Vec<u8>> {
-    fetch(ctx, server, Ask::get(CA_PATH, &ctx.user)).await
+    fetch(ctx, server, PeerRequest::get(CA_PATH, &ctx.user)).await
 }
 
 /// Finds the server among the known hosts. corosync.conf may name it by the address at which it was authenticated.
 fn known_host(ctx: &Ctx, server: &str) -> Done<Option<String>> {
-    let known = conf::first_addresses(ctx)?;
-    let found = known.get_key_value(server).or_else(|| known.iter().find(|(_, address)| *address == server));
-    Ok(found.map(|(host, _)| host.clone()))
+    let addresses = conf::first_addresses(ctx)?;
+    let entry =
+        addresses.get_key_value(server).or_else(|| addresses.iter().find(|(_, address)| *address == server));
+    Ok(entry.map(|(host, _)| host.clone()))
 }
 
-async fn fetch(ctx: &Ctx, server: &str, ask: Ask) -> Done<Vec<u8>> {
+/// Sends a request to the server's pcsd, and decodes its response from base64.
+async fn fetch(ctx: &Ctx, server: &str, request: PeerRequest) -> Done<Vec<u8>> {
     let Some(host) = known_host(ctx, server)? else {
         let reason = format!("it is not authenticated; run 'rhapsody host auth {server}'");
-        let message = messages::node_communication_error_unable_to_connect(&ask.path, &reason);
+        let message = messages::node_communication_error_unable_to_connect(&request.path, &reason);
         return Err(ctx.fail(Report::error(message).on_node(server)));
     };
-    let (_, answer) = ask_all(ctx, &[host], &ask).await?.pop().ok_or(Stop)?;
-    decode(ctx, &answer)
+    let (_, response) = send_all(ctx, &[host], &request).await?.pop().ok_or(Stop)?;
+    decode(ctx, &response)
 }
 
+/// Whether this node has a certificate for the cluster, and trusts the server's current authority.
 pub async fn check_local(ctx: &Ctx, request: ClientCertificate) -> Done<bool> {
     if qdevice::is_built_in(&ctx.app)
         && node_certificates::read(&ctx.app.paths, &request.cluster_name).is_some()

@@ -11,7 +11,7 @@ fn section(title: &str, rows: Vec<(&str, String)>) -> String {
     format!("{title}\n{}\n{}", "-".repeat(title.len()), rows.concat())
 }
 
-fn list(ids: impl Iterator<Item = u32>) -> String {
+fn join_ids(ids: impl Iterator<Item = u32>) -> String {
     ids.map(|id| id.to_string()).collect::<Vec<_>>().join(", ")
 }
 
@@ -27,14 +27,14 @@ pub fn text(
     let is_connected = client["connected"] == true;
     let mut node = vec![
         ("Model", "Net".to_owned()),
-        ("Node ID", list(quorum.members.iter().filter(|member| member.local).map(|member| member.id))),
-        ("Configured node list", list(settings.nodes.iter().map(|node| node.id))),
-        ("Membership node list", list(quorum.members.iter().map(|member| member.id))),
+        ("Node ID", join_ids(quorum.members.iter().filter(|member| member.local).map(|member| member.id))),
+        ("Configured node list", join_ids(settings.nodes.iter().map(|node| node.id))),
+        ("Membership node list", join_ids(quorum.members.iter().map(|member| member.id))),
     ];
     let tie_breaker = match &witness.tie_breaker {
         TieBreaker::Lowest => "Node with lowest node ID".to_owned(),
         TieBreaker::Highest => "Node with highest node ID".to_owned(),
-        TieBreaker::Nodes(ids) => format!("Node with node ID {}", list(ids.iter().copied())),
+        TieBreaker::Nodes(ids) => format!("Node with node ID {}", join_ids(ids.iter().copied())),
     };
     let mut net = vec![
         ("Cluster name", settings.cluster_name.clone().unwrap_or_default()),

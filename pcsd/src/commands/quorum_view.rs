@@ -1,26 +1,32 @@
 //! Queries other nodes for their members and quorum, in the text format that pcs's daemon uses too.
 
 use super::Ctx;
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use std::time::Duration;
 
-const ASK_TIME: Duration = Duration::from_secs(10);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the quorum text of each node that responds.
-pub async fn texts_of(ctx: &Ctx, nodes: &[String]) -> Vec<String> {
-    let ask = Ask::get("remote/get_quorum_info", &ctx.user).within(ctx.at_least(ASK_TIME));
-    peers::ask_all(&ctx.app, nodes, &ask).await.into_iter().filter_map(|(_, answer)| answer.ok()).collect()
+pub async fn query_texts(ctx: &Ctx, nodes: &[String]) -> Vec<String> {
+    let request = PeerRequest::get("remote/get_quorum_info", &ctx.user)
+        .with_timeout(ctx.timeout_at_least(QUERY_TIMEOUT));
+    peers::send_all(&ctx.app, nodes, &request)
+        .await
+        .into_iter()
+        .filter_map(|(_, response)| response.ok())
+        .collect()
 }
 
 /// Returns the view of each node that responds and runs the cluster.
-pub async fn of(ctx: &Ctx, nodes: &[String]) -> Vec<QuorumView> {
-    texts_of(ctx, nodes).await.iter().filter_map(|text| QuorumView::parse(text)).collect()
+pub async fn query(ctx: &Ctx, nodes: &[String]) -> Vec<QuorumView> {
+    query_texts(ctx, nodes).await.iter().filter_map(|text| QuorumView::parse(text)).collect()
 }
 
 /// The parsed output of corosync-quorumtool.
 #[derive(Debug, PartialEq, Eq)]
 pub struct QuorumView {
     pub is_quorate: bool,
+    /// The votes that are needed for quorum.
     needed: u32,
     /// The total votes, including those of a quorum device.
     total: u32,
@@ -55,6 +61,7 @@ impl QuorumView {
         self.votes.into_iter().map(|(name, _)| name)
     }
 
+    /// Whether the partition has quorum, and would lose it if these nodes stopped.
     pub fn is_lost_without(&self, stopping: &[String]) -> bool {
         let leaving: u32 =
             self.votes.iter().filter(|(name, _)| stopping.contains(name)).map(|(_, votes)| votes).sum();

@@ -6,7 +6,7 @@ use super::resource::{self, Step};
 use super::services::{self, state_in};
 use super::{Ctx, Done, Sink, Stop, cib, cluster, live, setup, wait};
 use crate::daemons::Daemon;
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::{Cib, nvpair};
@@ -16,7 +16,7 @@ use rhapsody_rest::wait::Wait;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-const KEY: &str = "pacemaker authkey";
+const KEY_LABEL: &str = "pacemaker authkey";
 const SERVICE: Daemon = Daemon::PacemakerRemote;
 /// The reports by which the operations leave work to their caller. This module does that work, and so drops them.
 const LEFT_TO_CALLER: [&str; 3] =
@@ -83,7 +83,7 @@ async fn run(ctx: &Ctx, change: Change, command: &str, mut params: Value) -> Don
     }
     let result = change_cib(ctx, command, params, all_reached).await?;
     // The cluster needs the service until it has stopped the node's resources and the connection.
-    wait::quietly(ctx, Wait::AsLongAsUsual).await?;
+    wait::idle_quietly(ctx, Wait::AsLongAsUsual).await?;
     let released = release(ctx, &hosts).await;
     for node in nodes {
         ctx.app.engine().purge_node(node).await.map_err(|error| cluster::refused(ctx, &error))?;
@@ -115,6 +115,7 @@ fn default_address(ctx: &Ctx, change: Change, params: &mut Value) -> Done {
     Ok(())
 }
 
+/// Runs the operation. With `hosts_are_handled`, it drops the reports in [`LEFT_TO_CALLER`].
 async fn change_cib(ctx: &Ctx, command: &str, params: Value, hosts_are_handled: bool) -> Done<Value> {
     // Only the list of reports is separate. The required and the resulting version are shared with the caller.
     let inner = Ctx { reports: Sink { reports: Default::default(), ..ctx.reports.clone() }, ..ctx.clone() };
@@ -130,14 +131,14 @@ async fn change_cib(ctx: &Ctx, command: &str, params: Value, hosts_are_handled: 
 /// Returns the hosts that respond. A new one must have the service, and must not belong to a cluster, whose key it
 /// would lose.
 async fn check_hosts(ctx: &Ctx, nodes: &[String], are_new: bool, skip_offline: bool) -> Done<Vec<String>> {
-    let ask = Ask::get("remote/check_host", &ctx.user);
+    let request = PeerRequest::get("remote/check_host", &ctx.user);
     let mut reached = Vec::new();
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
-        let host: Value = match answer {
+    for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
+        let host: Value = match response {
             Ok(text) => serde_json::from_str(&text).unwrap_or_default(),
             Err(error) => {
-                ctx.report(push::omitted(
-                    Report::error(error.message(&ask.path)).on_node(node),
+                ctx.report(push::skippable(
+                    Report::error(error.message(&request.path)).on_node(node),
                     skip_offline,
                 ));
                 if skip_offline { continue } else { return Err(Stop) }
@@ -160,6 +161,7 @@ async fn check_hosts(ctx: &Ctx, nodes: &[String], are_new: bool, skip_offline: b
     Ok(reached)
 }
 
+/// Gives the hosts the key, and starts their service. If the cluster has no key yet, its nodes get the new one too.
 async fn set_up(ctx: &Ctx, hosts: &[String], skip_offline: bool) -> Done {
     let path = ctx.app.paths.pacemaker_authkey();
     let existing = rhapsody_host::files::read_optional(&path).map_err(|error| {
@@ -169,22 +171,30 @@ async fn set_up(ctx: &Ctx, hosts: &[String], skip_offline: bool) -> Done {
     let key = match existing {
         Some(key) => BASE64_STANDARD.encode(key),
         None => {
-            receivers.extend(push::ask_nodes(ctx, &ctx.nodes()?, skip_offline).await?.reached);
-            setup::new_key(ctx, KEY)?
+            receivers.extend(push::query_nodes(ctx, &ctx.nodes()?, skip_offline).await?.reached);
+            setup::new_key(ctx, KEY_LABEL)?
         }
     };
-    let file = json!({KEY: {"type": "pcmk_remote_authkey", "data": key, "rewrite_existing": true}});
+    let file = json!({KEY_LABEL: {"type": "pcmk_remote_authkey", "data": key, "rewrite_existing": true}});
     if !setup::put_files(ctx, &receivers, &file).await {
         return Err(Stop);
     }
     manage_service(ctx, hosts, [ServiceAction::Enable, ServiceAction::Start]).await
 }
 
+/// Stops the service on the hosts, and removes their key.
 async fn release(ctx: &Ctx, hosts: &[String]) -> Done {
     let stopped = manage_service(ctx, hosts, [ServiceAction::Stop, ServiceAction::Disable]).await;
-    let (file, good) = (json!({KEY: {"type": "pcmk_remote_authkey"}}), ["deleted", "not_found"]);
-    let removed =
-        setup::files(ctx, hosts, "remote/remove_file", &file, &good, messages::file_remove_from_node_success);
+    let (file, success_codes) =
+        (json!({KEY_LABEL: {"type": "pcmk_remote_authkey"}}), ["deleted", "not_found"]);
+    let removed = setup::files(
+        ctx,
+        hosts,
+        "remote/remove_file",
+        &file,
+        &success_codes,
+        messages::file_remove_from_node_success,
+    );
     if removed.await { stopped } else { Err(Stop) }
 }
 
@@ -197,13 +207,13 @@ async fn manage_service(ctx: &Ctx, hosts: &[String], actions: [ServiceAction; 2]
         )
     };
     let data = Value::Object(Map::from_iter(actions.map(entry))).to_string();
-    let ask = Ask::post("remote/manage_services", &ctx.user, &[("data_json", &data)]);
+    let request = PeerRequest::post("remote/manage_services", &ctx.user, &[("data_json", &data)]);
     let mut done = Ok(());
-    for (host, answer) in services::ask_all(ctx, hosts, &ask).await? {
-        let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
+    for (host, response) in services::send_all(ctx, hosts, &request).await? {
+        let response: Value = serde_json::from_str(&response).unwrap_or_default();
         for action in actions {
             let verb = action.words().0;
-            let outcome = &answer["actions"][verb];
+            let outcome = &response["actions"][verb];
             if outcome["code"] == "success" {
                 ctx.report(Report::info(services::succeeded(SERVICE, action)).on_node(&host));
             } else {

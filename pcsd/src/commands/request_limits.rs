@@ -19,23 +19,25 @@ const SHARED_TIME: Duration = Duration::from_secs(2);
 const OTHERS_MAX: usize = 32;
 
 pub struct RequestLimits {
-    of_user: Mutex<HashMap<(String, bool), Arc<Semaphore>>>,
-    of_all: Arc<Semaphore>,
+    /// The limits by user name, and by whether they are for reads.
+    per_user: Mutex<HashMap<(String, bool), Arc<Semaphore>>>,
+    all_reads: Arc<Semaphore>,
 }
 
 impl Default for RequestLimits {
     fn default() -> RequestLimits {
-        RequestLimits { of_user: Mutex::default(), of_all: Arc::new(Semaphore::new(ALL_READS_MAX)) }
+        RequestLimits { per_user: Mutex::default(), all_reads: Arc::new(Semaphore::new(ALL_READS_MAX)) }
     }
 }
 
 /// Counts against the limits until it is dropped.
 pub struct Permit {
-    _own: OwnedSemaphorePermit,
-    _shared: oneshot::Sender<()>,
+    _user_permit: OwnedSemaphorePermit,
+    _release_shared: oneshot::Sender<()>,
 }
 
 impl RequestLimits {
+    /// Waits until the command may run. The superuser needs no permit.
     pub async fn acquire(&self, user: &User, command: &Declaration) -> Option<Permit> {
         if user.is_superuser() {
             return None;
@@ -44,19 +46,25 @@ impl RequestLimits {
             && command.waits == Waits::OnRequest
             && !command.nested;
         let limits = {
-            let mut all = self.of_user.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut by_user = self.per_user.lock().unwrap_or_else(PoisonError::into_inner);
             // Forget idle users.
-            all.retain(|_, limits| Arc::strong_count(limits) > 1);
+            by_user.retain(|_, limits| Arc::strong_count(limits) > 1);
             let max = if is_read { READS_MAX } else { OTHERS_MAX };
-            all.entry((user.name.clone(), is_read)).or_insert_with(|| Arc::new(Semaphore::new(max))).clone()
+            by_user
+                .entry((user.name.clone(), is_read))
+                .or_insert_with(|| Arc::new(Semaphore::new(max)))
+                .clone()
         };
-        let own = limits.acquire_owned().await.ok()?;
-        let (shared, over) = oneshot::channel();
+        let user_permit = limits.acquire_owned().await.ok()?;
+        let (release, released) = oneshot::channel();
         if is_read {
-            let room = self.of_all.clone().acquire_owned().await;
-            tokio::spawn(async move { drop((tokio::time::timeout(SHARED_TIME, over).await, room)) });
+            let shared_permit = self.all_reads.clone().acquire_owned().await;
+            tokio::spawn(async move {
+                let _ = tokio::time::timeout(SHARED_TIME, released).await;
+                drop(shared_permit);
+            });
         }
-        Some(Permit { _own: own, _shared: shared })
+        Some(Permit { _user_permit: user_permit, _release_shared: release })
     }
 }
 

@@ -13,7 +13,7 @@ use rhapsody_rest::{Nothing, SECRET_EXCHANGE};
 
 const PARAMETERS: &str = "instance_attributes";
 
-fn checked<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
+fn or_secret_error<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
     result.map_err(|error| ctx.stop(messages::secret_error(&format!("{error:#}"))))
 }
 
@@ -27,7 +27,7 @@ fn refuse(ctx: &Ctx, name: &SecretName, problem: &str) -> Stop {
 pub async fn set(ctx: &Ctx, request: SetSecret) -> Done {
     let SetSecret { resource, parameter, value, files_only } = request;
     let name = SecretName { resource, parameter };
-    checked(ctx, store::check_name(&name).and(store::check_value(&value)))?;
+    or_secret_error(ctx, store::check_name(&name).and(store::check_value(&value)))?;
     if files_only {
         return put(ctx, &name, Some(value)).await;
     }
@@ -44,13 +44,14 @@ pub async fn set(ctx: &Ctx, request: SetSecret) -> Done {
 
 pub async fn get(ctx: &Ctx, name: SecretName) -> Done<String> {
     cluster::check_acls(ctx).await?;
-    checked(ctx, ctx.app.secrets.store().value(&name))
+    or_secret_error(ctx, ctx.app.secrets.store().value(&name))
 }
 
 pub async fn check(ctx: &Ctx, name: SecretName) -> Done {
-    checked(ctx, ctx.app.secrets.store().verified(&name)).map(drop)
+    or_secret_error(ctx, ctx.app.secrets.store().verified(&name)).map(drop)
 }
 
+/// Turns a parameter's value in the CIB into a secret.
 pub async fn stash(ctx: &Ctx, name: SecretName) -> Done {
     let value = match configured(ctx, &cib::current(ctx).await?, &name)? {
         None => return Err(refuse(ctx, &name, "is not set")),
@@ -60,6 +61,7 @@ pub async fn stash(ctx: &Ctx, name: SecretName) -> Done {
     set(ctx, SetSecret { resource: name.resource, parameter: name.parameter, value, files_only: false }).await
 }
 
+/// Moves a secret's value back into the CIB.
 pub async fn unstash(ctx: &Ctx, name: SecretName) -> Done {
     distribute(ctx).await?;
     let value = get(ctx, name.clone()).await?;
@@ -69,7 +71,7 @@ pub async fn unstash(ctx: &Ctx, name: SecretName) -> Done {
 
 pub async fn delete(ctx: &Ctx, request: DeleteSecret) -> Done {
     let name = SecretName { resource: request.resource, parameter: request.parameter };
-    checked(ctx, store::check_name(&name))?;
+    or_secret_error(ctx, store::check_name(&name))?;
     cluster::check_acls(ctx).await?;
     if !request.files_only {
         replace_placeholder(ctx, &name, "").await?;
@@ -89,22 +91,23 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
             .iter()
             .try_for_each(|name| store.value(name).and_then(|value| put(&mut store, name, Some(value))))
     };
-    checked(ctx, adopt())?;
+    or_secret_error(ctx, adopt())?;
     distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
 }
 
-pub async fn exchange(ctx: &Ctx, theirs: SecretRecords) -> Done<SecretRecords> {
+pub async fn exchange(ctx: &Ctx, received: SecretRecords) -> Done<SecretRecords> {
     // Fail on a host that has left the cluster: it must not get the secrets back.
     ctx.nodes()?;
-    checked(ctx, ctx.app.secrets.receive(theirs).and_then(|()| ctx.app.secrets.offer()))
+    or_secret_error(ctx, ctx.app.secrets.receive(received).and_then(|()| ctx.app.secrets.offer()))
 }
 
+/// Sets a secret's files on all nodes, or removes them if `value` is `None`.
 async fn put(ctx: &Ctx, name: &SecretName, value: Option<String>) -> Done {
     cluster::check_acls(ctx).await?;
     // Exchange first, to find the highest version, and to detect an unreachable member before anything changes.
     distribute(ctx).await?;
     let put = writer(ctx).await?;
-    checked(ctx, put(&mut ctx.app.secrets.store(), name, value))?;
+    or_secret_error(ctx, put(&mut ctx.app.secrets.store(), name, value))?;
     distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
 }
 
@@ -118,16 +121,19 @@ async fn writer(ctx: &Ctx) -> Done<fn(&mut Store, &SecretName, Option<String>) -
 
 /// Exchanges the secrets. Fails if an online node is not reached, and returns a warning for each unreached offline one.
 async fn distribute(ctx: &Ctx) -> Done<Vec<Report>> {
-    let missed = checked(ctx, secrets::exchange(&ctx.app, ctx.request_time(secrets::EXCHANGE_TIME)).await)?;
-    let members = ctx.app.engine().members().await.map(|all| all.members).unwrap_or_default();
-    let mut absent = Vec::new();
+    let missed = or_secret_error(
+        ctx,
+        secrets::exchange(&ctx.app, ctx.request_timeout(secrets::EXCHANGE_TIMEOUT)).await,
+    )?;
+    let members = ctx.app.engine().members().await.map(|view| view.members).unwrap_or_default();
+    let mut warnings = Vec::new();
     for (node, error) in missed {
         if members.iter().any(|member| member.online && member.name == node) {
             return Err(ctx.fail(super::hosts::unreachable_report(&node, SECRET_EXCHANGE.name, &error)));
         }
-        absent.push(Report::warning(messages::secrets_not_sent()).on_node(node));
+        warnings.push(Report::warning(messages::secrets_not_sent()).on_node(node));
     }
-    Ok(absent)
+    Ok(warnings)
 }
 
 async fn replace_placeholder(ctx: &Ctx, name: &SecretName, value: &str) -> Done {
@@ -136,12 +142,12 @@ async fn replace_placeholder(ctx: &Ctx, name: &SecretName, value: &str) -> Done 
     }
     configure(ctx, name, value).await?;
     // Wait before the files are removed: the resource is stopped with the parameters of its start, which need them.
-    super::wait::quietly(ctx, Wait::AsLongAsUsual).await
+    super::wait::idle_quietly(ctx, Wait::AsLongAsUsual).await
 }
 
 /// Returns the primitive, and its attribute set that has the parameter.
 fn locate(ctx: &Ctx, cib: &Cib, name: &SecretName) -> Done<(Element, Option<Element>)> {
-    let primitive = tree::find(cib, &name.resource).filter(|found| cib.name(*found) == "primitive");
+    let primitive = tree::find(cib, &name.resource).filter(|element| cib.name(*element) == "primitive");
     let primitive =
         primitive.ok_or_else(|| ctx.stop(messages::id_not_found(&name.resource, &["primitive"])))?;
     let mut sets = cib

@@ -3,7 +3,7 @@
 use super::hosts::unreachable_report;
 use super::{Ctx, Done};
 use crate::daemons::Daemon;
-use crate::peers::{self, Answers, Ask};
+use crate::peers::{self, PeerRequest, Responses};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_rest::Nothing;
 use rhapsody_rest::daemons::ServiceAction::{self, Disable, Enable, Start, Stop};
@@ -70,10 +70,10 @@ local_commands! {
 /// Runs an action on sbd or the quorum device client of other nodes.
 pub async fn control_on(ctx: &Ctx, nodes: &[String], daemon: Daemon, action: ServiceAction) -> Done {
     let (prefix, verb) = (if daemon == Daemon::Sbd { "sbd" } else { "qdevice_client" }, action.words().0);
-    for (node, answer) in
-        ask_all(ctx, nodes, &Ask::get(&format!("remote/{prefix}_{verb}"), &ctx.user)).await?
+    for (node, response) in
+        send_all(ctx, nodes, &PeerRequest::get(&format!("remote/{prefix}_{verb}"), &ctx.user)).await?
     {
-        let message = match answer.strip_suffix(SKIPPING) {
+        let message = match response.strip_suffix(SKIPPING) {
             Some(reason) => messages::service_action_skipped(daemon.name(), verb, reason),
             None => succeeded(daemon, action),
         };
@@ -83,12 +83,13 @@ pub async fn control_on(ctx: &Ctx, nodes: &[String], daemon: Daemon, action: Ser
 }
 
 /// Sends a request to each host and returns the responses. Fails unless all succeed.
-pub async fn ask_all(ctx: &Ctx, hosts: &[String], ask: &Ask) -> Done<Vec<(String, String)>> {
-    all_succeeded(ctx, &ask.path, peers::ask_all(&ctx.app, hosts, ask).await)
+pub async fn send_all(ctx: &Ctx, hosts: &[String], request: &PeerRequest) -> Done<Vec<(String, String)>> {
+    all_succeeded(ctx, &request.path, peers::send_all(&ctx.app, hosts, request).await)
 }
 
-pub fn all_succeeded(ctx: &Ctx, path: &str, answers: Answers<String>) -> Done<Vec<(String, String)>> {
-    let reported = answers.into_iter().map(|(host, answer)| match answer {
+/// Reports each failed request, and returns the responses if there is none.
+pub fn all_succeeded(ctx: &Ctx, path: &str, responses: Responses<String>) -> Done<Vec<(String, String)>> {
+    let reported = responses.into_iter().map(|(host, response)| match response {
         Ok(text) => Ok((host, text)),
         Err(error) => Err(ctx.fail(unreachable_report(&host, path, &error))),
     });

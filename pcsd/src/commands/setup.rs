@@ -6,7 +6,7 @@
 use super::hosts::{self, unreachable_report};
 use super::{Ctx, Done, Stop, conf, lifecycle};
 use crate::known_hosts::Host;
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use base64::Engine as _;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
@@ -22,20 +22,20 @@ use std::time::Duration;
 
 /// The key length that pcs uses. It is enough for Corosync's strongest cipher.
 const KEY_BYTES: usize = 256;
-const CHECK_TIME: Duration = Duration::from_secs(30);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 /// This timeout allows for a running cluster, when it is destroyed by force, to stop its resources first.
-const DESTROY_TIME: Duration = Duration::from_secs(180);
+const DESTROY_TIMEOUT: Duration = Duration::from_secs(180);
 
 pub async fn run(ctx: &Ctx, params: Setup) -> Done {
     let forced = params.force_flags.force();
-    let known = hosts::load(ctx)?.known_hosts;
-    let plan = plan(ctx, &params, &known).await?;
+    let known_hosts = hosts::load(ctx)?.known_hosts;
+    let plan = plan(ctx, &params, &known_hosts).await?;
     let nodes: Vec<String> = plan.nodes.iter().map(|node| node.name.clone()).collect();
 
     let mut conf = plan.build();
     conf.set("logging", "logfile", &ctx.app.paths.corosync_logfile());
     check_hosts(ctx, &nodes, &conf, params.engine.unwrap_or_default(), forced).await?;
-    if prepare(ctx, &nodes, &known, &params, &conf.to_text()).await.is_err() {
+    if prepare(ctx, &nodes, &known_hosts, &params, &conf.to_text()).await.is_err() {
         roll_back(ctx, &nodes).await;
         return Err(Stop);
     }
@@ -111,27 +111,27 @@ pub async fn check_hosts(
         node.into_iter().flat_map(|node| &node.addresses).map(|(_, address)| address.as_str())
     };
     let addresses: Vec<&str> = settings.nodes.iter().flat_map(|node| addresses_of(&node.name)).collect();
-    let ask = Ask::post("remote/check_host", &ctx.user, &[("addresses", &addresses.join(" "))]);
-    let ask = ask.within(ctx.request_time(CHECK_TIME));
-    let mut taken = false;
+    let request = PeerRequest::post("remote/check_host", &ctx.user, &[("addresses", &addresses.join(" "))]);
+    let request = request.with_timeout(ctx.request_timeout(CHECK_TIMEOUT));
+    let mut any_in_cluster = false;
     let mut failed = false;
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
-        let answer = match answer {
+    for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
+        let response = match response {
             Ok(text) => serde_json::from_str::<Value>(&text).unwrap_or_default(),
             Err(error) => {
-                ctx.report(unreachable_report(&node, &ask.path, &error));
+                ctx.report(unreachable_report(&node, &request.path, &error));
                 failed = true;
                 continue;
             }
         };
-        let services = &answer["services"];
-        let Some(present) = answer["cluster_configuration_exists"].as_bool() else {
+        let services = &response["services"];
+        let Some(has_configuration) = response["cluster_configuration_exists"].as_bool() else {
             ctx.report(Report::error(messages::invalid_response_format("check_host")).on_node(&*node));
             failed = true;
             continue;
         };
         let is_elsewhere = |address: &&str| {
-            let list = answer["addresses_elsewhere"].as_array();
+            let list = response["addresses_elsewhere"].as_array();
             list.is_some_and(|list| list.iter().any(|elsewhere| elsewhere == address))
         };
         let elsewhere: Vec<&str> = addresses_of(&node).filter(is_elsewhere).collect();
@@ -141,13 +141,13 @@ pub async fn check_hosts(
             failed |= !forced;
         }
         for name in addresses_of(&node) {
-            if let Some(address) = answer["names_on_loopback"][name].as_str() {
+            if let Some(address) = response["names_on_loopback"][name].as_str() {
                 let message = messages::node_address_on_loopback(name, address);
                 ctx.report(Report::unless_forced(forced, message).on_node(&*node));
                 failed |= !forced;
             }
         }
-        if let Some(reason) = lacks_engine(&answer, engine) {
+        if let Some(reason) = lacks_engine(&response, engine) {
             ctx.report(Report::error(messages::cluster_request_failed(reason)).on_node(&*node));
             failed = true;
         }
@@ -163,33 +163,33 @@ pub async fn check_hosts(
             .into_iter()
             .filter(|service| services[*service]["running"] == Value::Bool(true))
             .collect();
-        let mut found = Vec::new();
+        let mut signs_of_cluster = Vec::new();
         if !running.is_empty() {
-            found.push(messages::host_already_in_cluster_services(&running));
+            signs_of_cluster.push(messages::host_already_in_cluster_services(&running));
         }
-        if present {
-            found.push(messages::host_already_in_cluster_config());
+        if has_configuration {
+            signs_of_cluster.push(messages::host_already_in_cluster_config());
         }
-        for message in found {
+        for message in signs_of_cluster {
             let report = if forced { Report::warning(message) } else { Report::error(message) };
             ctx.report(report.on_node(&*node));
-            taken = true;
+            any_in_cluster = true;
         }
     }
-    if taken && !forced {
+    if any_in_cluster && !forced {
         ctx.report(Report::error(messages::cluster_will_be_destroyed()).forceable("FORCE"));
     }
-    if failed || (taken && !forced) { Err(Stop) } else { Ok(()) }
+    if failed || (any_in_cluster && !forced) { Err(Stop) } else { Ok(()) }
 }
 
 /// Returns the reason, if a host's response to `check_host` shows that it cannot run the engine.
-fn lacks_engine(answer: &Value, engine: EngineKind) -> Option<&str> {
+fn lacks_engine(response: &Value, engine: EngineKind) -> Option<&str> {
     // Older versions of rhapsody-pcsd have only the default engine. pcs's pcsd sends neither field.
-    let is_older = answer["engines"].is_null() && answer["addresses_elsewhere"].is_array();
+    let is_older = response["engines"].is_null() && response["addresses_elsewhere"].is_array();
     match engine {
         _ if engine == EngineKind::default() => None,
         _ if is_older => Some("this version of rhapsody-pcsd has only the embedded engine"),
-        _ => answer["engines"][engine.to_string()].as_str(),
+        _ => response["engines"][engine.to_string()].as_str(),
     }
 }
 
@@ -197,26 +197,26 @@ fn lacks_engine(answer: &Value, engine: EngineKind) -> Option<&str> {
 async fn prepare(
     ctx: &Ctx,
     nodes: &[String],
-    known: &BTreeMap<String, Host>,
+    known_hosts: &BTreeMap<String, Host>,
     params: &Setup,
     conf: &str,
 ) -> Result<(), Stop> {
     ctx.info(messages::cluster_destroy_started(nodes));
     let engine = params.engine.unwrap_or_default().to_string();
-    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine)])
-        .within(ctx.at_least(DESTROY_TIME));
+    let destroy = PeerRequest::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine)])
+        .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
     stop_unless(lifecycle::everywhere(ctx, nodes, &destroy, "CLUSTER_DESTROY_SUCCESS").await)?;
 
     let hosts: Map<String, Value> = nodes
         .iter()
-        .filter_map(|name| Some((name.clone(), serde_json::to_value(known.get(name)?).ok()?)))
+        .filter_map(|name| Some((name.clone(), serde_json::to_value(known_hosts.get(name)?).ok()?)))
         .collect();
     let hosts = json!({"known_hosts_add": hosts, "known_hosts_remove": {}}).to_string();
-    let ask = Ask::post("remote/known_hosts_change", &ctx.user, &[("data_json", &hosts)]);
+    let request = PeerRequest::post("remote/known_hosts_change", &ctx.user, &[("data_json", &hosts)]);
     let mut all_ok = true;
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
-        if let Err(error) = answer {
-            ctx.report(unreachable_report(&node, &ask.path, &error));
+    for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
+        if let Err(error) = response {
+            ctx.report(unreachable_report(&node, &request.path, &error));
             all_ok = false;
         }
     }
@@ -224,9 +224,9 @@ async fn prepare(
 
     ctx.info(messages::files_remove_from_nodes_started(&["pcsd settings"], nodes));
     let data = json!({"pcsd settings": {"type": "pcsd_settings"}});
-    let good = ["deleted", "not_found"];
-    let done = messages::file_remove_from_node_success;
-    stop_unless(files(ctx, nodes, "remote/remove_file", &data, &good, done).await)?;
+    let success_codes = ["deleted", "not_found"];
+    let success_message = messages::file_remove_from_node_success;
+    stop_unless(files(ctx, nodes, "remote/remove_file", &data, &success_codes, success_message).await)?;
 
     ctx.info(messages::files_distribution_started(&["corosync authkey", "pacemaker authkey"], nodes));
     let data = json!({
@@ -254,8 +254,8 @@ pub fn new_key(ctx: &Ctx, label: &str) -> Result<String, Stop> {
 
 /// Writes labelled files on the nodes. Returns whether all nodes have all of them.
 pub async fn put_files(ctx: &Ctx, nodes: &[String], data: &Value) -> bool {
-    let good = ["written", "rewritten", "same_content"];
-    files(ctx, nodes, "remote/put_file", data, &good, messages::file_distribution_success).await
+    let success_codes = ["written", "rewritten", "same_content"];
+    files(ctx, nodes, "remote/put_file", data, &success_codes, messages::file_distribution_success).await
 }
 
 fn stop_unless(all_ok: bool) -> Result<(), Stop> {
@@ -268,14 +268,14 @@ pub async fn files(
     nodes: &[String],
     path: &str,
     data: &Value,
-    good: &[&str],
-    done: fn(&str) -> Message,
+    success_codes: &[&str],
+    success_message: fn(&str) -> Message,
 ) -> bool {
-    let ask = Ask::post(path, &ctx.user, &[("data_json", &data.to_string())]);
+    let request = PeerRequest::post(path, &ctx.user, &[("data_json", &data.to_string())]);
     let labels: Vec<&String> = data.as_object().map(|map| map.keys().collect()).unwrap_or_default();
     let mut all_ok = true;
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
-        let answer = match answer {
+    for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
+        let response = match response {
             Ok(text) => serde_json::from_str::<Value>(&text).unwrap_or_default(),
             Err(error) => {
                 ctx.report(unreachable_report(&node, path, &error));
@@ -284,13 +284,13 @@ pub async fn files(
             }
         };
         for label in &labels {
-            let file = &answer["files"][label.as_str()];
-            if file["code"].as_str().is_some_and(|code| good.contains(&code)) {
-                ctx.report(Report::info(done(label)).on_node(&*node));
+            let file = &response["files"][label.as_str()];
+            if file["code"].as_str().is_some_and(|code| success_codes.contains(&code)) {
+                ctx.report(Report::info(success_message(label)).on_node(&*node));
             } else {
-                let why = file["message"].as_str().filter(|text| !text.is_empty());
-                let why = why.or(file["code"].as_str()).unwrap_or("unexpected answer");
-                ctx.report(Report::error(messages::file_distribution_error(label, why)).on_node(&*node));
+                let reason = file["message"].as_str().filter(|text| !text.is_empty());
+                let reason = reason.or(file["code"].as_str()).unwrap_or("unexpected answer");
+                ctx.report(Report::error(messages::file_distribution_error(label, reason)).on_node(&*node));
                 all_ok = false;
             }
         }
@@ -300,15 +300,16 @@ pub async fn files(
 
 async fn roll_back(ctx: &Ctx, nodes: &[String]) {
     ctx.info(messages::cluster_setup_rollback_started());
-    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(ctx.at_least(DESTROY_TIME));
-    let mut left = Vec::new();
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, &destroy).await {
-        match answer {
+    let destroy = PeerRequest::get("remote/cluster_destroy", &ctx.user)
+        .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
+    let mut not_cleared = Vec::new();
+    for (node, response) in peers::send_all(&ctx.app, nodes, &destroy).await {
+        match response {
             Ok(_) => {
                 ctx.report(Report::info(messages::cluster_setup_rollback_success()).on_node(node));
             }
-            Err(_) => left.push(node),
+            Err(_) => not_cleared.push(node),
         }
     }
-    ctx.report(Report::error(messages::cluster_setup_failed(&left)));
+    ctx.report(Report::error(messages::cluster_setup_failed(&not_cleared)));
 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const POLL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns the systemd units that each node waits for. A node that does not respond is left out.
 pub async fn waits_for(ctx: &Ctx, params: Where) -> Done<BTreeMap<String, Vec<String>>> {
@@ -25,28 +25,34 @@ pub async fn waits_for(ctx: &Ctx, params: Where) -> Done<BTreeMap<String, Vec<St
 
 async fn of_nodes(ctx: &Ctx, nodes: &[String]) -> BTreeMap<String, Vec<String>> {
     let local = Where::default();
-    let answers =
-        peers::call_all(&ctx.app, nodes, CLUSTER_START_WAITS_FOR, &local, &ctx.user, peers::STATUS_TIME)
+    let responses =
+        peers::call_all(&ctx.app, nodes, CLUSTER_START_WAITS_FOR, &local, &ctx.user, peers::STATUS_TIMEOUT)
             .await;
-    answers.into_iter().filter_map(|(node, units)| Some((node, units.ok()?.into_values().next()?))).collect()
+    responses
+        .into_iter()
+        .filter_map(|(node, units)| Some((node, units.ok()?.into_values().next()?)))
+        .collect()
 }
 
 /// Returns when the start on `node` (`None` for this one) is overdue, with the units that it waits for. While there are
-/// any, the limit is `wait`; otherwise it is `silence`.
-pub async fn overdue(ctx: &Ctx, node: Option<&String>, wait: Wait, silence: Duration) -> Vec<String> {
-    let (began, mut progress) = (Instant::now(), Instant::now());
-    let limit =
-        wait.time(systemd::START_TIME).unwrap_or(systemd::START_TIME).min(systemd::START_TIME - 5 * POLL);
+/// any, the limit is `wait`; otherwise it is `idle_timeout`.
+pub async fn overdue(ctx: &Ctx, node: Option<&String>, wait: Wait, idle_timeout: Duration) -> Vec<String> {
+    let (began, mut last_progress) = (Instant::now(), Instant::now());
+    // End a few polls before systemd's own timeout, so that the error can name the units.
+    let limit = wait
+        .time(systemd::START_TIME)
+        .unwrap_or(systemd::START_TIME)
+        .min(systemd::START_TIME - 5 * POLL_INTERVAL);
     loop {
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let units = match node {
             Some(node) => of_nodes(ctx, std::slice::from_ref(node)).await.remove(node),
             None => systemd::start_waits_for(&ctx.app.paths).await.ok(),
         };
         match units.filter(|units| !units.is_empty()) {
             Some(units) if began.elapsed() >= limit => return units,
-            Some(_) => progress = Instant::now(),
-            None if progress.elapsed() >= silence => return Vec::new(),
+            Some(_) => last_progress = Instant::now(),
+            None if last_progress.elapsed() >= idle_timeout => return Vec::new(),
             None => {}
         }
     }

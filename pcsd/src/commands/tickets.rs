@@ -29,23 +29,24 @@ pub async fn cleanup_unconfigured(ctx: &Ctx, request: BoothInstance) -> Done {
         return Err(ctx.stop(messages::booth_config_read_error_none(name)));
     }
     let configured = by_instance.into_values().flatten().collect();
-    for ticket_name in &in_cib(ctx).await? - &configured {
+    for ticket_name in &ticket_ids(ctx).await? - &configured {
         cleanup(ctx, BoothTicket { ticket_name }).await?;
     }
     Ok(())
 }
 
+/// Updates the attributes of a ticket in the CIB, or removes its state if `values` is `None`.
 async fn set(ctx: &Ctx, request: BoothTicket, values: Option<TicketValues>) -> Done {
     cluster::check_acls(ctx).await?;
     super::engine::guard::check_status_change(ctx)?;
     let ticket = request.ticket_name;
-    if !in_cib(ctx).await?.contains(&ticket) {
+    if !ticket_ids(ctx).await?.contains(&ticket) {
         return Err(ctx.stop(messages::booth_ticket_does_not_exist(&ticket)));
     }
     ctx.app.engine().set_ticket(ticket, values).await.map_err(|error| cluster::refused(ctx, &error))
 }
 
-async fn in_cib(ctx: &Ctx) -> Done<BTreeSet<String>> {
+async fn ticket_ids(ctx: &Ctx) -> Done<BTreeSet<String>> {
     let cib = cib::current(ctx).await?;
     let tickets = cib.status().and_then(|status| cib.child(status, "tickets"));
     let states = tickets.into_iter().flat_map(|tickets| cib.children(tickets));

@@ -17,10 +17,10 @@ use std::io::Read;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
-const TIME: Duration = Duration::from_secs(30);
+const NODE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Lists this node's inputs.
-pub async fn part(ctx: &Ctx, _: Nothing) -> Done<Kept> {
+pub async fn local_inputs(ctx: &Ctx, _: Nothing) -> Done<Kept> {
     Ok(stored_inputs(&ctx.app.engine().transitions_directory()))
 }
 
@@ -28,8 +28,8 @@ fn stored_inputs(directory: &Path) -> Kept {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let of_entry = |entry: std::fs::DirEntry| {
         let name = entry.file_name().into_string().ok().filter(|name| is_input(name))?;
-        let at = entry.metadata().ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
-        Some((name, at.as_millis() as u64))
+        let modified = entry.metadata().ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
+        Some((name, modified.as_millis() as u64))
     };
     entries.filter_map(of_entry).collect()
 }
@@ -40,30 +40,30 @@ fn is_input(name: &str) -> bool {
 
 /// Lists the inputs of each node that responds.
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Kept>> {
-    let mut found = IndexMap::new();
-    found.insert(cluster_files::own_name(&ctx.app), part(ctx, Nothing {}).await?);
+    let mut by_node = IndexMap::new();
+    by_node.insert(cluster_files::own_name(&ctx.app), local_inputs(ctx, Nothing {}).await?);
     let others = cluster_files::other_names(&ctx.app);
-    let time = ctx.request_time(TIME);
-    for (node, answer) in
-        peers::call_all(&ctx.app, &others, rest::TRANSITIONS_PART, &Nothing {}, &ctx.user, time).await
+    let timeout = ctx.request_timeout(NODE_TIMEOUT);
+    for (node, response) in
+        peers::call_all(&ctx.app, &others, rest::TRANSITIONS_PART, &Nothing {}, &ctx.user, timeout).await
     {
-        match answer {
-            Ok(names) => _ = found.insert(node, names),
+        match response {
+            Ok(names) => _ = by_node.insert(node, names),
             Err(error) => warn_unreachable(ctx, &node, rest::TRANSITIONS_PART.name, &error),
         }
     }
-    Ok(found)
+    Ok(by_node)
 }
 
 /// Returns the CIB that a transition was computed from, filtered for the user.
 pub async fn input(ctx: &Ctx, params: InputOf) -> Done<String> {
     let InputOf { node, name } = params;
     if let Some(node) = node.filter(|node| *node != cluster_files::own_name(&ctx.app)) {
-        let (there, time) = (InputOf { node: None, name }, ctx.request_time(TIME));
-        for (node, answer) in
-            peers::call_all(&ctx.app, &[node], rest::TRANSITION_INPUT, &there, &ctx.user, time).await
+        let (forwarded, timeout) = (InputOf { node: None, name }, ctx.request_timeout(NODE_TIMEOUT));
+        for (node, response) in
+            peers::call_all(&ctx.app, &[node], rest::TRANSITION_INPUT, &forwarded, &ctx.user, timeout).await
         {
-            match answer {
+            match response {
                 Ok(xml) => return Ok(xml),
                 Err(error) => {
                     ctx.report(unreachable_report(&node, rest::TRANSITION_INPUT.name, &error));
@@ -84,9 +84,9 @@ pub async fn input(ctx: &Ctx, params: InputOf) -> Done<String> {
         return Ok(xml);
     }
     let cib = Cib::parse(&xml).map_err(|error| failed(&error))?;
-    let now = newest(ctx).await?;
-    let seen = acl_filter::of_earlier(&ctx.app, &ctx.user, &now, cib);
-    Ok(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml())
+    let current = newest(ctx).await?;
+    let visible = acl_filter::earlier_for_user(&ctx.app, &ctx.user, &current, cib);
+    Ok(visible.ok_or_else(|| cib::nothing_visible(ctx))?.to_xml())
 }
 
 #[cfg(test)]

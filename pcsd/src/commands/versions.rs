@@ -18,6 +18,7 @@ pub struct Versions {
     matched: Option<String>,
     /// The version after the last change, including one that turned out to be empty.
     pub produced: Option<String>,
+    /// True once the command has changed the configuration.
     pub changed: bool,
 }
 
@@ -31,8 +32,8 @@ impl Versions {
         let Some(required) = self.required.as_ref().filter(|_| !self.changed) else { return Ok(()) };
         let content = base.configuration().map(|section| base.compact(section)).unwrap_or_default();
         let content = Some(rhapsody_tls::fingerprint(content.as_bytes()));
-        if !required.contains(&of(base)) && content != self.matched {
-            return Err(messages::config_version_mismatch(&of(base)));
+        if !required.contains(&of_cib(base)) && content != self.matched {
+            return Err(messages::config_version_mismatch(&of_cib(base)));
         }
         self.matched = content;
         Ok(())
@@ -44,7 +45,8 @@ impl Versions {
     }
 }
 
-pub fn of(cib: &Cib) -> String {
+/// The version of a CIB's configuration, as `ADMIN_EPOCH.EPOCH`.
+pub fn of_cib(cib: &Cib) -> String {
     text(cib.version().admin_epoch, cib.version().epoch)
 }
 

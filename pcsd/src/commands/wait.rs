@@ -2,7 +2,7 @@
 
 use super::{Ctx, Done, Stop};
 use crate::local_node;
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use rhapsody_api::core::CoreError;
 use rhapsody_api::{Report, messages};
 use rhapsody_engine::EngineError;
@@ -12,17 +12,17 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The default timeout for nodes to start, as in pcs.
-const START_TIME: Duration = Duration::from_secs(15 * 60);
+const START_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 /// The default timeout for an idle cluster, as in pcs.
-const IDLE_TIME: Duration = Duration::from_secs(60 * 60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// How often a starting node is polled.
-const POLL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The longest single wait that is requested from the core.
 const SINGLE_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The timeout for a step that must wait even without `--wait`.
 pub fn at_most(wait: Wait) -> Duration {
-    wait.time(IDLE_TIME).unwrap_or(IDLE_TIME)
+    wait.time(IDLE_TIMEOUT).unwrap_or(IDLE_TIMEOUT)
 }
 
 fn is_started(status: &Value) -> bool {
@@ -31,47 +31,48 @@ fn is_started(status: &Value) -> bool {
 
 /// Waits until these nodes are online. Each is polled directly.
 pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), Stop> {
-    let Some(time) = wait.time(START_TIME) else { return Ok(()) };
+    let Some(timeout) = wait.time(START_TIMEOUT) else { return Ok(()) };
     if nodes.is_empty() {
         return Ok(());
     }
     ctx.info(messages::wait_for_node_startup_started(nodes));
-    let deadline = Instant::now() + time;
-    let ask =
-        Ask::get("remote/pacemaker_node_status", &ctx.user).within(ctx.request_time(Duration::from_secs(5)));
-    let mut left = nodes.to_vec();
+    let deadline = Instant::now() + timeout;
+    let request = PeerRequest::get("remote/pacemaker_node_status", &ctx.user)
+        .with_timeout(ctx.request_timeout(Duration::from_secs(5)));
+    let mut pending = nodes.to_vec();
     loop {
         let mut waiting = Vec::new();
-        for (node, answer) in peers::ask_all(&ctx.app, &left, &ask).await {
-            let status = answer.ok().and_then(|text| serde_json::from_str::<Value>(&text).ok());
+        for (node, response) in peers::send_all(&ctx.app, &pending, &request).await {
+            let status = response.ok().and_then(|text| serde_json::from_str::<Value>(&text).ok());
             if status.is_some_and(|status| is_started(&status)) {
                 ctx.report(Report::info(messages::cluster_start_success()).on_node(node));
             } else {
                 waiting.push(node);
             }
         }
-        left = waiting;
-        if left.is_empty() {
+        pending = waiting;
+        if pending.is_empty() {
             return Ok(());
         }
-        if Instant::now() + POLL > deadline {
+        if Instant::now() + POLL_INTERVAL > deadline {
             break;
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
-    Err(ctx.stop(messages::wait_for_node_startup_timed_out(&left)))
+    Err(ctx.stop(messages::wait_for_node_startup_timed_out(&pending)))
 }
 
+/// Waits until this node is online.
 pub async fn local_start(ctx: &Ctx, wait: Wait) -> Done {
-    let Some(time) = wait.time(START_TIME) else { return Ok(()) };
-    let deadline = Instant::now() + time;
+    let Some(timeout) = wait.time(START_TIMEOUT) else { return Ok(()) };
+    let deadline = Instant::now() + timeout;
     ctx.info(messages::wait_for_node_startup_started(&[]));
     while Instant::now() < deadline {
         if local_node::status(&ctx.app).await.is_ok_and(|status| is_started(&status)) {
             ctx.info(messages::cluster_start_success_here());
             return Ok(());
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     Err(ctx.stop(messages::wait_for_node_startup_timed_out(&[])))
 }
@@ -81,29 +82,29 @@ pub async fn idle(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
     if wait == Wait::No {
         return Ok(());
     }
-    let limit = if let Wait::For(time) = wait { Some(time.as_secs()) } else { None };
+    let limit = if let Wait::For(timeout) = wait { Some(timeout.as_secs()) } else { None };
     ctx.info(messages::wait_for_idle_started(limit));
-    quietly(ctx, wait).await
+    idle_quietly(ctx, wait).await
 }
 
 /// Like [`idle`] without the report, for a step in the middle of a command.
-pub async fn quietly(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
-    let Some(time) = wait.time(IDLE_TIME) else { return Ok(()) };
-    let deadline = Instant::now() + time;
+pub async fn idle_quietly(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
+    let Some(timeout) = wait.time(IDLE_TIMEOUT) else { return Ok(()) };
+    let deadline = Instant::now() + timeout;
     let waited = loop {
         // Wait in short requests, so that the core soon drops the wait of a cancelled command.
-        let left = deadline.saturating_duration_since(Instant::now());
-        match ctx.app.engine().wait_idle(left.min(SINGLE_WAIT_MAX)).await {
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        match ctx.app.engine().wait_idle(remaining.min(SINGLE_WAIT_MAX)).await {
             // `EngineError::Timeout` means that the request was lost with a DC.
             Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_))
-                if left > SINGLE_WAIT_MAX => {}
+                if remaining > SINGLE_WAIT_MAX => {}
             waited => break waited,
         }
     };
     match waited {
         Ok(_) => Ok(()),
         Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => {
-            Err(ctx.stop(messages::wait_for_idle_timed_out(time.as_secs())))
+            Err(ctx.stop(messages::wait_for_idle_timed_out(timeout.as_secs())))
         }
         Err(error) => Err(ctx.stop(messages::wait_for_idle_error(error))),
     }

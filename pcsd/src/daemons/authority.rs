@@ -35,13 +35,14 @@ fn issue(
     name: &str,
     usage: ExtendedKeyUsagePurpose,
     key: &impl PublicKeyData,
-    by: &KeyPair,
+    issuer_key: &KeyPair,
 ) -> Result<rcgen::Certificate> {
     let mut params = named(name);
     params.extended_key_usages = vec![usage];
-    Ok(params.signed_by(key, &Issuer::new(authority(), by))?)
+    Ok(params.signed_by(key, &Issuer::new(authority(), issuer_key))?)
 }
 
+/// Generates the authority and the witness's server certificate.
 pub fn create(paths: &Paths) -> Result<()> {
     let (key, server_key) = (KeyPair::generate()?, KeyPair::generate()?);
     let server = issue("Qnetd Server", ExtendedKeyUsagePurpose::ServerAuth, &server_key, &key)?;
@@ -83,8 +84,9 @@ impl PublicKeyData for PublicKey {
 
 /// An element of a DER sequence.
 pub fn element(sequence: &[u8], index: usize) -> Option<Vec<u8>> {
-    let all = yasna::parse_der(sequence, |reader| reader.collect_sequence_of(|element| element.read_der()));
-    all.ok()?.into_iter().nth(index)
+    let elements =
+        yasna::parse_der(sequence, |reader| reader.collect_sequence_of(|element| element.read_der()));
+    elements.ok()?.into_iter().nth(index)
 }
 
 fn requested_key(request: &[u8]) -> Option<PublicKey> {

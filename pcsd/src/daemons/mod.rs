@@ -71,9 +71,9 @@ impl Daemon {
         if !self.is_installed(app) {
             return ServiceState::default();
         }
-        let words = ["show", "--property=UnitFileState,ActiveState", self.name()];
-        let shown = tool::run(&app.paths, "systemctl", &words).await.unwrap_or_default();
-        let has = |wanted: &str| shown.lines().any(|line| line == wanted);
+        let arguments = ["show", "--property=UnitFileState,ActiveState", self.name()];
+        let shown = tool::run(&app.paths, "systemctl", &arguments).await.unwrap_or_default();
+        let has = |property: &str| shown.lines().any(|line| line == property);
         ServiceState {
             installed: true,
             enabled: has("UnitFileState=enabled"),
@@ -90,9 +90,9 @@ impl Daemon {
         }
         let turns_on = matches!(action, ServiceAction::Start | ServiceAction::Enable);
         // A host has no engine until it is a node, and the other daemons run outside of the cluster.
-        let beside_engine =
+        let needs_engine =
             matches!(self, Daemon::Qdevice | Daemon::Sbd) && app.paths.corosync_conf().exists();
-        if let (true, Err(refusal)) = (turns_on && beside_engine, self.supported(app)) {
+        if let (true, Err(refusal)) = (turns_on && needs_engine, self.supported(app)) {
             bail!(refusal.message);
         }
         match self {

@@ -19,6 +19,7 @@ pub fn request(cluster: &str) -> Result<(KeyPair, Vec<u8>)> {
 
 /// Combines a certificate (DER) and its key in the form that [`import`] takes.
 pub fn identity(certificate: &[u8], key: &KeyPair) -> Result<Vec<u8>> {
+    // 48 bytes are the 64 characters of a PEM line.
     let lines: Vec<String> = certificate.chunks(48).map(|line| BASE64_STANDARD.encode(line)).collect();
     let text = format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n"));
     checked((text + &key.serialize_pem()).into_bytes())
@@ -50,8 +51,8 @@ pub async fn import(paths: &Paths, bundle: &[u8]) -> Result<()> {
     if CertificateDer::from_pem_slice(bundle).is_err() {
         let file = paths.pcsd(&format!("{}.p12", uuid::Uuid::new_v4()));
         write(&file, bundle, 0o600)?;
-        let words = ["pkcs12", "-in", &file.to_string_lossy(), "-passin", "pass:", "-nodes", "-clcerts"];
-        let converted = tool::run(paths, "openssl", &words).await;
+        let arguments = ["pkcs12", "-in", &file.to_string_lossy(), "-passin", "pass:", "-nodes", "-clcerts"];
+        let converted = tool::run(paths, "openssl", &arguments).await;
         files::remove(&file)?;
         identity = converted.map_err(|error| anyhow!("cannot read it as PKCS#12: {error}"))?.into_bytes();
     }
@@ -90,15 +91,18 @@ mod tests {
         let paths = Paths::below(temp.path());
         authority::create(&paths).unwrap();
         let ca = std::fs::read(paths.witness_ca()).unwrap();
-        let (key, asked) = request("another-name").unwrap();
-        let signed = authority::sign(&paths, &asked, "site").unwrap();
+        let (key, signing_request) = request("another-name").unwrap();
+        let signed = authority::sign(&paths, &signing_request, "site").unwrap();
         let bundle = identity(&signed, &key).unwrap();
         trust(&paths, &ca).unwrap();
         import(&paths, &bundle).await.unwrap();
 
         assert!(identity(&signed, &KeyPair::generate().unwrap()).is_err());
-        assert!((0..asked.len()).all(|end| authority::sign(&paths, &asked[..end], "site").is_err()));
-        assert!(authority::sign(&paths, &asked, "Qnetd Server").is_err());
+        assert!(
+            (0..signing_request.len())
+                .all(|end| authority::sign(&paths, &signing_request[..end], "site").is_err())
+        );
+        assert!(authority::sign(&paths, &signing_request, "Qnetd Server").is_err());
         assert!(trust(&paths, b"x").is_err() && import(&paths, b"x").await.is_err());
         assert!(import(&paths, &ca).await.is_err());
         assert_eq!((read(&paths, "site"), read(&paths, "ite")), (Some((ca, bundle)), None));

@@ -32,13 +32,13 @@ impl Database {
 
 impl Session<'_> {
     /// Replaces the database with a new one. If that fails, the old one stays.
-    pub async fn create(&self, words: &[&str], input: Option<&[u8]>) -> Result<()> {
+    pub async fn create(&self, arguments: &[&str], input: Option<&[u8]>) -> Result<()> {
         let previous = self.directory.with_extension("previous");
         if self.directory.exists() {
             remove_directory(&previous)?;
             std::fs::rename(&self.directory, &previous).context("cannot move the old certificates aside")?;
         }
-        let created = self.run(words, input).await;
+        let created = self.run(arguments, input).await;
         if created.is_err() {
             self.remove()?;
             if previous.exists() {
@@ -55,15 +55,19 @@ impl Session<'_> {
     }
 
     /// Runs the script; `input` becomes the file of its option `-c`.
-    pub async fn run(&self, words: &[&str], input: Option<&[u8]>) -> Result<rhapsody_engine::tool::Output> {
+    pub async fn run(
+        &self,
+        arguments: &[&str],
+        input: Option<&[u8]>,
+    ) -> Result<rhapsody_engine::tool::Output> {
         let file = self.paths.pcsd("certificate.tmp");
         let name = file.to_string_lossy();
-        let mut words = words.to_vec();
+        let mut arguments = arguments.to_vec();
         if let Some(input) = input {
             files::write_volatile(&file, input, 0o600).with_context(|| format!("cannot write {name}"))?;
-            words.extend(["-c", &name]);
+            arguments.extend(["-c", &name]);
         }
-        let output = tool::output(self.paths, self.script, &words).await;
+        let output = tool::output(self.paths, self.script, &arguments).await;
         files::remove(&file).with_context(|| format!("cannot remove {name}"))?;
         let output = output?;
         ensure!(output.code == Some(0), output.reason());
@@ -72,10 +76,10 @@ impl Session<'_> {
 
     /// Runs the script and returns the file that it writes. The script exits with 0 after most errors, so only the file
     /// shows success.
-    pub async fn produce(&self, words: &[&str], input: Option<&[u8]>, name: &str) -> Result<Vec<u8>> {
+    pub async fn produce(&self, arguments: &[&str], input: Option<&[u8]>, name: &str) -> Result<Vec<u8>> {
         let path = self.directory.join(name);
         files::remove(&path)?;
-        let output = self.run(words, input).await?;
+        let output = self.run(arguments, input).await?;
         let bytes = files::read_optional(&path)?;
         files::remove(&path)?;
         bytes.filter(|bytes| !bytes.is_empty()).with_context(|| output.reason())

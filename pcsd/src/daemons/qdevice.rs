@@ -64,8 +64,8 @@ pub async fn import(app: &App, bundle: &[u8]) -> Result<()> {
     DATABASE.lock(&app.paths).await.run(&["-m"], Some(bundle)).await.map(drop)
 }
 
-async fn certutil(paths: &Paths, words: &[&str]) -> Result<String> {
-    tool::run(paths, "certutil", &[&["-d", DATABASE.directory], words].concat()).await
+async fn certutil(paths: &Paths, arguments: &[&str]) -> Result<String> {
+    tool::run(paths, "certutil", &[&["-d", DATABASE.directory], arguments].concat()).await
 }
 
 pub async fn trusts(paths: &Paths, ca_certificate: &[u8]) -> bool {

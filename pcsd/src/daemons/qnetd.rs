@@ -12,17 +12,18 @@ const DATABASE: Database =
     Database { directory: "/etc/corosync/qnetd/nssdb", script: "corosync-qnetd-certutil" };
 const TOOL: &str = "corosync-qnetd-tool";
 
-fn is_ours(paths: &Paths) -> bool {
+/// Whether the server on this host is Rhapsody's witness, as opposed to corosync-qnetd.
+fn is_witness(paths: &Paths) -> bool {
     let is_qnetd_used = DATABASE.exists(paths) || paths.at(SOCKET).exists();
     authority::exists(paths) || !is_qnetd_used || tool::find(paths, TOOL).is_err()
 }
 
 pub fn daemon(paths: &Paths) -> Daemon {
-    if is_ours(paths) { Daemon::Witness } else { Daemon::Qnetd }
+    if is_witness(paths) { Daemon::Witness } else { Daemon::Qnetd }
 }
 
 pub fn is_initialized(paths: &Paths) -> bool {
-    authority::exists(paths) || !is_ours(paths)
+    authority::exists(paths) || !is_witness(paths)
 }
 
 pub async fn initialize(paths: &Paths) -> Result<()> {
@@ -37,7 +38,7 @@ pub async fn destroy(paths: &Paths) -> Result<()> {
 }
 
 pub fn ca_certificate(paths: &Paths) -> Result<Vec<u8>> {
-    let path = if is_ours(paths) {
+    let path = if is_witness(paths) {
         paths.witness_ca()
     } else {
         paths.at(DATABASE.directory).join("qnetd-cacert.crt")
@@ -47,7 +48,7 @@ pub fn ca_certificate(paths: &Paths) -> Result<Vec<u8>> {
 
 /// Issues a certificate for a PKCS#10 request, both in DER.
 pub async fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u8>> {
-    if is_ours(paths) {
+    if is_witness(paths) {
         return authority::sign(paths, request, cluster);
     }
     nss::check_cluster_name(cluster)?;
@@ -56,16 +57,16 @@ pub async fn sign(paths: &Paths, request: &[u8], cluster: &str) -> Result<Vec<u8
 }
 
 pub async fn status(paths: &Paths, verbose: bool, cluster: Option<&str>) -> Result<String> {
-    if is_ours(paths) {
+    if is_witness(paths) {
         return witness::status(verbose, cluster).await;
     }
     let summary = tool::run(paths, TOOL, &[if verbose { "-sv" } else { "-s" }]).await?;
-    let mut words = vec![if verbose { "-lv" } else { "-l" }];
+    let mut arguments = vec![if verbose { "-lv" } else { "-l" }];
     if let Some(cluster) = cluster {
         nss::check_cluster_name(cluster)?;
-        words.extend(["-c", cluster]);
+        arguments.extend(["-c", cluster]);
     }
-    Ok(summary + &tool::run(paths, TOOL, &words).await?)
+    Ok(summary + &tool::run(paths, TOOL, &arguments).await?)
 }
 
 /// Returns the names of the connected clusters. The list is empty if the server is not running.

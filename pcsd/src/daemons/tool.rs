@@ -22,11 +22,11 @@ pub fn find(paths: &Paths, program: &str) -> Result<PathBuf> {
 }
 
 /// The standard output of a program that has succeeded.
-pub async fn run(paths: &Paths, program: &str, words: &[&str]) -> Result<String> {
-    Ok(output(paths, program, words).await?.success()?)
+pub async fn run(paths: &Paths, program: &str, arguments: &[&str]) -> Result<String> {
+    Ok(output(paths, program, arguments).await?.success()?)
 }
 
-pub async fn output(paths: &Paths, program: &str, words: &[&str]) -> Result<Output> {
+pub async fn output(paths: &Paths, program: &str, arguments: &[&str]) -> Result<Output> {
     let mut command = tokio::process::Command::new(find(paths, program)?);
-    Ok(tool::run(command.args(words).env_clear().env("PATH", DIRECTORIES.join(":")), "", TIMEOUT).await?)
+    Ok(tool::run(command.args(arguments).env_clear().env("PATH", DIRECTORIES.join(":")), "", TIMEOUT).await?)
 }

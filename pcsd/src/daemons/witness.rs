@@ -12,8 +12,8 @@ use tokio::process::Command;
 use tokio::sync::Mutex;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
-const POLL: Duration = Duration::from_millis(20);
-const SUPERVISION: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const SUPERVISION_INTERVAL: Duration = Duration::from_secs(1);
 static CHANGING: Mutex<()> = Mutex::const_new(());
 
 pub fn has_unit(paths: &Paths) -> bool {
@@ -75,7 +75,7 @@ async fn start(paths: &Paths) -> Result<()> {
         .with_context(|| format!("cannot write {}", log.display()))?;
     let mut child =
         command()?.stdin(Stdio::null()).stdout(Stdio::null()).stderr(file).process_group(0).spawn()?;
-    for _ in 0..TIMEOUT.as_millis() / POLL.as_millis() {
+    for _ in 0..TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
         if is_running() {
             tokio::spawn(async move { child.wait().await });
             return Ok(());
@@ -90,7 +90,7 @@ async fn start(paths: &Paths) -> Result<()> {
                     .unwrap_or("it ended at once")
             );
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     child.start_kill()?;
     bail!("it is not ready after {} s", TIMEOUT.as_secs())
@@ -107,6 +107,6 @@ pub async fn supervise(paths: Paths) {
         if let Err(error) = &started {
             tracing::warn!("cannot start the witness: {error:#}");
         }
-        tokio::time::sleep(if started.is_ok() { SUPERVISION } else { TIMEOUT }).await;
+        tokio::time::sleep(if started.is_ok() { SUPERVISION_INTERVAL } else { TIMEOUT }).await;
     }
 }

@@ -19,7 +19,7 @@ pub struct Call {
     /// The token that authenticated the client.
     pub token: Option<String>,
     /// Closed when the client has gone away.
-    pub waits: tokio::sync::watch::Receiver<()>,
+    pub connected: tokio::sync::watch::Receiver<()>,
 }
 
 /// A response.

@@ -27,9 +27,9 @@ pub(super) fn export(paths: &Paths, engine: &dyn Engine) -> anyhow::Result<()> {
     let checkpoints = if is_wanted(paths) { engine.checkpoints()? } else { Vec::new() };
     let Some(newest) = checkpoints.last() else { return Ok(()) };
     let directory = paths.at(DIRECTORY);
-    let names: Vec<String> = checkpoints.iter().map(|found| format!("cib-{}.raw", found.number)).collect();
+    let names: Vec<String> = checkpoints.iter().map(|stored| format!("cib-{}.raw", stored.number)).collect();
     let copy = || -> anyhow::Result<()> {
-        let removed = prune(&directory, |name| name == "cib.xml" || names.iter().any(|kept| kept == name))?;
+        let removed = prune(&directory, |name| name == "cib.xml" || names.iter().any(|other| other == name))?;
         let current = directory.join("cib.xml");
         // A change that was withdrawn makes an earlier checkpoint the newest again.
         if (removed || !current.exists() || !directory.join(format!("cib-{}.raw", newest.number)).exists())

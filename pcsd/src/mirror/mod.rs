@@ -42,8 +42,8 @@ pub fn start(app: Arc<App>, pcs: PcsFiles) {
 }
 
 fn await_change(events: Option<&OwnedFd>) {
-    let mut waits = Vec::from_iter(events.map(|events| PollFd::new(events, PollFlags::IN)));
-    let _ = poll(&mut waits, Some(&RESCAN));
+    let mut descriptors = Vec::from_iter(events.map(|events| PollFd::new(events, PollFlags::IN)));
+    let _ = poll(&mut descriptors, Some(&RESCAN));
     std::thread::sleep(DEBOUNCE);
     // Discard the events, since it does not matter which file changed. Those that do not fit cause one more pass.
     let _ = events.map(|events| rustix::io::read(events, &mut [0_u8; 16384]));

@@ -80,23 +80,25 @@ impl PcsFiles {
         GROUPS.iter().filter_map(|group| self.synchronize_group(app, group).err()).collect()
     }
 
+    /// Copies the side that has changed to the other. If both have, the newer one wins.
     fn synchronize_group(&mut self, app: &App, group: &Group) -> anyhow::Result<()> {
-        let (own, directory, name) = (app.paths.pcsd(""), app.paths.at(DIRECTORY), group.names[0]);
-        let (ours, theirs) = (Snapshot::read(&own, group)?, Snapshot::read(&directory, group)?);
-        let mut now = Digests { ours: ours.digest(), theirs: theirs.digest() };
+        let (own_directory, directory, name) = (app.paths.pcsd(""), app.paths.at(DIRECTORY), group.names[0]);
+        let (ours, theirs) = (Snapshot::read(&own_directory, group)?, Snapshot::read(&directory, group)?);
+        let mut current = Digests { ours: ours.digest(), theirs: theirs.digest() };
         let seen = self.seen.get(name);
-        if seen == Some(&now) {
+        if seen == Some(&current) {
             return Ok(());
         }
-        let theirs_changed = theirs.modified.is_some() && seen.is_none_or(|seen| seen.theirs != now.theirs);
+        let theirs_changed =
+            theirs.modified.is_some() && seen.is_none_or(|seen| seen.theirs != current.theirs);
         let ours_changed =
-            seen.map_or(name != CERTIFICATE || self.had_certificate, |seen| seen.ours != now.ours);
-        if now.ours != now.theirs {
+            seen.map_or(name != CERTIFICATE || self.had_certificate, |seen| seen.ours != current.ours);
+        if current.ours != current.theirs {
             if theirs_changed && (!ours_changed || theirs.modified >= ours.modified) {
                 let path = directory.join(name);
                 theirs.import(app, group).with_context(|| format!("{} is not applied", path.display()))?;
                 tracing::info!("{} is applied", path.display());
-                now.ours = Snapshot::read(&own, group)?.digest();
+                current.ours = Snapshot::read(&own_directory, group)?.digest();
             } else {
                 if theirs_changed {
                     theirs.write(&directory, group, ".replaced")?;
@@ -105,11 +107,11 @@ impl PcsFiles {
                     );
                 }
                 ours.write(&directory, group, "")?;
-                now.theirs.clone_from(&now.ours);
+                current.theirs.clone_from(&current.ours);
             }
         }
-        self.seen.insert(name.to_owned(), now);
-        let state = own.join(STATE);
+        self.seen.insert(name.to_owned(), current);
+        let state = own_directory.join(STATE);
         files::write_whole(&state, &serde_json::to_vec(&self.seen)?, 0o600)
             .with_context(|| format!("cannot write {}", state.display()))
     }

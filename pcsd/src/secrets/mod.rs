@@ -20,7 +20,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use store::Store;
 
-pub const EXCHANGE_TIME: Duration = Duration::from_secs(10);
+pub const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 const INTERVAL: Duration = Duration::from_secs(10);
 
 pub struct Secrets {
@@ -38,21 +38,22 @@ impl Secrets {
         self.store.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// This node's records and the names of its secrets, for an exchange.
     pub fn offer(&self) -> anyhow::Result<SecretRecords> {
         let store = self.store();
         Ok(SecretRecords { records: store.records()?, present: store.names() })
     }
 
     pub fn are_used(&self) -> bool {
-        self.offer().is_ok_and(|own| !own.records.is_empty() || !own.present.is_empty())
+        self.offer().is_ok_and(|local| !local.records.is_empty() || !local.present.is_empty())
     }
 
     /// Merges the records that a peer has sent. If the names change, the other nodes' lists are forgotten, because they
     /// have probably changed too.
-    pub fn receive(&self, theirs: SecretRecords) -> anyhow::Result<()> {
+    pub fn receive(&self, received: SecretRecords) -> anyhow::Result<()> {
         let mut store = self.store();
         let before = store.names();
-        store.merge(theirs.records)?;
+        store.merge(received.records)?;
         if store.names() != before {
             self.of_peers().clear();
         }
@@ -70,16 +71,16 @@ pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(
     if was_removed(app, &nodes, timeout).await {
         return app.secrets.store().remove_distributed().map(|()| missed);
     }
-    let own = app.secrets.offer()?;
-    for (node, answer) in
-        peers::call_all(app, &nodes, SECRET_EXCHANGE, &own, &User::superuser(), timeout).await
+    let local = app.secrets.offer()?;
+    for (node, response) in
+        peers::call_all(app, &nodes, SECRET_EXCHANGE, &local, &User::superuser(), timeout).await
     {
-        match answer {
+        match response {
             // This host may have left the cluster while it waited.
             Ok(_) if !app.paths.corosync_conf().exists() => {}
-            Ok(theirs) => {
-                app.secrets.store().merge(theirs.records)?;
-                app.secrets.of_peers().insert(node, theirs.present);
+            Ok(received) => {
+                app.secrets.store().merge(received.records)?;
+                app.secrets.of_peers().insert(node, received.present);
             }
             Err(error) => missed.push((node, error)),
         }
@@ -94,17 +95,18 @@ async fn was_removed(app: &Arc<App>, nodes: &[String], timeout: Duration) -> boo
     if app.engine().quorum().await.is_ok_and(|quorum| quorum.quorate) {
         return false;
     }
-    let own = rhapsody_host::text_file::read_settings(app.paths.corosync_conf());
-    let Some(own) = own.ok().and_then(|text| Conf::parse(&text).ok()) else { return false };
+    let local_conf = rhapsody_host::text_file::read_settings(app.paths.corosync_conf());
+    let Some(local_conf) = local_conf.ok().and_then(|text| Conf::parse(&text).ok()) else { return false };
     let (name, request) = (cluster_files::own_name(app), ConfOf { node: None });
-    let answers = peers::call_all(app, nodes, CLUSTER_COROSYNC, &request, &User::superuser(), timeout).await;
+    let responses =
+        peers::call_all(app, nodes, CLUSTER_COROSYNC, &request, &User::superuser(), timeout).await;
     let files: Vec<Conf> =
-        answers.into_iter().filter_map(|(_, text)| Conf::parse(&text.ok()?).ok()).collect();
+        responses.into_iter().filter_map(|(_, text)| Conf::parse(&text.ok()?).ok()).collect();
     let leaves_out = |conf: &Conf| {
         let listed = conf.settings().nodes;
-        conf.config_version() > own.config_version()
+        conf.config_version() > local_conf.config_version()
             && !listed.is_empty()
-            && listed.iter().all(|it| it.name != name)
+            && listed.iter().all(|node| node.name != name)
     };
     !files.is_empty() && files.iter().all(leaves_out)
 }
@@ -114,7 +116,7 @@ pub async fn keep_synchronized(app: Arc<App>) {
     let mut is_first = true;
     loop {
         if (std::mem::take(&mut is_first) || app.secrets.are_used())
-            && let Err(error) = exchange(&app, EXCHANGE_TIME).await
+            && let Err(error) = exchange(&app, EXCHANGE_TIMEOUT).await
         {
             tracing::error!("cannot synchronize the secrets: {error:#}");
         }

@@ -151,7 +151,7 @@ impl Store {
             let is_lost = value.is_some() && !self.paths(&name)?.iter().all(|path| path.exists());
             if versions
                 .get(&name)
-                .is_none_or(|own| version > own.number || (version == own.number && is_lost))
+                .is_none_or(|local| version > local.number || (version == local.number && is_lost))
             {
                 self.write(&name, value.as_deref())?;
                 versions.insert(name, Version { number: version, deleted: value.is_none() });
@@ -180,18 +180,18 @@ impl Store {
     }
 
     fn versions(&self) -> Result<BTreeMap<SecretName, Version>> {
-        let what = || format!("cannot read {}", self.index.display());
-        let Some(bytes) = files::read_optional(&self.index).with_context(what)? else {
+        let context = || format!("cannot read {}", self.index.display());
+        let Some(bytes) = files::read_optional(&self.index).with_context(context)? else {
             return Ok(BTreeMap::new());
         };
-        format::check_json(&bytes, format::CURRENT).with_context(what)?;
+        format::check_json(&bytes, format::CURRENT).with_context(context)?;
         Ok(serde_json::from_slice(&bytes)
             .map(|index: Index| index.versions.into_iter().collect())
             .unwrap_or_else(|error| {
                 let aside = files::set_aside(&self.index);
                 tracing::error!(
                     "{}: {error}; it is kept as {}, and other nodes will restore it",
-                    what(),
+                    context(),
                     aside.display()
                 );
                 BTreeMap::new()

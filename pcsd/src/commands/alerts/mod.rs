@@ -14,8 +14,9 @@ use serde_json::json;
 use std::time::Duration;
 
 /// The timeout for a node's response. It is longer than an alert's default timeout.
-const NODE_TIME: Duration = Duration::from_secs(45);
+const NODE_TIMEOUT: Duration = Duration::from_secs(45);
 
+/// `alert test`: has every node send a test message, and reports the result for each recipient.
 pub async fn test(ctx: &Ctx, request: AlertTest) -> Done {
     cluster::check_acls(ctx).await?;
     let cib = cib::current(ctx).await?;
@@ -24,14 +25,19 @@ pub async fn test(ctx: &Ctx, request: AlertTest) -> Done {
         return Err(ctx.stop(messages::alert_test_failed(id, "no such alert is configured and enabled")));
     }
     let (nodes, call) = (ctx.nodes()?, rhapsody_rest::ALERT_TEST_PART);
-    let answers =
-        on_nodes::run::<Vec<Sent>>(ctx, &nodes, call, json!(request.alert_id), ctx.at_least(NODE_TIME));
-    for (node, answer) in answers.await {
+    let responses = on_nodes::run::<Vec<Sent>>(
+        ctx,
+        &nodes,
+        call,
+        json!(request.alert_id),
+        ctx.timeout_at_least(NODE_TIMEOUT),
+    );
+    for (node, response) in responses.await {
         let report = |Sent { id, failure }| match failure {
             None => Report::info(messages::alert_test_succeeded(&id)),
             Some(reason) => Report::error(messages::alert_test_failed(&id, &reason)),
         };
-        let reports = match answer {
+        let reports = match response {
             Ok(sent) => sent.into_iter().map(report).collect(),
             Err(error) => vec![Report::error(error.message(call.name))],
         };
@@ -41,7 +47,7 @@ pub async fn test(ctx: &Ctx, request: AlertTest) -> Done {
 }
 
 /// Sends this node's test messages. Programs and recipients come from the CIB, never from the request.
-pub async fn test_part(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn test_locally(ctx: &Ctx, request: Document) -> Done<Document> {
     let (app, cib) = (&ctx.app, cib::whole(ctx).await?);
     let (cluster, node) =
         (cluster_files::cluster_name(app).unwrap_or_default(), cluster_files::own_name(app));

@@ -15,12 +15,14 @@ use std::path::Path;
 
 const REASON_CHARS_MAX: usize = 200;
 
+/// A message for the alert programs.
 pub struct Message {
     pub kind: &'static str,
     pub text: String,
     pub details: Value,
 }
 
+/// The result of sending a message to one recipient.
 #[derive(Serialize, Deserialize)]
 pub struct Sent {
     /// The id of the recipient, or of the alert if it has no recipients.
@@ -30,9 +32,9 @@ pub struct Sent {
 
 /// The enabled recipients of one alert, or of all.
 pub fn selected(cib: &Cib, alert: Option<&str>) -> Vec<Target> {
-    let mut all = alerts::targets(cib, Kind::Summary, None, rhapsody_host::unix_seconds() as i64);
-    all.retain(|target| alert.is_none_or(|id| id == target.alert()));
-    all
+    let mut targets = alerts::targets(cib, Kind::Summary, None, rhapsody_host::unix_seconds() as i64);
+    targets.retain(|target| alert.is_none_or(|id| id == target.alert()));
+    targets
 }
 
 /// Whether the target is one of Rhapsody's alert programs. Only those get summaries, because others might act on an
@@ -43,9 +45,10 @@ pub fn is_ours(target: &Target) -> bool {
         .any(|name| Path::new(&target.path) == Path::new("/usr/lib/rhapsody/alerts").join(name))
 }
 
+/// Runs the targets' programs in parallel, and publishes or clears their failures.
 pub async fn send(app: &App, cib: &Cib, targets: Vec<Target>, message: &Message) -> Vec<Sent> {
     let (now, paths) = (jiff::Zoned::now(), app.paths.clone());
-    let facts = vec![
+    let variables = vec![
         ("kind", message.kind.to_owned()),
         ("node", cluster_files::own_name(app)),
         ("desc", message.text.clone()),
@@ -56,7 +59,7 @@ pub async fn send(app: &App, cib: &Cib, targets: Vec<Target>, message: &Message)
     let run_all = move || {
         let surroundings =
             Surroundings::find(&paths.run(), &paths.log(), paths.at("/run/resource-agents"), paths.root());
-        let run = |target: &Target| run(target, &target.command(&surroundings, facts.clone()));
+        let run = |target: &Target| run(target, &target.command(&surroundings, variables.clone()));
         std::thread::scope(|scope| {
             let running: Vec<_> = targets.iter().map(|target| scope.spawn(|| run(target))).collect();
             running.into_iter().filter_map(|thread| thread.join().ok()).collect()
@@ -88,10 +91,11 @@ fn run(target: &Target, command: &Command) -> Sent {
 }
 
 /// Publishes which programs cannot be executed here, and clears the failures of alerts that are gone or disabled.
-/// Returns whether any cannot.
+/// Returns whether any program cannot be executed.
 pub async fn inspect(app: &App, cib: &Cib) -> bool {
     let (targets, published) = (selected(cib, None), own_attributes(app, cib));
-    let is_used = |id: &str| targets.iter().any(|it| id == it.alert() || id == alerts::subject(&it.id));
+    let is_used =
+        |id: &str| targets.iter().any(|target| id == target.alert() || id == alerts::subject(&target.id));
     for name in published.keys() {
         let id =
             [ALERT_FAILED, ALERT_UNSENT, ALERT_UNUSABLE].iter().find_map(|prefix| name.strip_prefix(prefix));
@@ -100,16 +104,17 @@ pub async fn inspect(app: &App, cib: &Cib) -> bool {
         }
     }
     let paths: BTreeMap<String, String> =
-        targets.iter().map(|it| (it.alert().to_owned(), it.path.clone())).collect();
-    let mut found = false;
+        targets.iter().map(|target| (target.alert().to_owned(), target.path.clone())).collect();
+    let mut any_unusable = false;
     for (alert, path) in paths {
         let problem = tokio::task::spawn_blocking(move || obstacle(&path)).await.unwrap_or_default();
-        found |= problem.is_some();
+        any_unusable |= problem.is_some();
         publish(app, &published, format!("{ALERT_UNUSABLE}{alert}"), problem).await;
     }
-    found
+    any_unusable
 }
 
+/// Returns the reason why `hacluster` cannot execute the program. A relative path is not checked.
 fn obstacle(path: &str) -> Option<String> {
     if !Path::new(path).is_absolute() {
         return None;
@@ -123,8 +128,8 @@ fn obstacle(path: &str) -> Option<String> {
 
 fn own_attributes(app: &App, cib: &Cib) -> BTreeMap<String, String> {
     let here = cluster_files::own_name(app);
-    let own = node_state::all(cib).filter(|(name, _)| *name == here);
-    let pairs = own.flat_map(|(_, state)| node_state::attributes(cib, state));
+    let local_state = node_state::all(cib).filter(|(name, _)| *name == here);
+    let pairs = local_state.flat_map(|(_, state)| node_state::attributes(cib, state));
     pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 

@@ -9,12 +9,13 @@ use std::collections::VecDeque;
 const OVERDUE_MS: u64 = 60_000;
 /// A change of readiness must last this long.
 const STEADY_MS: u64 = 15_000;
-/// A service that keeps failing must not flood a channel: at most this many messages in this time.
-const BURST: (usize, u64) = (10, 600_000);
+/// The most messages within [`BURST_WINDOW_MS`], so that a service that keeps failing does not flood a channel.
+const BURST_MAX: usize = 10;
+const BURST_WINDOW_MS: u64 = 600_000;
 
 /// The result of `cluster check`.
 #[derive(Clone)]
-pub struct Prospect {
+pub struct ReadinessVerdict {
     pub is_ready: bool,
     pub text: String,
 }
@@ -24,12 +25,16 @@ pub struct Summaries {
     cluster: String,
     /// Failovers that began before this time have been handled.
     since_ms: u64,
+    /// The failover that was already reported as overdue.
     overdue_id: Option<String>,
+    /// The readiness that the recipients last received.
     announced_ready: Option<bool>,
+    /// Since when the readiness has differed from `announced_ready`.
     differs_since_ms: Option<u64>,
+    /// The times of the messages that count against [`BURST_MAX`].
     sent_ms: VecDeque<u64>,
     /// The newest message that waits for the limit, and how many it has replaced.
-    held: Option<(Message, usize)>,
+    queued: Option<(Message, usize)>,
 }
 
 impl Summaries {
@@ -37,9 +42,9 @@ impl Summaries {
         Summaries { cluster, since_ms, ..Summaries::default() }
     }
 
-    /// The oldest failover that has not been handled. `all` has the newest first.
-    pub fn pending<'a>(&self, all: &'a [Failover]) -> Option<&'a Failover> {
-        all.iter().rfind(|failover| failover.started_ms >= self.since_ms)
+    /// The oldest failover that has not been handled. `failovers` has the newest first.
+    pub fn pending<'a>(&self, failovers: &'a [Failover]) -> Option<&'a Failover> {
+        failovers.iter().rfind(|failover| failover.started_ms >= self.since_ms)
     }
 
     /// Whether to report the failover yet. One that has ended is due once its resources have stayed up.
@@ -53,7 +58,7 @@ impl Summaries {
     }
 
     /// Queues the message for a failover. It includes the readiness, because a lost node usually changes that.
-    pub fn note_failover(&mut self, failover: &Failover, prospect: Option<Prospect>) {
+    pub fn handle_failover(&mut self, failover: &Failover, verdict: Option<ReadinessVerdict>) {
         let mut text = format!("Cluster {}: {}.", self.cluster, failover.reason());
         match failover.duration_ms {
             Some(ms) => {
@@ -65,32 +70,34 @@ impl Summaries {
                 text += " The failover is not complete after a minute; see 'rhapsody status'.";
             }
         }
-        let ready = prospect.as_ref().map(|prospect| prospect.is_ready);
-        text.extend(prospect.map(|prospect| format!(" Next failure: {}", prospect.text)));
+        let ready = verdict.as_ref().map(|verdict| verdict.is_ready);
+        text.extend(verdict.map(|verdict| format!(" Next failure: {}", verdict.text)));
         (self.announced_ready, self.differs_since_ms) = (ready.or(self.announced_ready), None);
         let details = json!({"cluster": self.cluster, "ready": ready, "failover": failover});
-        self.hold(Message { kind: "failover", text, details });
+        self.enqueue(Message { kind: "failover", text, details });
     }
 
-    pub fn note_readiness(&mut self, prospect: Prospect, now_ms: u64) {
-        if *self.announced_ready.get_or_insert(prospect.is_ready) == prospect.is_ready {
+    /// Queues a message once the readiness has differed from the announced one for [`STEADY_MS`].
+    pub fn handle_readiness(&mut self, verdict: ReadinessVerdict, now_ms: u64) {
+        if *self.announced_ready.get_or_insert(verdict.is_ready) == verdict.is_ready {
             self.differs_since_ms = None;
         } else if now_ms >= *self.differs_since_ms.get_or_insert(now_ms) + STEADY_MS {
-            (self.announced_ready, self.differs_since_ms) = (Some(prospect.is_ready), None);
-            let text = format!("Cluster {}: its readiness has changed. {}", self.cluster, prospect.text);
-            let details = json!({"cluster": self.cluster, "ready": prospect.is_ready});
-            self.hold(Message { kind: "readiness", text, details });
+            (self.announced_ready, self.differs_since_ms) = (Some(verdict.is_ready), None);
+            let text = format!("Cluster {}: its readiness has changed. {}", self.cluster, verdict.text);
+            let details = json!({"cluster": self.cluster, "ready": verdict.is_ready});
+            self.enqueue(Message { kind: "readiness", text, details });
         }
     }
 
-    fn hold(&mut self, message: Message) {
-        self.held = Some((message, self.held.take().map_or(0, |(_, replaced)| replaced + 1)));
+    fn enqueue(&mut self, message: Message) {
+        self.queued = Some((message, self.queued.take().map_or(0, |(_, replaced)| replaced + 1)));
     }
 
+    /// Takes the queued message, unless the rate limit holds it back.
     pub fn next_message(&mut self, now_ms: u64) -> Option<Message> {
-        self.sent_ms.retain(|sent_ms| now_ms.abs_diff(*sent_ms) < BURST.1);
-        let is_allowed = self.sent_ms.len() < BURST.0;
-        let (mut message, replaced) = self.held.take_if(|_| is_allowed)?;
+        self.sent_ms.retain(|sent_ms| now_ms.abs_diff(*sent_ms) < BURST_WINDOW_MS);
+        let is_allowed = self.sent_ms.len() < BURST_MAX;
+        let (mut message, replaced) = self.queued.take_if(|_| is_allowed)?;
         if replaced > 0 {
             message.text += &format!(" Earlier messages that were left out: {replaced}; see 'rhapsody log'.");
         }
@@ -116,8 +123,8 @@ mod tests {
     use rhapsody_api::core::{Event, EventData};
     use rhapsody_story::failover::Tracker;
 
-    fn prospect(is_ready: bool) -> Prospect {
-        Prospect { is_ready, text: format!("Ready: {is_ready}.") }
+    fn verdict(is_ready: bool) -> ReadinessVerdict {
+        ReadinessVerdict { is_ready, text: format!("Ready: {is_ready}.") }
     }
 
     fn lost_node(wall_ms: u64) -> Failover {
@@ -130,29 +137,29 @@ mod tests {
     #[test]
     fn a_lost_node_and_the_lost_readiness_are_one_message() {
         let mut summaries = Summaries::new("web".to_owned(), 500);
-        summaries.note_readiness(prospect(true), 600);
-        let mut all = [lost_node(1000), lost_node(100)];
-        assert!(!summaries.is_due(&all[0], 30_000) && summaries.is_due(&all[0], 70_000));
-        all[0].duration_ms = Some(2500);
-        all[0].recovered.insert("vip".to_owned(), "n1".to_owned());
-        let failover = summaries.pending(&all).unwrap();
+        summaries.handle_readiness(verdict(true), 600);
+        let mut failovers = [lost_node(1000), lost_node(100)];
+        assert!(!summaries.is_due(&failovers[0], 30_000) && summaries.is_due(&failovers[0], 70_000));
+        failovers[0].duration_ms = Some(2500);
+        failovers[0].recovered.insert("vip".to_owned(), "n1".to_owned());
+        let failover = summaries.pending(&failovers).unwrap();
         assert!(!summaries.is_due(failover, 4000) && summaries.is_due(failover, 9000));
-        summaries.note_failover(failover, Some(prospect(false)));
+        summaries.handle_failover(failover, Some(verdict(false)));
         assert_eq!(
             summaries.next_message(9000).unwrap().text,
             "Cluster web: node n2 is lost. Running again after 2.5 s: vip on n1. Next failure: Ready: false."
         );
         for now_ms in [10_000, 90_000] {
-            summaries.note_readiness(prospect(false), now_ms);
+            summaries.handle_readiness(verdict(false), now_ms);
         }
-        assert!(summaries.pending(&all).is_none() && summaries.next_message(90_000).is_none());
+        assert!(summaries.pending(&failovers).is_none() && summaries.next_message(90_000).is_none());
     }
 
     #[test]
     fn only_a_lasting_change_of_readiness_is_sent() {
         let mut summaries = Summaries::default();
         let mut sends = |is_ready, now_ms| {
-            summaries.note_readiness(prospect(is_ready), now_ms);
+            summaries.handle_readiness(verdict(is_ready), now_ms);
             summaries.next_message(now_ms).is_some()
         };
         let steps =
@@ -167,7 +174,7 @@ mod tests {
     fn a_flood_is_cut_short_and_its_last_message_follows() {
         let mut summaries = Summaries::default();
         let mut sends = |now_ms| {
-            summaries.note_failover(&lost_node(now_ms), None);
+            summaries.handle_failover(&lost_node(now_ms), None);
             summaries.next_message(now_ms).is_some()
         };
         assert_eq!((0..15).filter(|now_ms| sends(*now_ms)).count(), 10);

@@ -1,7 +1,7 @@
 //! The task that inspects the alert programs, and sends the summaries from the DC.
 
 use super::programs::{self, is_ours};
-use super::summaries::{Prospect, Summaries};
+use super::summaries::{ReadinessVerdict, Summaries};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::readiness;
@@ -23,19 +23,19 @@ fn now_ms() -> u64 {
 }
 
 pub async fn run(app: Arc<App>) {
-    let (mut inspected, mut inspection_due, mut readiness_due) = (None, None, Instant::now());
+    let (mut inspected_version, mut inspection_due, mut readiness_due) = (None, None, Instant::now());
     let mut summaries: Option<Summaries> = None;
     loop {
         // A failover may begin between a change of the configuration and the tick that finds it.
-        let asleep_ms = now_ms();
+        let tick_start_ms = now_ms();
         tokio::time::sleep(TICK).await;
         let Ok(key) = app.engine().version().await else {
-            inspected = None;
+            inspected_version = None;
             summaries = summaries.filter(|_| app.engine().is_running());
             continue;
         };
-        let configuration = Some(key.map(|key| (key.0, key.1)));
-        if configuration != inspected || inspection_due.is_some_and(|due| Instant::now() >= due) {
+        let configuration = Some(key.map(|(admin_epoch, epoch, ..)| (admin_epoch, epoch)));
+        if configuration != inspected_version || inspection_due.is_some_and(|due| Instant::now() >= due) {
             let Ok(snapshot) = app.engine().snapshot().await else { continue };
             let concerns_alerts = snapshot.cib.contains("<alert ") || snapshot.cib.contains("#alert-");
             let cib = if concerns_alerts { parse(snapshot.cib).await } else { None };
@@ -44,10 +44,13 @@ pub async fn run(app: Arc<App>) {
                 None if key.is_some() => None,
                 _ => Some(INSPECTION_INTERVAL),
             };
-            (inspected, inspection_due) = (configuration, interval.map(|interval| Instant::now() + interval));
-            let begin = || Summaries::new(cluster_files::cluster_name(&app).unwrap_or_default(), asleep_ms);
-            let are_wanted = cib.is_some_and(|cib| programs::selected(&cib, None).iter().any(is_ours));
-            summaries = are_wanted.then(|| summaries.unwrap_or_else(begin));
+            (inspected_version, inspection_due) =
+                (configuration, interval.map(|interval| Instant::now() + interval));
+            let new_summaries =
+                || Summaries::new(cluster_files::cluster_name(&app).unwrap_or_default(), tick_start_ms);
+            let has_own_recipients =
+                cib.is_some_and(|cib| programs::selected(&cib, None).iter().any(is_ours));
+            summaries = has_own_recipients.then(|| summaries.unwrap_or_else(new_summaries));
         }
         if let Some(summaries) = &mut summaries {
             summarize(&app, summaries, &mut readiness_due).await;
@@ -68,21 +71,22 @@ async fn has_dc(app: &App) -> bool {
     current(app).await.is_some_and(|cib| node_state::dc(&cib).is_some())
 }
 
-async fn prospect(app: &App) -> Option<Prospect> {
+async fn current_verdict(app: &App) -> Option<ReadinessVerdict> {
     let readiness = readiness::latest(app, Scope::All).await?;
-    Some(Prospect { is_ready: readiness.ready, text: text::verdict(&readiness) })
+    Some(ReadinessVerdict { is_ready: readiness.ready, text: text::verdict(&readiness) })
 }
 
+/// Queues the message that is due. Only the DC sends it; the other nodes discard it.
 async fn summarize(app: &Arc<App>, summaries: &mut Summaries, readiness_due: &mut Instant) {
-    let failovers = Hub::of(app).await.failovers();
+    let failovers = Hub::get(app).await.failovers();
     match summaries.pending(&failovers) {
         Some(failover) if summaries.is_due(failover, now_ms()) && has_dc(app).await => {
-            summaries.note_failover(failover, prospect(app).await);
+            summaries.handle_failover(failover, current_verdict(app).await);
         }
         None if Instant::now() >= *readiness_due => {
             *readiness_due = Instant::now() + READINESS_INTERVAL;
-            if let Some(prospect) = prospect(app).await {
-                summaries.note_readiness(prospect, now_ms());
+            if let Some(verdict) = current_verdict(app).await {
+                summaries.handle_readiness(verdict, now_ms());
             }
         }
         _ => {}

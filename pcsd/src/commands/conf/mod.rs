@@ -45,14 +45,15 @@ fn skips_offline(params: &Value) -> bool {
     params["skip_offline"] == true || has_flag(params, "SKIP_OFFLINE_NODES")
 }
 
-pub fn has_flag(params: &Value, wanted: &str) -> bool {
-    params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == wanted))
+/// Whether the request's `force_flags` include this one.
+pub fn has_flag(params: &Value, name: &str) -> bool {
+    params["force_flags"].as_array().is_some_and(|flags| flags.iter().any(|flag| flag == name))
 }
 
 /// Reads and parses this node's corosync.conf.
 pub fn read(ctx: &Ctx) -> Result<Conf, Stop> {
     let path = ctx.app.paths.corosync_conf().display().to_string();
-    let why = match crate::corosync::text(&ctx.app.paths) {
+    let reason = match crate::corosync::text(&ctx.app.paths) {
         Ok(Some(text)) => match Conf::parse(&text) {
             Ok(conf) => return Ok(conf),
             Err(error) => {
@@ -63,7 +64,7 @@ pub fn read(ctx: &Ctx) -> Result<Conf, Stop> {
         Ok(None) => "it does not exist; is this node in a cluster?".to_owned(),
         Err(error) => error.to_string(),
     };
-    Err(ctx.fail(Report::error(messages::unable_to_read_corosync_config(&path, &why))))
+    Err(ctx.fail(Report::error(messages::unable_to_read_corosync_config(&path, &reason))))
 }
 
 /// Runs the operation on a blocking thread, because it may look up host names.

@@ -6,7 +6,7 @@ use super::super::hosts::unreachable_report;
 use super::super::setup::{check_hosts, put_files, unknown_hosts};
 use super::super::{Ctx, Done, Stop, cluster, lifecycle, live, quorum_device, sbd};
 use super::push::{self, ReloadError};
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use crate::{cluster_files, permissions};
 use base64::Engine as _;
 use rhapsody_api::{Report, messages};
@@ -22,8 +22,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// This timeout allows for a removed node to move its resources first.
-const DESTROY_TIME: Duration = Duration::from_secs(180);
-const FORGET_TIME: Duration = Duration::from_secs(60);
+const DESTROY_TIMEOUT: Duration = Duration::from_secs(180);
+const FORGET_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Runs the operation on a copy of `before`, and returns the changed file.
 pub async fn changed<R: Serialize>(
@@ -38,6 +38,7 @@ pub async fn changed<R: Serialize>(
     if done { Ok(after) } else { Err(Stop) }
 }
 
+/// `cluster node add`. If a step fails, the cluster's files are removed from the new hosts again.
 pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     let flags = &params.force_flags;
     let (forced, skip_offline) = (flags.force(), flags.skip_offline());
@@ -53,7 +54,7 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     let request =
         nodes::Add { nodes: params.nodes.iter().map(NewNode::member).collect(), force_flags: flags.clone() };
     let after = changed(ctx, conf::CLUSTER_NODE_ADD, &request, &before).await?;
-    let current_nodes = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
+    let current_nodes = push::query_nodes(ctx, &push::names(&before), skip_offline).await?;
     check_hosts(ctx, &new, &after, ctx.app.engine().capabilities().engine, forced).await?;
     quorum_device::check_installed(ctx, &after, &new).await?;
     let sbd_plan = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
@@ -62,7 +63,7 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
         return Err(ctx
             .fail(Report::error(messages::corosync_quorum_will_be_lost_by_adding(&new)).forceable("FORCE")));
     }
-    let after = push::next(ctx, &before, after, &current_nodes.reached).await?;
+    let after = push::with_next_version(ctx, &before, after, &current_nodes.reached).await?;
 
     if prepare(ctx, &new, &push::names(&after), &current_nodes.reached, &known).await.is_err() {
         return Err(roll_back_addition(ctx, &new).await);
@@ -96,6 +97,7 @@ fn lacks_quorum(conf: &Conf, running: &[String]) -> bool {
     2 * votes(true) + u64::from(half_is_enough) <= votes(false)
 }
 
+/// Whether a loss of quorum would stop a resource other than a fence device.
 async fn has_services_to_lose(ctx: &Ctx) -> bool {
     let engine = ctx.app.engine();
     let Ok((quorum, snapshot)) = tokio::try_join!(engine.quorum(), engine.snapshot()) else { return false };
@@ -111,25 +113,26 @@ async fn has_services_to_lose(ctx: &Ctx) -> bool {
 async fn prepare(
     ctx: &Ctx,
     new: &[String],
-    all: &[String],
+    all_nodes: &[String],
     members: &[String],
-    known: &BTreeMap<String, crate::known_hosts::Host>,
+    known_hosts: &BTreeMap<String, crate::known_hosts::Host>,
 ) -> Result<(), Stop> {
     ctx.report(Report::info(messages::cluster_destroy_started(new)));
     let engine = ctx.app.engine().capabilities().engine.to_string();
-    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, &[("added", "1"), ("engine", &engine)])
-        .within(ctx.at_least(DESTROY_TIME));
+    let destroy =
+        PeerRequest::post("remote/cluster_destroy", &ctx.user, &[("added", "1"), ("engine", &engine)])
+            .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
     if !lifecycle::everywhere(ctx, new, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }
-    let of = |names: &[String]| -> Map<String, Value> {
-        let host = |name: &String| Some((name.clone(), serde_json::to_value(known.get(name)?).ok()?));
+    let known_hosts_of = |names: &[String]| -> Map<String, Value> {
+        let host = |name: &String| Some((name.clone(), serde_json::to_value(known_hosts.get(name)?).ok()?));
         names.iter().filter_map(host).collect()
     };
     // Every node must be able to authenticate to every other one.
     let old: Vec<String> = members.iter().filter(|name| !new.contains(name)).cloned().collect();
-    add_known_hosts(ctx, new, of(all)).await?;
-    add_known_hosts(ctx, &old, of(new)).await?;
+    add_known_hosts(ctx, new, known_hosts_of(all_nodes)).await?;
+    add_known_hosts(ctx, &old, known_hosts_of(new)).await?;
     let mut data = Map::new();
     for (label, kind, path) in [
         (
@@ -162,16 +165,16 @@ async fn prepare(
 /// Gives nodes the tokens and certificates of hosts.
 async fn add_known_hosts(ctx: &Ctx, nodes: &[String], hosts: Map<String, Value>) -> Result<(), Stop> {
     let data = json!({"known_hosts_add": hosts, "known_hosts_remove": {}}).to_string();
-    let ask = Ask::post("remote/known_hosts_change", &ctx.user, &[("data_json", &data)]);
-    send_to_all(ctx, nodes, &ask).await
+    let request = PeerRequest::post("remote/known_hosts_change", &ctx.user, &[("data_json", &data)]);
+    send_to_all(ctx, nodes, &request).await
 }
 
 /// Sends the same request to all nodes, and reports each failure.
-async fn send_to_all(ctx: &Ctx, nodes: &[String], ask: &Ask) -> Result<(), Stop> {
+async fn send_to_all(ctx: &Ctx, nodes: &[String], request: &PeerRequest) -> Result<(), Stop> {
     let mut done = Ok(());
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, ask).await {
-        if let Err(error) = answer {
-            ctx.report(unreachable_report(&node, &ask.path, &error));
+    for (node, response) in peers::send_all(&ctx.app, nodes, request).await {
+        if let Err(error) = response {
+            ctx.report(unreachable_report(&node, &request.path, &error));
             done = Err(Stop);
         }
     }
@@ -180,79 +183,82 @@ async fn send_to_all(ctx: &Ctx, nodes: &[String], ask: &Ask) -> Result<(), Stop>
 
 /// Rolls back a failed addition: removes this cluster's files from the new hosts.
 async fn roll_back_addition(ctx: &Ctx, new: &[String]) -> Stop {
-    let destroy = Ask::get("remote/cluster_destroy", &ctx.user).within(ctx.at_least(DESTROY_TIME));
-    let mut left = Vec::new();
-    for (node, answer) in peers::ask_all(&ctx.app, new, &destroy).await {
-        left.extend(answer.is_err().then_some(node));
+    let destroy = PeerRequest::get("remote/cluster_destroy", &ctx.user)
+        .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
+    let mut not_cleared = Vec::new();
+    for (node, response) in peers::send_all(&ctx.app, new, &destroy).await {
+        not_cleared.extend(response.is_err().then_some(node));
     }
-    ctx.fail(Report::error(messages::cluster_node_add_failed(&left)))
+    ctx.fail(Report::error(messages::cluster_node_add_failed(&not_cleared)))
 }
 
+/// `cluster node remove`: destroys the cluster on the nodes, and then removes them from corosync.conf and the CIB.
 pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
-    let gone = &params.node_list;
+    let removed = &params.node_list;
     let skip_offline = params.force_flags.skip_offline();
     let before = super::read(ctx)?;
     let after = changed(ctx, conf::CLUSTER_NODE_REMOVE, &params, &before).await?;
-    let nodes = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
+    let nodes = push::query_nodes(ctx, &push::names(&before), skip_offline).await?;
     let (leaving, staying): (Vec<String>, Vec<String>) =
-        nodes.reached.into_iter().partition(|name| gone.contains(name));
-    let (ending, running): (Vec<String>, Vec<String>) =
-        nodes.running.into_iter().partition(|name| gone.contains(name));
-    if running.is_empty() && !ending.is_empty() && !staying.is_empty() {
+        nodes.reached.into_iter().partition(|name| removed.contains(name));
+    let (running_removed, running): (Vec<String>, Vec<String>) =
+        nodes.running.into_iter().partition(|name| removed.contains(name));
+    if running.is_empty() && !running_removed.is_empty() && !staying.is_empty() {
         let forced = params.force_flags.force();
-        ctx.report(Report::unless_forced(forced, messages::nodes_to_remove_run_alone(&ending)));
+        ctx.report(Report::unless_forced(forced, messages::nodes_to_remove_run_alone(&running_removed)));
         if !forced {
             return Err(Stop);
         }
     }
     if !running.is_empty() && !params.force_flags.force() {
-        lifecycle::quorum_check(ctx, gone).await?;
+        lifecycle::quorum_check(ctx, removed).await?;
     }
-    check_no_unmanaged_resources(ctx, gone, params.force_flags.force()).await?;
-    let silent: Vec<&String> = gone.iter().filter(|name| !leaving.contains(name)).collect();
-    if !silent.is_empty() {
-        ctx.report(Report::warning(messages::nodes_to_remove_unreachable(&silent)));
+    check_no_unmanaged_resources(ctx, removed, params.force_flags.force()).await?;
+    let unreachable: Vec<&String> = removed.iter().filter(|name| !leaving.contains(name)).collect();
+    if !unreachable.is_empty() {
+        ctx.report(Report::warning(messages::nodes_to_remove_unreachable(&unreachable)));
     }
     if staying.is_empty() {
         return Err(ctx.fail(Report::error(messages::nodes_to_remove_unreachable_as_all_others())));
     }
     let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &running).await?;
-    let after = push::next(ctx, &before, after, &staying).await?;
+    let after = push::with_next_version(ctx, &before, after, &staying).await?;
     if !leaving.is_empty() {
         ctx.report(Report::info(messages::cluster_destroy_started(&leaving)));
     }
     let form: &[_] = if params.force_flags.force() { &[] } else { &[("stop_all", "1")] };
-    let destroy = Ask::post("remote/cluster_destroy", &ctx.user, form).within(ctx.at_least(DESTROY_TIME));
+    let destroy = PeerRequest::post("remote/cluster_destroy", &ctx.user, form)
+        .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
     if !lifecycle::everywhere(ctx, &leaving, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         return Err(Stop);
     }
     let previous = push::Previous { destroyed: leaving, ..push::Previous::unchanged(&staying, &before) };
     push::send(ctx, &staying, Some(&previous), &after, skip_offline).await?;
     push::put_in_force(ctx, &running, &previous).await?;
-    forget(ctx, &running, gone).await
+    remove_from_cib(ctx, &running, removed).await
 }
 
 /// Refuses to remove a node that runs resources that are unmanaged or in maintenance. Those do not stop with the
 /// cluster, and the other nodes would start a second copy once the node is removed.
-async fn check_no_unmanaged_resources(ctx: &Ctx, gone: &[String], forced: bool) -> Result<(), Stop> {
+async fn check_no_unmanaged_resources(ctx: &Ctx, removed: &[String], forced: bool) -> Result<(), Stop> {
     if !ctx.app.engine().is_running() {
         return Ok(());
     }
     let cib = current(ctx).await?;
     let status = Status::new(&cib, unix_seconds() as i64);
     let mut done = Ok(());
-    for node in status.nodes.iter().filter(|node| gone.contains(&node.name)) {
+    for node in status.nodes.iter().filter(|node| removed.contains(&node.name)) {
         let runs_on = |id: &&String| {
             status.find(id).iter().any(|resource| {
-                let here = resource.nodes.iter().any(|place| place.name == node.name);
-                here && resource.active && (resource.maintenance || !resource.managed)
+                let is_on_node = resource.nodes.iter().any(|place| place.name == node.name);
+                is_on_node && resource.active && (resource.maintenance || !resource.managed)
             })
         };
-        let left: Vec<&String> = node.resources.iter().filter(runs_on).collect();
-        if !left.is_empty() {
+        let unmanaged: Vec<&String> = node.resources.iter().filter(runs_on).collect();
+        if !unmanaged.is_empty() {
             ctx.report(Report::unless_forced(
                 forced,
-                messages::node_to_remove_runs_unmanaged(&node.name, &left),
+                messages::node_to_remove_runs_unmanaged(&node.name, &unmanaged),
             ));
             done = if forced { done } else { Err(Stop) };
         }
@@ -261,32 +267,32 @@ async fn check_no_unmanaged_resources(ctx: &Ctx, gone: &[String], forced: bool) 
 }
 
 /// Removes the nodes' entries from the CIB, through one of the running nodes.
-async fn forget(ctx: &Ctx, running: &[String], gone: &[String]) -> Done {
-    let data = json!({ "node_list": gone }).to_string();
-    let ask = Ask::post("remote/remove_nodes_from_cib", &ctx.user, &[("data_json", &data)]);
-    let ask = ask.within(ctx.at_least(FORGET_TIME));
-    let mut why = None;
+async fn remove_from_cib(ctx: &Ctx, running: &[String], removed: &[String]) -> Done {
+    let data = json!({ "node_list": removed }).to_string();
+    let request = PeerRequest::post("remote/remove_nodes_from_cib", &ctx.user, &[("data_json", &data)]);
+    let request = request.with_timeout(ctx.timeout_at_least(FORGET_TIMEOUT));
+    let mut last_error = None;
     for node in running {
-        for (node, answer) in peers::ask_all(&ctx.app, std::slice::from_ref(node), &ask).await {
-            let answer = match answer {
+        for (node, response) in peers::send_all(&ctx.app, std::slice::from_ref(node), &request).await {
+            let response = match response {
                 Ok(text) => serde_json::from_str::<Value>(&text).unwrap_or_default(),
                 Err(error) => {
-                    why = Some(unreachable_report(&node, &ask.path, &error));
+                    last_error = Some(unreachable_report(&node, &request.path, &error));
                     continue;
                 }
             };
-            if answer["code"] == "success" {
+            if response["code"] == "success" {
                 return Ok(());
             }
-            let reason = answer["message"].as_str().unwrap_or("unexpected answer");
-            why = Some(Report::error(messages::node_remove_in_pacemaker_failed(reason)).on_node(node));
+            let reason = response["message"].as_str().unwrap_or("unexpected answer");
+            last_error = Some(Report::error(messages::node_remove_in_pacemaker_failed(reason)).on_node(node));
         }
     }
-    if let Some(why) = why {
-        ctx.report(why);
-        return Err(ctx.fail(Report::error(messages::node_remove_in_pacemaker_failed_everywhere(gone))));
+    if let Some(last_error) = last_error {
+        ctx.report(last_error);
+        return Err(ctx.fail(Report::error(messages::node_remove_in_pacemaker_failed_everywhere(removed))));
     }
-    ctx.report(Report::warning(messages::node_remove_in_pacemaker_skipped(gone)));
+    ctx.report(Report::warning(messages::node_remove_in_pacemaker_skipped(removed)));
     Ok(())
 }
 
@@ -305,9 +311,9 @@ pub async fn clear(ctx: &Ctx, params: ClearNode) -> Done {
         }
     }
     check_no_unmanaged_resources(ctx, std::slice::from_ref(name), params.force_flags.force()).await?;
-    let forget = table::CLUSTER_NODE_FORGET;
+    let operation = table::CLUSTER_NODE_FORGET;
     let request = node_forget::Request { node_list: vec![params.node_name] };
-    live::forget_nodes(ctx, forget.name, forget.params(&request)).await.map(drop)
+    live::forget_nodes(ctx, operation.name, operation.params(&request)).await.map(drop)
 }
 
 /// Renames a node in corosync.conf. The new name is added to the nodes' known hosts before they get the file.
@@ -315,9 +321,9 @@ pub async fn rename(ctx: &Ctx, params: rename::Node) -> Done {
     let skip_offline = params.force_flags.skip_offline();
     let before = super::read(ctx)?;
     let after = changed(ctx, conf::CLUSTER_RENAME_NODE_COROSYNC, &params, &before).await?;
-    let nodes = push::ask_nodes(ctx, &push::names(&before), skip_offline).await?;
+    let nodes = push::query_nodes(ctx, &push::names(&before), skip_offline).await?;
     push::check_running(ctx, &before, &after, &nodes.running)?;
-    let after = push::next(ctx, &before, after, &nodes.reached).await?;
+    let after = push::with_next_version(ctx, &before, after, &nodes.reached).await?;
     let known = ctx.app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
     if let Some(host) = known.get(&params.old_name)
         && !known.contains_key(&params.new_name)

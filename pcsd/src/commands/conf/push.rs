@@ -6,7 +6,7 @@ use super::super::hosts::unreachable_report;
 use super::super::{Ctx, Stop, quorum_device, quorum_view, sbd, services};
 use crate::cluster_files::{self, NOT_NEWER};
 use crate::daemons::Daemon;
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::{Conf, needs_stop};
 use serde_json::Value;
@@ -16,9 +16,9 @@ use std::time::Duration;
 
 /// The report code for a node whose file differs from the one that the change was based on.
 const DIFFERS: &str = "COROSYNC_CONFIG_DIFFERS";
-const ASK_TIME: Duration = Duration::from_secs(30);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout for the running cluster to agree on the new file.
-pub const RELOAD_TIME: Duration = Duration::from_secs(60);
+pub const RELOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The state of the cluster's nodes, as they report it.
 pub struct Nodes {
@@ -39,11 +39,11 @@ pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -
         services::require(ctx, Daemon::Qdevice)?;
     }
     refuse_unsafe(ctx, &after, before)?;
-    let nodes = ask_nodes(ctx, &names(before), skip_offline).await?;
+    let nodes = query_nodes(ctx, &names(before), skip_offline).await?;
     let after = sbd::safety::keep_tie_breaker(ctx, before, after, &nodes.running).await?;
     check_running(ctx, before, &after, &nodes.running)?;
     check_addresses(ctx, before, &after, &nodes.running).await?;
-    let after = next(ctx, before, after, &nodes.reached).await?;
+    let after = with_next_version(ctx, before, after, &nodes.reached).await?;
     quorum_device::prepare(ctx, before, &after, &nodes).await?;
     let previous = Previous::unchanged(&nodes.reached, before);
     send(ctx, &previous.nodes, Some(&previous), &after, skip_offline).await?;
@@ -65,19 +65,19 @@ async fn check_addresses(ctx: &Ctx, before: &Conf, after: &Conf, running: &[Stri
         before.settings().nodes.into_iter().map(|node| (node.name, node.addresses)).collect();
     let mut done = Ok(());
     for node in after.settings().nodes.into_iter().filter(|node| running.contains(&node.name)) {
-        let known = previous.get(&node.name).map(Vec::as_slice).unwrap_or_default();
-        let new = node.addresses.iter().filter(|address| !known.contains(address));
+        let old_addresses = previous.get(&node.name).map(Vec::as_slice).unwrap_or_default();
+        let new = node.addresses.iter().filter(|address| !old_addresses.contains(address));
         let new: Vec<&str> = new.map(|(_, address)| address.as_str()).collect();
         if new.len() < node.addresses.len() {
             continue;
         }
-        let ask = Ask::post("remote/check_host", &ctx.user, &[("addresses", &new.join(" "))]);
-        let ask = ask.within(ctx.request_time(ASK_TIME));
+        let request = PeerRequest::post("remote/check_host", &ctx.user, &[("addresses", &new.join(" "))]);
+        let request = request.with_timeout(ctx.request_timeout(QUERY_TIMEOUT));
         // A node that does not respond is ignored here; other steps report it.
-        for (name, answer) in peers::ask_all(&ctx.app, &[node.name], &ask).await {
-            let answer: Value =
-                answer.ok().and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
-            let elsewhere: Vec<&str> = answer["addresses_elsewhere"]
+        for (name, response) in peers::send_all(&ctx.app, &[node.name], &request).await {
+            let response: Value =
+                response.ok().and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default();
+            let elsewhere: Vec<&str> = response["addresses_elsewhere"]
                 .as_array()
                 .into_iter()
                 .flatten()
@@ -108,22 +108,22 @@ impl Previous<'_> {
     /// Restores the old file on the `updated` nodes. Reports the error that `message` builds from the destroyed nodes
     /// and those that still have the new file.
     async fn roll_back(&self, ctx: &Ctx, updated: &[String], message: fn(&[String], &[String]) -> Message) {
-        let mut left = Vec::new();
-        for (node, answer) in put(ctx, updated, self.conf, &[]).await {
-            left.extend(answer.is_err().then_some(node));
+        let mut not_restored = Vec::new();
+        for (node, response) in put(ctx, updated, self.conf, &[]).await {
+            not_restored.extend(response.is_err().then_some(node));
         }
-        ctx.report(Report::error(message(&self.destroyed, &left)));
+        ctx.report(Report::error(message(&self.destroyed, &not_restored)));
     }
 }
 
 /// Finds out which nodes respond and which run the cluster. Fails if one does not respond, unless `skip_offline`.
-pub async fn ask_nodes(ctx: &Ctx, names: &[String], skip_offline: bool) -> Result<Nodes, Stop> {
-    let ask = Ask::post("remote/status", &ctx.user, &[("version", "2"), ("brief", "1")])
-        .within(ctx.request_time(ASK_TIME));
+pub async fn query_nodes(ctx: &Ctx, names: &[String], skip_offline: bool) -> Result<Nodes, Stop> {
+    let request = PeerRequest::post("remote/status", &ctx.user, &[("version", "2"), ("brief", "1")])
+        .with_timeout(ctx.request_timeout(QUERY_TIMEOUT));
     let mut nodes = Nodes { reached: Vec::new(), running: Vec::new() };
     let mut missing = false;
-    for (node, answer) in peers::ask_all(&ctx.app, names, &ask).await {
-        match answer {
+    for (node, response) in peers::send_all(&ctx.app, names, &request).await {
+        match response {
             Ok(text) => {
                 let status: Value = serde_json::from_str(&text).unwrap_or_default();
                 if status["node"]["corosync"] == Value::Bool(true) {
@@ -132,7 +132,7 @@ pub async fn ask_nodes(ctx: &Ctx, names: &[String], skip_offline: bool) -> Resul
                 nodes.reached.push(node);
             }
             Err(error) => {
-                ctx.report(omitted(unreachable_report(&node, &ask.path, &error), skip_offline));
+                ctx.report(skippable(unreachable_report(&node, &request.path, &error), skip_offline));
                 missing = true;
             }
         }
@@ -141,7 +141,7 @@ pub async fn ask_nodes(ctx: &Ctx, names: &[String], skip_offline: bool) -> Resul
 }
 
 /// An error that `--skip-offline` turns into a warning.
-pub fn omitted(report: Report, skip_offline: bool) -> Report {
+pub fn skippable(report: Report, skip_offline: bool) -> Report {
     if report.message.code == DIFFERS {
         return report;
     }
@@ -154,17 +154,17 @@ pub fn omitted(report: Report, skip_offline: bool) -> Report {
 /// Refuses changes that a running cluster cannot reload, if any node runs.
 pub fn check_running(ctx: &Ctx, before: &Conf, after: &Conf, running: &[String]) -> Result<(), Stop> {
     let (old, new) = (before.settings(), after.settings());
-    let mut stops = needs_stop(&old, &new);
+    let mut unreloadable = needs_stop(&old, &new);
     // Corosync reads these only at its start, and sbd and the quorum device rely on the file being in force.
     let [old, new] =
         [old.quorum, new.quorum].map(|quorum| (quorum.auto_tie_breaker, quorum.last_man_standing));
     if old != new && ctx.app.engine().capabilities().external_daemons {
-        stops.push("auto_tie_breaker and last_man_standing".to_owned());
+        unreloadable.push("auto_tie_breaker and last_man_standing".to_owned());
     }
-    if stops.is_empty() || running.is_empty() {
+    if unreloadable.is_empty() || running.is_empty() {
         return Ok(());
     }
-    must_be_stopped(ctx, &stops, running)
+    must_be_stopped(ctx, &unreloadable, running)
 }
 
 /// Fails if any node runs, and reports the changes that need a stopped cluster.
@@ -178,15 +178,20 @@ pub fn must_be_stopped(ctx: &Ctx, changes: &[impl AsRef<str>], running: &[String
 
 /// Gives the changed file the version that follows `before`. Fails if a node has a file that is newer, or that is
 /// different at the same version, because another change would be lost.
-pub async fn next(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -> Result<Conf, Stop> {
+pub async fn with_next_version(
+    ctx: &Ctx,
+    before: &Conf,
+    mut after: Conf,
+    nodes: &[String],
+) -> Result<Conf, Stop> {
     let version = before.config_version();
     // With node discovery each node records the nodes that it has found, so their files may differ.
-    let are_written = !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths);
+    let lists_nodes = !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths);
     let mut done = Ok(());
-    for (node, there) in files_of(ctx, nodes).await {
-        let message = match there.config_version().cmp(&version) {
+    for (node, their_conf) in files_of(ctx, nodes).await {
+        let message = match their_conf.config_version().cmp(&version) {
             Ordering::Greater => messages::corosync_config_differs_newer(&ctx.app.host),
-            Ordering::Equal if are_written && there.canonical() != before.canonical() => {
+            Ordering::Equal if lists_nodes && their_conf.canonical() != before.canonical() => {
                 messages::corosync_config_differs(&ctx.app.host)
             }
             _ => continue,
@@ -203,20 +208,20 @@ pub async fn next(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -
 /// Fails if the unreachable nodes have most of the remaining votes and no reached node has quorum. The unreachable ones
 /// may then be running with a file that the reached ones do not know.
 async fn check_enough_reached(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &[String]) -> Result<(), Stop> {
-    let stay = names(after);
-    let voters = before.settings().nodes.into_iter().filter(|node| stay.contains(&node.name));
-    let (here, unreachable): (Vec<_>, Vec<_>) = voters.partition(|node| nodes.contains(&node.name));
-    let [here, unreachable] =
-        [here, unreachable].map(|nodes| nodes.iter().map(|node| u64::from(node.votes)).sum::<u64>());
-    if here >= unreachable || quorum_view::of(ctx, nodes).await.iter().any(|view| view.is_quorate) {
+    let remaining = names(after);
+    let voters = before.settings().nodes.into_iter().filter(|node| remaining.contains(&node.name));
+    let (reached, unreachable): (Vec<_>, Vec<_>) = voters.partition(|node| nodes.contains(&node.name));
+    let [reached, unreachable] =
+        [reached, unreachable].map(|nodes| nodes.iter().map(|node| u64::from(node.votes)).sum::<u64>());
+    if reached >= unreachable || quorum_view::query(ctx, nodes).await.iter().any(|view| view.is_quorate) {
         return Ok(());
     }
     Err(ctx.stop(messages::corosync_config_too_few_nodes(nodes)))
 }
 
 /// Gives the file a version above that of every node that responds, so that none rejects it as old.
-pub async fn newest(ctx: &Ctx, mut conf: Conf, nodes: &[String]) -> Result<Conf, Stop> {
-    let versions = files_of(ctx, nodes).await.into_iter().map(|(_, there)| there.config_version());
+pub async fn with_newest_version(ctx: &Ctx, mut conf: Conf, nodes: &[String]) -> Result<Conf, Stop> {
+    let versions = files_of(ctx, nodes).await.into_iter().map(|(_, their_conf)| their_conf.config_version());
     conf.succeed(versions.fold(conf.config_version(), u64::max));
     check(ctx, &conf)?;
     Ok(conf)
@@ -230,9 +235,10 @@ fn check(ctx: &Ctx, conf: &Conf) -> Result<(), Stop> {
 }
 
 async fn files_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, Conf)> {
-    let ask = Ask::get("remote/get_corosync_conf", &ctx.user).within(ctx.at_least(ASK_TIME));
-    let answers = peers::ask_all(&ctx.app, nodes, &ask).await.into_iter();
-    answers.filter_map(|(node, answer)| Some((node, Conf::parse(&answer.ok()?).ok()?))).collect()
+    let request = PeerRequest::get("remote/get_corosync_conf", &ctx.user)
+        .with_timeout(ctx.timeout_at_least(QUERY_TIMEOUT));
+    let responses = peers::send_all(&ctx.app, nodes, &request).await.into_iter();
+    responses.filter_map(|(node, response)| Some((node, Conf::parse(&response.ok()?).ok()?))).collect()
 }
 
 /// Writes the file on the nodes. If that fails on one, the others are rolled back to `previous`.
@@ -247,12 +253,12 @@ pub async fn send(
     let mut written = Vec::new();
     let mut failed = false;
     let flags: &[&str] = if previous.is_some() { &["if_newer"] } else { &["if_newer", "by_hand"] };
-    for (node, answer) in put(ctx, nodes, after, flags).await {
-        match answer {
+    for (node, response) in put(ctx, nodes, after, flags).await {
+        match response {
             Ok(_) => written.push(node),
             Err(report) => {
                 failed |= !skip_offline || report.message.code == DIFFERS;
-                ctx.report(omitted(report, skip_offline));
+                ctx.report(skippable(report, skip_offline));
             }
         }
     }
@@ -278,21 +284,21 @@ async fn put(ctx: &Ctx, nodes: &[String], conf: &Conf, flags: &[&str]) -> Vec<(S
     let text = conf.tidy();
     let mut form = vec![("corosync_conf", text.as_str())];
     form.extend(flags.iter().map(|flag| (*flag, "1")));
-    let ask = Ask::post("remote/set_corosync_conf", &ctx.user, &form);
-    let ask = ask.within(ctx.request_time(ASK_TIME));
-    let answers = peers::ask_all(&ctx.app, nodes, &ask).await.into_iter();
-    let answers = answers.map(|(node, answer)| {
-        let answer = answer.map(drop).map_err(|error| {
-            let why = unreachable_report(&node, &ask.path, &error).message.message;
-            let message = match why == NOT_NEWER {
-                true => messages::corosync_config_differs_meanwhile(&why),
-                false => messages::corosync_config_distribution_node_error(&why),
+    let request = PeerRequest::post("remote/set_corosync_conf", &ctx.user, &form);
+    let request = request.with_timeout(ctx.request_timeout(QUERY_TIMEOUT));
+    let responses = peers::send_all(&ctx.app, nodes, &request).await.into_iter();
+    let responses = responses.map(|(node, response)| {
+        let response = response.map(drop).map_err(|error| {
+            let reason = unreachable_report(&node, &request.path, &error).message.message;
+            let message = match reason == NOT_NEWER {
+                true => messages::corosync_config_differs_meanwhile(&reason),
+                false => messages::corosync_config_distribution_node_error(&reason),
             };
             Report::error(message).on_node(&*node)
         });
-        (node, answer)
+        (node, response)
     });
-    answers.collect()
+    responses.collect()
 }
 
 /// The reason why a distributed file is not in force.
@@ -312,7 +318,7 @@ impl From<ReloadError> for Stop {
 
 /// Makes the running cluster reload the distributed file. If it refuses, restores the previous file on the nodes.
 pub async fn put_in_force(ctx: &Ctx, running: &[String], previous: &Previous<'_>) -> Result<(), ReloadError> {
-    let done = ask_for_reload(ctx, running).await;
+    let done = request_reload(ctx, running).await;
     match done {
         Ok(()) => {}
         Err(ReloadError::Refused) => {
@@ -327,7 +333,7 @@ pub async fn put_in_force(ctx: &Ctx, running: &[String], previous: &Previous<'_>
 
 /// Makes the running cluster reload the file that its nodes have, without a rollback.
 pub async fn reload(ctx: &Ctx, running: &[String]) -> Result<(), Stop> {
-    let done = ask_for_reload(ctx, running).await;
+    let done = request_reload(ctx, running).await;
     done.map_err(|_| {
         report_failed_reload(ctx);
         Stop
@@ -339,48 +345,49 @@ fn report_failed_reload(ctx: &Ctx) {
 }
 
 /// Requests a reload through one running node after the other, until one has a definite result.
-async fn ask_for_reload(ctx: &Ctx, running: &[String]) -> Result<(), ReloadError> {
-    let ask = Ask::get("remote/reload_corosync_conf", &ctx.user).within(ctx.request_time(RELOAD_TIME));
-    let mut why = Vec::new();
-    let mut refused = true;
+async fn request_reload(ctx: &Ctx, running: &[String]) -> Result<(), ReloadError> {
+    let request = PeerRequest::get("remote/reload_corosync_conf", &ctx.user)
+        .with_timeout(ctx.request_timeout(RELOAD_TIMEOUT));
+    let mut errors = Vec::new();
+    let mut all_refused = true;
     // Try this node first if it runs, because its own pcsd is the quickest to reach.
     let mut order = running.to_vec();
-    let own = cluster_files::own_name(&ctx.app);
-    order.sort_by_key(|node| *node != own);
+    let local_name = cluster_files::own_name(&ctx.app);
+    order.sort_by_key(|node| *node != local_name);
     for node in order {
-        for (node, answer) in peers::ask_all(&ctx.app, std::slice::from_ref(&node), &ask).await {
-            let answer = match answer {
+        for (node, response) in peers::send_all(&ctx.app, std::slice::from_ref(&node), &request).await {
+            let response = match response {
                 Ok(text) => serde_json::from_str::<Value>(&text).unwrap_or_default(),
                 Err(error) => {
-                    why.push(unreachable_report(&node, &ask.path, &error));
-                    refused = false;
+                    errors.push(unreachable_report(&node, &request.path, &error));
+                    all_refused = false;
                     continue;
                 }
             };
-            match answer["code"].as_str() {
+            match response["code"].as_str() {
                 Some("reloaded") => {
                     ctx.report(Report::info(messages::corosync_config_reloaded()).on_node(node));
                     return Ok(());
                 }
                 Some("not_running") => {}
                 _ => {
-                    let reason = answer["message"].as_str().unwrap_or("unexpected answer");
-                    why.push(Report::error(messages::corosync_config_reload_error(reason)).on_node(node));
-                    let is_refusal = answer["refused"] == Value::Bool(true);
-                    if is_refusal && refused {
+                    let reason = response["message"].as_str().unwrap_or("unexpected answer");
+                    errors.push(Report::error(messages::corosync_config_reload_error(reason)).on_node(node));
+                    let is_refusal = response["refused"] == Value::Bool(true);
+                    if is_refusal && all_refused {
                         // The refusal is the cluster's. Another node would take as long and return the same.
-                        why.into_iter().for_each(|report| ctx.report(report));
+                        errors.into_iter().for_each(|report| ctx.report(report));
                         return Err(ReloadError::Refused);
                     }
-                    refused &= is_refusal;
+                    all_refused &= is_refusal;
                 }
             }
         }
     }
-    if why.is_empty() {
+    if errors.is_empty() {
         // The cluster does not run, or was stopped meanwhile. It reads the file at its next start.
         return Ok(());
     }
-    why.into_iter().for_each(|report| ctx.report(report));
-    Err(if refused { ReloadError::Refused } else { ReloadError::Unknown })
+    errors.into_iter().for_each(|report| ctx.report(report));
+    Err(if all_refused { ReloadError::Refused } else { ReloadError::Unknown })
 }

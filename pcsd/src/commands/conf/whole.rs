@@ -23,17 +23,19 @@ pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let in_force = std::fs::read_to_string(ctx.app.paths.corosync_conf_in_force()).unwrap_or_default();
     push::refuse_unsafe(ctx, &conf, &Conf::parse(&in_force).unwrap_or_default())?;
     let names = push::names(&conf);
-    let nodes = push::ask_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
+    let nodes = push::query_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
     // Refuse a file that leaves out a member. The cluster would refuse to reload it, but restarted nodes would read it
     // from disk and then be fenced.
-    let here = ctx.app.engine().members().await.map(|all| all.members).unwrap_or_default();
-    let here = here.into_iter().filter(|member| member.online).map(|member| member.name);
-    let there = quorum_view::of(ctx, &nodes.running).await.into_iter().flat_map(QuorumView::members);
-    let left_out: BTreeSet<String> = here.chain(there).filter(|name| !names.contains(name)).collect();
+    let local_members = ctx.app.engine().members().await.map(|view| view.members).unwrap_or_default();
+    let local_members = local_members.into_iter().filter(|member| member.online).map(|member| member.name);
+    let peer_members =
+        quorum_view::query(ctx, &nodes.running).await.into_iter().flat_map(QuorumView::members);
+    let left_out: BTreeSet<String> =
+        local_members.chain(peer_members).filter(|name| !names.contains(name)).collect();
     if !left_out.is_empty() {
         return Err(ctx.stop(messages::corosync_config_leaves_out_members(&Vec::from_iter(left_out))));
     }
-    let after = push::newest(ctx, conf, &nodes.reached).await?;
+    let after = push::with_newest_version(ctx, conf, &nodes.reached).await?;
     push::send(ctx, &nodes.reached, None, &after, params.force_flags.skip_offline()).await?;
     push::reload(ctx, &nodes.running).await?;
     Ok(())
@@ -61,7 +63,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
 
 /// Makes the cluster reload this node's file.
 pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
-    let reloading = ctx.app.engine().reload(ctx.at_least(push::RELOAD_TIME)).await;
+    let reloading = ctx.app.engine().reload(ctx.timeout_at_least(push::RELOAD_TIMEOUT)).await;
     reloading.map_err(|error| {
         ctx.fail(Report::error(messages::corosync_config_reload_error(&error.to_string())))
     })?;
@@ -92,7 +94,7 @@ pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
             "the key is `totem.key` in corosync.conf; change it there ('rhapsody cluster config edit')";
         return Err(ctx.stop(messages::cluster_request_failed(reason)));
     }
-    let nodes = push::ask_nodes(ctx, &push::names(&conf), params.force_flags.skip_offline()).await?;
+    let nodes = push::query_nodes(ctx, &push::names(&conf), params.force_flags.skip_offline()).await?;
     ctx.report(Report::info(messages::files_distribution_started(&["corosync authkey"], &nodes.reached)));
     let data = json!({
         "corosync authkey": {"type": "corosync_authkey", "data": key, "rewrite_existing": true},
@@ -103,6 +105,7 @@ pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
     push::reload(ctx, &nodes.running).await
 }
 
+/// Validates the length of a base64 key that the user has supplied.
 fn checked_key(ctx: &Ctx, text: &str, force: bool) -> Result<String, Stop> {
     let bytes = base64::engine::general_purpose::STANDARD.decode(text).unwrap_or_default();
     if KEY_BYTES.contains(&bytes.len()) {

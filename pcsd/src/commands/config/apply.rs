@@ -46,6 +46,7 @@ impl From<PutClusterFile> for Request {
     }
 }
 
+/// Applies the configuration. Primitives that it removes are stopped first.
 pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
     let request = request.into();
     for attempt in 1..=ATTEMPTS_MAX {
@@ -75,7 +76,7 @@ pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
 /// Waits for an idle cluster, and fails if a failure keeps any resource from running.
 pub async fn await_resources(ctx: &Ctx, request: Idle) -> Done {
     let deadline = tokio::time::Instant::now() + wait::at_most(request.wait_value);
-    wait::quietly(ctx, request.wait_value).await?;
+    wait::idle_quietly(ctx, request.wait_value).await?;
     let cib = cib::current(ctx).await?;
     Expectation::of_configuration(&cib, &cib).report(ctx, deadline).await
 }
@@ -83,13 +84,14 @@ pub async fn await_resources(ctx: &Ctx, request: Idle) -> Done {
 pub async fn preview(ctx: &Ctx, old: &Cib, request: impl Into<Request>) -> Done<Scenario> {
     let (new, reports) = run_steps(ctx, old, request.into()).await?;
     report_once(ctx, reports);
-    Ok(Scenario::of(new))
+    Ok(Scenario::new(new))
 }
 
 /// Returns the new CIB and the reports of the steps. If the plan is refused, it emits the reports itself.
 async fn run_steps(ctx: &Ctx, old: &Cib, request: Request) -> Done<(Cib, Vec<Report>)> {
     let nodes = corosync::membership(&ctx.app).unwrap_or_default().nodes;
-    let nodes = nodes.into_iter().map(|it| NodeNames { name: it.name, addresses: it.addresses }).collect();
+    let nodes =
+        nodes.into_iter().map(|node| NodeNames { name: node.name, addresses: node.addresses }).collect();
     let (agents, mut new) = (ctx.app.agents.clone(), old.clone());
     let planning = tokio::task::spawn_blocking(move || -> Result<_, String> {
         let wanted = (*request.wanted).as_ref().map_err(String::clone)?;

@@ -5,7 +5,7 @@ use crate::backup::{self, Backup};
 use crate::commands::hosts::unreachable_report;
 use crate::commands::{Ctx, Done, Stop};
 use crate::http;
-use crate::peers::{self, Ask, PeerError};
+use crate::peers::{self, PeerError, PeerRequest};
 use anyhow::anyhow;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
@@ -15,7 +15,7 @@ use rhapsody_rest::files::Restore;
 use serde_json::Value;
 
 pub async fn backup(ctx: &Ctx, _: Nothing) -> Done<String> {
-    let bytes = backup::make(&ctx.app).map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
+    let bytes = backup::create(&ctx.app).map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
     Ok(BASE64_STANDARD.encode(bytes))
 }
 
@@ -31,20 +31,20 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     let nodes = nodes_of(&backup);
     check_stopped(ctx, &nodes).await?;
     let form = http::encode_bytes(&[("tarball", &bytes)]);
-    let ask = Ask { form: Some(form), ..Ask::get("remote/config_restore", &ctx.user) };
-    let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
+    let request = PeerRequest { form: Some(form), ..PeerRequest::get("remote/config_restore", &ctx.user) };
+    let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut all_ok = true;
-    for (node, answer) in peers::ask_all(&ctx.app, &nodes, &ask).await {
+    for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
         // This route also returns its errors with status 200.
-        let answer = answer.and_then(|text| match text.trim() {
+        let response = response.and_then(|text| match text.trim() {
             "Succeeded" => Ok(()),
             _ => Err(PeerError::Refused(text)),
         });
-        match answer {
+        match response {
             Ok(()) => ctx.report(Report::info(messages::config_restore_success()).on_node(node)),
             Err(error) => {
                 all_ok = false;
-                ctx.report(unreachable_report(&node, &ask.path, &error));
+                ctx.report(unreachable_report(&node, &request.path, &error));
             }
         }
     }
@@ -59,14 +59,15 @@ fn nodes_of(backup: &Backup) -> Vec<String> {
 
 /// All nodes must answer and be stopped before the first of them is changed.
 async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
-    let ask = Ask::get("remote/check_host", &ctx.user).within(ctx.request_time(peers::REQUEST_TIME));
+    let request = PeerRequest::get("remote/check_host", &ctx.user)
+        .with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut all_ok = true;
-    for (node, answer) in peers::ask_all(&ctx.app, nodes, &ask).await {
-        let answer = answer.and_then(|text| {
+    for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
+        let response = response.and_then(|text| {
             serde_json::from_str::<Value>(&text)
                 .map_err(|_| PeerError::Refused("unexpected response".to_owned()))
         });
-        match answer {
+        match response {
             Ok(host) if is_running(&host) => {
                 all_ok = false;
                 ctx.report(Report::error(messages::cluster_is_running()).on_node(node));
@@ -74,7 +75,7 @@ async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
             Ok(_) => {}
             Err(error) => {
                 all_ok = false;
-                ctx.report(unreachable_report(&node, &ask.path, &error));
+                ctx.report(unreachable_report(&node, &request.path, &error));
             }
         }
     }

@@ -8,27 +8,27 @@ use rhapsody_rest::Nothing;
 use rhapsody_rest::files::{CheckpointOf, Checkpoints};
 
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Checkpoints> {
-    let found = ctx.app.engine().checkpoints();
-    let found = found.map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
-    Ok(Checkpoints { checkpoints: found })
+    let stored = ctx.app.engine().checkpoints();
+    let stored = stored.map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
+    Ok(Checkpoints { checkpoints: stored })
 }
 
 /// Returns the CIB of a checkpoint, filtered for the user.
 pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
     let number = params.number;
-    let found = ctx
+    let stored = ctx
         .app
         .engine()
         .checkpoint(number)
         .map_err(|error| ctx.stop(messages::checkpoint_unreadable(number, error)))?;
-    let xml = found.ok_or_else(|| ctx.stop(messages::checkpoint_not_found(number)))?;
+    let xml = stored.ok_or_else(|| ctx.stop(messages::checkpoint_not_found(number)))?;
     if ctx.user.is_superuser() {
         return Ok(xml);
     }
     let old = Cib::parse(&xml).map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?;
-    let now = newest(ctx).await?;
-    let seen = acl_filter::of_earlier(&ctx.app, &ctx.user, &now, old);
-    Ok(seen.ok_or_else(|| cib::nothing_seen(ctx))?.to_xml())
+    let current = newest(ctx).await?;
+    let visible = acl_filter::earlier_for_user(&ctx.app, &ctx.user, &current, old);
+    Ok(visible.ok_or_else(|| cib::nothing_visible(ctx))?.to_xml())
 }
 
 /// Returns the configuration whose ACLs apply: the live one, or the stored one if the cluster does not run.

@@ -18,16 +18,17 @@ use rhapsody_rest::cluster::engine::EngineSwitch;
 #[derive(Default)]
 pub struct Census {
     pub facts: Vec<(String, Facts)>,
-    silent: Vec<(String, PeerError)>,
+    /// The nodes whose request failed.
+    unreachable: Vec<(String, PeerError)>,
 }
 
 impl Census {
     pub async fn take(ctx: &Ctx) -> Done<Census> {
         let mut census = Census::default();
-        for (node, answer) in node::ask(ctx, &ctx.nodes()?, Task::Describe).await {
-            match answer {
+        for (node, response) in node::send_task(ctx, &ctx.nodes()?, Task::Describe).await {
+            match response {
                 Ok(facts) => census.facts.push((node, facts)),
-                Err(error) => census.silent.push((node, error)),
+                Err(error) => census.unreachable.push((node, error)),
             }
         }
         Ok(census)
@@ -50,7 +51,7 @@ impl Census {
     }
 
     /// Returns the cluster's engine and the nodes that missed the end of the switch to it, if there are any.
-    fn behind(&self) -> Option<(EngineKind, Vec<String>)> {
+    fn lagging_nodes(&self) -> Option<(EngineKind, Vec<String>)> {
         let serial = self.last_finished().serial;
         let engine = self.facts.iter().find(|(_, facts)| facts.finished.serial == serial)?.1.engine;
         let is_behind = |facts: &Facts| {
@@ -63,7 +64,7 @@ impl Census {
 
     /// Completes the last switch on the nodes that missed its end. Returns whether there were any.
     pub async fn catch_up(&self, ctx: &Ctx, request: &EngineSwitch) -> Done<bool> {
-        let Some((engine, nodes)) = self.behind() else { return Ok(false) };
+        let Some((engine, nodes)) = self.lagging_nodes() else { return Ok(false) };
         let missed = format!("{} missed the end of the last switch", nodes.join(", "));
         if engine != request.engine {
             let reason = format!("{missed}; run 'rhapsody cluster engine switch {engine}' first");
@@ -75,18 +76,19 @@ impl Census {
             format!("{missed}, and {verb} with the {engine} engine"),
         ));
         if !request.dry_run {
-            node::on::<()>(ctx, &nodes, Task::CatchUp(engine, self.last_finished())).await?;
+            node::run_on::<()>(ctx, &nodes, Task::CatchUp(engine, self.last_finished())).await?;
         }
         Ok(true)
     }
 
+    /// Fails unless every node has responded.
     pub fn require_all(&self, ctx: &Ctx, to: EngineKind) -> Done {
         let reason = "every node must run this version of rhapsody-pcsd and be authenticated with 'rhapsody host auth'";
-        if self.silent.is_empty() { Ok(()) } else { Err(self.refuse(ctx, to, reason)) }
+        if self.unreachable.is_empty() { Ok(()) } else { Err(self.refuse(ctx, to, reason)) }
     }
 
     fn refuse(&self, ctx: &Ctx, to: EngineKind, reason: &str) -> Stop {
-        for (node, error) in &self.silent {
+        for (node, error) in &self.unreachable {
             ctx.report(unreachable_report(node, ENGINE_SWITCH_PART.name, error));
         }
         ctx.stop(messages::engine_switch_refused(to, reason))
@@ -102,7 +104,8 @@ impl Census {
                 "the switch went on without this node; finish it on another one",
             ));
         }
-        let lost: Vec<_> = self.silent.iter().filter(|(node, _)| !state.left_out.contains(node)).collect();
+        let lost: Vec<_> =
+            self.unreachable.iter().filter(|(node, _)| !state.left_out.contains(node)).collect();
         if lost.is_empty() {
             return Ok(false);
         }
@@ -131,6 +134,7 @@ impl Census {
         Ok(true)
     }
 
+    /// Fails unless the nodes that continue the switch have quorum without those that are left out.
     fn check_quorum(&self, ctx: &Ctx, state: &State, forced: bool) -> Done {
         let conf = self.facts.first().and_then(|(_, facts)| Conf::parse(&facts.corosync_conf).ok());
         let settings = conf.unwrap_or_default().settings();
@@ -164,7 +168,7 @@ fn shows_host_is_up(error: &PeerError) -> bool {
 }
 
 async fn online(ctx: &Ctx) -> Vec<String> {
-    let members = ctx.app.engine().members().await.map(|all| all.members).unwrap_or_default();
+    let members = ctx.app.engine().members().await.map(|view| view.members).unwrap_or_default();
     members.into_iter().filter(|member| member.online).map(|member| member.name).collect()
 }
 
@@ -173,13 +177,13 @@ pub async fn fence(ctx: &Ctx, state: &mut State) -> Done {
     let engine = ctx.app.engine();
     while let Some((node, since)) = state.to_fence.pop_first() {
         let history = engine.fence_history().await.map_err(|error| refused(ctx, &error))?;
-        let is_proof = |event: &FenceEvent| {
+        let is_fenced_since = |event: &FenceEvent| {
             event.target == node
                 && event.action != "on"
                 && event.state == FenceState::Success
                 && event.completed >= Some(since)
         };
-        if !history.iter().any(is_proof)
+        if !history.iter().any(is_fenced_since)
             && !online(ctx).await.contains(&node)
             && let Err(error) = engine.fence(node.clone(), FenceAction::Reboot).await
         {
@@ -211,14 +215,14 @@ mod tests {
             });
             (format!("n{}", index + 1), serde_json::from_value(facts).unwrap())
         };
-        Census { facts: nodes.iter().enumerate().map(facts).collect(), silent: Vec::new() }
+        Census { facts: nodes.iter().enumerate().map(facts).collect(), unreachable: Vec::new() }
     }
 
     #[test]
     fn a_stale_node_does_not_repeat_a_finished_switch() {
         let over = census(&[("embedded", Some(3), 0), ("pacemaker", None, 9), ("pacemaker", None, 0)]);
         assert!(over.unfinished().is_none());
-        assert_eq!(over.behind(), Some((EngineKind::Pacemaker, vec!["n1".to_owned()])));
+        assert_eq!(over.lagging_nodes(), Some((EngineKind::Pacemaker, vec!["n1".to_owned()])));
         let running = census(&[("embedded", Some(10), 9), ("embedded", Some(11), 9)]);
         assert_eq!(running.unfinished().unwrap().serial, 11);
     }

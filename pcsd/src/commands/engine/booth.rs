@@ -10,11 +10,13 @@ use rhapsody_host::unix_seconds;
 use rhapsody_rest::resource::Restart;
 use rhapsody_status::{Resource, Status, Ticket};
 
+/// The running booth-site resources.
 fn daemons(status: &Status) -> impl Iterator<Item = &Resource> {
     let all = status.resources.iter().flat_map(|entry| entry.primitives());
     all.filter(|resource| resource.active && resource.agent.ends_with(":booth-site"))
 }
 
+/// Refuses a switch if a booth daemon could not be restarted afterwards, or while a ticket has a lease.
 pub fn check(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
     let status = Status::new(cib, unix_seconds() as i64);
     if let Some(daemon) = daemons(&status).find(|daemon| !daemon.managed) {
@@ -66,7 +68,7 @@ pub async fn revoke_expired(ctx: &Ctx, began: u64) -> Done {
 /// `--force`, because another site may be running the resources.
 pub async fn is_cause_of_actions(ctx: &Ctx, to: EngineKind, cib: &Cib) -> Done<bool> {
     for granted in with_tickets_granted(cib) {
-        if super::steps::planned(ctx, to, granted).await?.is_empty() {
+        if super::steps::planned_actions(ctx, to, granted).await?.is_empty() {
             return Ok(true);
         }
     }
@@ -80,12 +82,12 @@ fn with_tickets_granted(cib: &Cib) -> Vec<Cib> {
     grants
         .retain_mut(|(_, values)| values.insert("granted".to_owned(), granted.clone()).flatten() != granted);
     let choices = grants.chunks(1).chain((grants.len() > 1).then_some(&grants[..]));
-    let with = |choice: &[_]| {
+    let grant = |choice: &[_]| {
         let mut cib = cib.clone();
         migration::update_tickets(&mut cib, choice.to_vec());
         cib
     };
-    choices.map(with).collect()
+    choices.map(grant).collect()
 }
 
 /// Restarts the booth daemons, so that they use the new engine. Each finds its leases in the CIB.

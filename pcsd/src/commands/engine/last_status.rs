@@ -13,8 +13,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-const POLL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The status that a node's old engine had when it stopped.
 #[derive(Default, Serialize, Deserialize)]
 pub struct LastStatus {
     /// This node's transient attributes.
@@ -38,7 +39,7 @@ pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
     last.read(app, &node, is_unbroken).await?;
     let follow = async {
         loop {
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             while let Some(event) = events.as_mut().and_then(|events| events.try_recv().ok()) {
                 last.apply(&event, &node);
             }
@@ -53,7 +54,7 @@ pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
     }
     // Apply the updates that the engine accepted after the last read.
     while let Some(events) = &mut events
-        && let Ok(Some(event)) = tokio::time::timeout(POLL, events.recv()).await
+        && let Ok(Some(event)) = tokio::time::timeout(POLL_INTERVAL, events.recv()).await
     {
         last.apply(&event, &node);
     }
@@ -62,8 +63,12 @@ pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
 }
 
 impl LastStatus {
+    /// Merges the live CIB's values and saves the result. `is_unbroken` means that the engine has run since the switch
+    /// began.
     async fn read(&mut self, app: &App, node: &str, is_unbroken: bool) -> anyhow::Result<()> {
-        let Some(cib) = app.engine().snapshot().await.ok().and_then(|now| Cib::parse(&now.cib).ok()) else {
+        let Some(cib) =
+            app.engine().snapshot().await.ok().and_then(|snapshot| Cib::parse(&snapshot.cib).ok())
+        else {
             return Ok(());
         };
         let state = cib.node_state(node);
@@ -79,11 +84,12 @@ impl LastStatus {
         self.save(&app.paths)
     }
 
+    /// Merges the value that an event reports.
     fn apply(&mut self, event: &Event, node: &str) {
         match event.data() {
             // Events hide the values of secrets.
-            EventData::Attribute { node: of, name, value: Some(value), .. }
-                if of == node && !value.contains("****") =>
+            EventData::Attribute { node: event_node, name, value: Some(value), .. }
+                if event_node == node && !value.contains("****") =>
             {
                 self.attributes.insert(name, value);
             }

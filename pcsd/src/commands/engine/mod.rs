@@ -37,6 +37,7 @@ pub fn warning(app: &App) -> Option<Warning> {
     Some(Warning { code: "ENGINE_SWITCH_UNFINISHED", text: unfinished(app)?.message })
 }
 
+/// Begins or continues a switch. If one to the other engine is unfinished, it is reversed.
 pub async fn switch(ctx: &Ctx, request: EngineSwitch) -> Done<SwitchProgress> {
     let (to, forced) = (request.engine, request.force_flags.force());
     let census = Census::take(ctx).await?;
@@ -78,7 +79,7 @@ pub async fn switch(ctx: &Ctx, request: EngineSwitch) -> Done<SwitchProgress> {
 async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &EngineSwitch) -> Done<bool> {
     loop {
         if is_recorded {
-            steps::take(ctx, state, request.force_flags.force()).await?;
+            steps::run(ctx, state, request.force_flags.force()).await?;
             let Some(next) = state.step.next() else { break };
             state.step = next;
         }
@@ -99,6 +100,7 @@ async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &
     Ok(true)
 }
 
+/// Stores the state on all participating nodes, under the next serial number.
 async fn record(ctx: &Ctx, state: &mut State) -> Done {
     state.serial += 1;
     node::everywhere(ctx, state, Task::Record(Some(state.clone()))).await

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-const TASK_TIME: Duration = Duration::from_secs(300);
+const TASK_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -29,23 +29,28 @@ pub enum Task {
     Describe,
     /// Returns the reasons why this engine could not run this CIB here.
     Check(EngineKind, String),
+    /// Stores the state of the switch, and sets the guard for its step.
     Record(Option<State>),
     /// Returns [`LastStatus`].
     Stop,
     StopMembership,
     /// Returns the stored configurations of both engines, except those from before the switch.
     Stored,
+    /// Gives the saved configuration and the systemd units to the new engine.
     Install,
     Start,
     Enable,
+    /// Records the end of the switch, and removes the guard.
     Finish(Finished),
     /// Completes the switch to this engine on a node that missed its end.
     CatchUp(EngineKind, Finished),
 }
 
+/// A node's description of itself, from which a switch is planned or continued.
 #[derive(Serialize, Deserialize)]
 pub struct Facts {
     pub engine: EngineKind,
+    /// True if the cluster starts at boot.
     pub enabled: bool,
     pub has_rebooted: bool,
     pub corosync_conf: String,
@@ -55,21 +60,25 @@ pub struct Facts {
     pub leftover: Option<String>,
 }
 
-pub async fn ask<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> peers::Answers<T> {
-    let timeout =
-        ctx.request_time(if matches!(task, Task::Describe) { peers::REQUEST_TIME } else { TASK_TIME });
+/// Sends a task to the nodes, and returns each node's result.
+pub async fn send_task<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> peers::Responses<T> {
+    let timeout = ctx.request_timeout(if matches!(task, Task::Describe) {
+        peers::REQUEST_TIMEOUT
+    } else {
+        TASK_TIMEOUT
+    });
     let request = SwitchPart { task: json!(task) };
-    let answers = peers::call_all(&ctx.app, nodes, ENGINE_SWITCH_PART, &request, &ctx.user, timeout).await;
+    let responses = peers::call_all(&ctx.app, nodes, ENGINE_SWITCH_PART, &request, &ctx.user, timeout).await;
     let read =
         |value| serde_json::from_value(value).map_err(|error| peers::PeerError::Refused(error.to_string()));
-    answers.into_iter().map(|(node, answer)| (node, answer.and_then(read))).collect()
+    responses.into_iter().map(|(node, response)| (node, response.and_then(read))).collect()
 }
 
 /// Runs a task on all these nodes at once. It fails, naming them, if any of them does.
-pub async fn on<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> Done<Vec<(String, T)>> {
+pub async fn run_on<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> Done<Vec<(String, T)>> {
     let (mut results, mut outcome) = (Vec::new(), Ok(()));
-    for (node, answer) in ask(ctx, nodes, task).await {
-        match answer {
+    for (node, response) in send_task(ctx, nodes, task).await {
+        match response {
             Ok(result) => results.push((node, result)),
             Err(error) => outcome = Err(ctx.fail(unreachable_report(&node, ENGINE_SWITCH_PART.name, &error))),
         }
@@ -83,10 +92,11 @@ pub fn participants(ctx: &Ctx, state: &State) -> Done<Vec<String>> {
 }
 
 pub async fn everywhere(ctx: &Ctx, state: &State, task: Task) -> Done {
-    on::<()>(ctx, &participants(ctx, state)?, task).await.map(drop)
+    run_on::<()>(ctx, &participants(ctx, state)?, task).await.map(drop)
 }
 
-pub async fn part(ctx: &Ctx, request: SwitchPart) -> Done<Value> {
+/// Runs a task that the node with the command has sent.
+pub async fn handle_task(ctx: &Ctx, request: SwitchPart) -> Done<Value> {
     // A task continues if the node that requested it dies, and must not overlap with the tasks of the next request.
     static RUNNING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     let _running = RUNNING.lock().await;
@@ -200,7 +210,7 @@ async fn catch_up(app: &App, to: EngineKind, finished: &Finished) -> anyhow::Res
         old.stop_membership().await?;
         old.release_units().await?;
         erase(app, to)?;
-        crate::local_node::note_added(app).map_err(anyhow::Error::msg)?;
+        crate::local_node::mark_as_added(app).map_err(anyhow::Error::msg)?;
         app.engines.record(to)?;
     }
     app.engine().set_enabled(finished.enabled.contains(&cluster_files::own_name(app))).await?;

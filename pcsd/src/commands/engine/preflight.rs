@@ -13,7 +13,7 @@ use rhapsody_engine::{Capabilities, EngineKind, migration};
 use rhapsody_rest::wait::Wait;
 use std::time::Duration;
 
-const IDLE_TIME: Duration = Duration::from_secs(120);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs all checks, and returns the initial state of the switch.
 pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced: bool) -> Done<State> {
@@ -36,16 +36,16 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
                 .push(format!("node '{node}' has a different corosync.conf; see 'rhapsody cluster sync'"));
         }
     }
-    for (node, reasons) in node::on::<Vec<String>>(ctx, &nodes, Task::Check(to, cib.to_xml())).await? {
+    for (node, reasons) in node::run_on::<Vec<String>>(ctx, &nodes, Task::Check(to, cib.to_xml())).await? {
         obstacles.extend(reasons.into_iter().map(|reason| format!("on node '{node}', {reason}")));
     }
     refuse(ctx, to, obstacles)?;
 
-    wait::quietly(ctx, Wait::For(IDLE_TIME)).await?;
+    wait::idle_quietly(ctx, Wait::For(IDLE_TIMEOUT)).await?;
     let cib = cib::whole(ctx).await?;
     check_maintenance(ctx, to, cib.clone()).await?;
     check_pending_changes(ctx, to, cib.clone()).await?;
-    let planned = steps::planned(ctx, to, migration::without_failures(cib.clone())).await?;
+    let planned = steps::planned_actions(ctx, to, migration::without_failures(cib.clone())).await?;
     steps::refuse_actions(ctx, to, &planned, forced)?;
     super::booth::check(ctx, to, &cib, forced)?;
     Ok(State {
@@ -69,7 +69,8 @@ pub async fn check(ctx: &Ctx, to: EngineKind, facts: &[(String, Facts)], forced:
 async fn check_maintenance(ctx: &Ctx, to: EngineKind, mut cib: Cib) -> Done {
     migration::set_maintenance(&mut cib, Some("true"));
     let planned =
-        steps::planned(ctx, ctx.app.engine().capabilities().engine, migration::shutting_down(cib)).await?;
+        steps::planned_actions(ctx, ctx.app.engine().capabilities().engine, migration::shutting_down(cib))
+            .await?;
     let touched = planned.iter().filter(|action| !action.starts_with("Shutdown"));
     refuse(ctx, to, touched.map(|action| format!("maintenance mode would not prevent: {action}")).collect())
 }
@@ -78,7 +79,8 @@ async fn check_maintenance(ctx: &Ctx, to: EngineKind, mut cib: Cib) -> Done {
 /// they are needed to stop the resource.
 pub async fn check_pending_changes(ctx: &Ctx, to: EngineKind, cib: Cib) -> Done {
     let planned =
-        steps::planned(ctx, ctx.app.engine().capabilities().engine, pending::isolate(cib.clone())).await?;
+        steps::planned_actions(ctx, ctx.app.engine().capabilities().engine, pending::isolate(cib.clone()))
+            .await?;
     let reason = |id| {
         format!(
             "resource '{id}' still runs as it was configured before; let the cluster apply the change, or undo it"

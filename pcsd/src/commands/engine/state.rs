@@ -69,6 +69,7 @@ pub struct State {
     /// The left-out nodes that must still be fenced, with the time when they were left out.
     #[serde(default)]
     pub to_fence: BTreeMap<String, i64>,
+    /// True if this rolls back an unfinished switch.
     #[serde(default)]
     pub is_reversed: bool,
     /// When the switch began, in seconds since 1970.
@@ -127,9 +128,9 @@ pub fn finished(paths: &Paths) -> anyhow::Result<Finished> {
 }
 
 pub fn read<T: serde::de::DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
-    let what = || format!("cannot read {}", path.display());
-    let bytes = files::read_optional(path).with_context(what)?;
-    bytes.map(|bytes| serde_json::from_slice(&bytes).with_context(what)).transpose()
+    let context = || format!("cannot read {}", path.display());
+    let bytes = files::read_optional(path).with_context(context)?;
+    bytes.map(|bytes| serde_json::from_slice(&bytes).with_context(context)).transpose()
 }
 
 pub fn finish(paths: &Paths, finished: &Finished) -> anyhow::Result<()> {

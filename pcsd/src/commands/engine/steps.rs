@@ -12,17 +12,18 @@ use rhapsody_rest::wait::Wait;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const JOIN_TIME: Duration = Duration::from_secs(180);
-const IDLE: Wait = Wait::For(Duration::from_secs(600));
+const JOIN_TIMEOUT: Duration = Duration::from_secs(180);
+const IDLE_WAIT: Wait = Wait::For(Duration::from_secs(600));
 /// How long to wait for planned actions to disappear. Attributes with a write delay reach the CIB late.
-const SETTLE_TIME: Duration = Duration::from_secs(30);
-const POLL: Duration = Duration::from_millis(250);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-pub async fn take(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
+/// Runs the step that `state` names.
+pub async fn run(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
     match state.step {
         Step::Freeze => {
             set_maintenance(ctx, Some("true")).await?;
-            wait::quietly(ctx, IDLE).await?;
+            wait::idle_quietly(ctx, IDLE_WAIT).await?;
             state.cib = cib::snapshot(ctx).await?.cib.to_string();
             Ok(())
         }
@@ -68,6 +69,7 @@ fn parse(ctx: &Ctx, xml: &str) -> Done<Cib> {
     Cib::parse(xml).map_err(|error| ctx.stop(messages::cib_load_error(error)))
 }
 
+/// Stops the old engine on all nodes, and merges their last status and newest configuration into `state.cib`.
 async fn stop(ctx: &Ctx, state: &mut State) -> Done {
     if let Ok(running) = ctx.app.engine().snapshot().await {
         super::preflight::check_pending_changes(ctx, state.to, parse(ctx, &running.cib)?).await?;
@@ -76,7 +78,7 @@ async fn stop(ctx: &Ctx, state: &mut State) -> Done {
     state.serial += 1;
     everywhere(ctx, state, Task::Record(Some(State { step: Step::Stop, ..state.clone() }))).await?;
     let (nodes, mut saved) = (participants(ctx, state)?, parse(ctx, &state.cib)?);
-    let statuses = node::on::<LastStatus>(ctx, &nodes, Task::Stop).await?;
+    let statuses = node::run_on::<LastStatus>(ctx, &nodes, Task::Stop).await?;
     for (node, last) in &statuses {
         if last.is_complete {
             migration::forget_status(&mut saved, node);
@@ -88,7 +90,7 @@ async fn stop(ctx: &Ctx, state: &mut State) -> Done {
     migration::update_tickets(&mut saved, statuses.into_iter().flat_map(|(_, last)| last.tickets).collect());
     everywhere(ctx, state, Task::StopMembership).await?;
     // The configuration may have changed since it was saved, on any node and under either engine.
-    for (_, stored) in node::on::<Vec<String>>(ctx, &nodes, Task::Stored).await? {
+    for (_, stored) in node::run_on::<Vec<String>>(ctx, &nodes, Task::Stored).await? {
         for xml in stored {
             migration::adopt_if_newer(&mut saved, parse(ctx, &xml)?);
         }
@@ -103,27 +105,29 @@ pub fn absent(cib: &Cib, nodes: &[String]) -> Vec<String> {
     nodes.iter().filter(|node| !cib.node_state(node).is_some_and(has_joined)).cloned().collect()
 }
 
+/// Starts the new engine, waits for the nodes to join, and fences those that were left out.
 async fn start(ctx: &Ctx, state: &mut State) -> Done {
     everywhere(ctx, state, Task::Start).await?;
-    let (nodes, deadline) = (participants(ctx, state)?, Instant::now() + ctx.at_least(JOIN_TIME));
+    let (nodes, deadline) = (participants(ctx, state)?, Instant::now() + ctx.timeout_at_least(JOIN_TIMEOUT));
     loop {
         let absent = absent(&cib::whole(ctx).await?, &nodes);
         if absent.is_empty() {
             super::absent::fence(ctx, state).await?;
-            return wait::quietly(ctx, IDLE).await;
+            return wait::idle_quietly(ctx, IDLE_WAIT).await;
         }
         if Instant::now() >= deadline {
             return Err(ctx.stop(messages::wait_for_node_startup_timed_out(&absent)));
         }
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
+/// Restores the saved node attributes and tickets, and the start at boot.
 async fn restore(ctx: &Ctx, state: &State) -> Done {
     let (engine, mut saved) = (ctx.app.engine(), parse(ctx, &state.cib)?);
     // Skip rebooted nodes, since a reboot clears transient attributes. An old promotion score would promote stale data.
     let mut nodes = participants(ctx, state)?;
-    let facts = node::on::<node::Facts>(ctx, &nodes, Task::Describe).await?;
+    let facts = node::run_on::<node::Facts>(ctx, &nodes, Task::Describe).await?;
     let mut updates = migration::attributes_to_restore(&saved, &cib::whole(ctx).await?);
     updates.retain(|update| {
         facts.iter().any(|(node, facts)| update.node.as_ref() == Some(node) && !facts.has_rebooted)
@@ -137,31 +141,32 @@ async fn restore(ctx: &Ctx, state: &State) -> Done {
         engine.set_ticket(ticket, Some(values)).await.map_err(|error| refused(ctx, &error))?;
     }
     nodes.retain(|node| state.enabled.contains(node));
-    node::on::<()>(ctx, &nodes, Task::Enable).await.map(drop)
+    node::run_on::<()>(ctx, &nodes, Task::Enable).await.map(drop)
 }
 
+/// Leaves maintenance mode, unless the new engine would then act on resources.
 async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
-    let (maintenance, deadline) = (state.maintenance.as_deref(), Instant::now() + SETTLE_TIME);
+    let (maintenance, deadline) = (state.maintenance.as_deref(), Instant::now() + SETTLE_TIMEOUT);
     let (actions, forced) = loop {
-        wait::quietly(ctx, IDLE).await?;
+        wait::idle_quietly(ctx, IDLE_WAIT).await?;
         let mut cib = cib::whole(ctx).await?;
         migration::set_maintenance(&mut cib, maintenance);
-        let actions = planned(ctx, state.to, cib.clone()).await?;
+        let actions = planned_actions(ctx, state.to, cib.clone()).await?;
         if actions.is_empty() || !state.left_out.is_empty() || Instant::now() >= deadline {
             break (actions, forced);
         }
         if super::booth::is_cause_of_actions(ctx, state.to, &cib).await? {
             break (actions, true);
         }
-        sleep(4 * POLL).await;
+        sleep(4 * POLL_INTERVAL).await;
     };
     refuse_actions(ctx, state.to, &actions, forced)?;
     set_maintenance(ctx, maintenance).await?;
-    wait::quietly(ctx, IDLE).await
+    wait::idle_quietly(ctx, IDLE_WAIT).await
 }
 
 /// Returns the actions that this engine's own scheduler would take on resources and nodes.
-pub async fn planned(ctx: &Ctx, engine: EngineKind, cib: Cib) -> Done<Vec<String>> {
+pub async fn planned_actions(ctx: &Ctx, engine: EngineKind, cib: Cib) -> Done<Vec<String>> {
     let simulation = ctx.app.engines.get(engine).simulate(cib.clone()).await;
     Ok(migration::planned_actions(&cib, &simulation.map_err(|error| refused(ctx, &error))?))
 }

@@ -22,6 +22,7 @@ use rhapsody_fencing::topology::{self, Level};
 use rhapsody_rest::fencing::{DeviceProbe, Test, TestedNode};
 use std::collections::BTreeMap;
 
+/// The configuration and the query results from which the test draws its conclusions.
 struct Facts {
     cib: Cib,
     conf: Conf,
@@ -92,6 +93,7 @@ impl Facts {
             || rhapsody_cib::sbd::is_sbd(&device.agent)
     }
 
+    /// The cluster's `fencing-action`.
     fn action(&self) -> &'static str {
         FenceAction::read(self.options().choice("fencing-action")).as_str()
     }

@@ -20,7 +20,7 @@ use rhapsody_rest::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
 use std::time::{Duration, Instant};
 
 /// A target is queried from further members only until this many have received a response.
-const ANSWERS_WANTED: usize = 2;
+const RESPONSES_WANTED: usize = 2;
 const CONCURRENT_DEVICES: usize = 8;
 /// The timeout for all queries of one member.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(300);
@@ -37,13 +37,14 @@ pub(super) async fn from_members(ctx: &Ctx, facts: &mut Facts, targets: &[String
         if request.targets.is_empty() || ctx.reports.is_abandoned() {
             continue;
         }
-        match ask(ctx, &member, request).await {
-            Some(answer) => facts.probes.extend(answer.probes),
+        match query_member(ctx, &member, request).await {
+            Some(response) => facts.probes.extend(response.probes),
             None => facts.unreachable.push(member),
         }
     }
 }
 
+/// Selects the devices and targets that this member should query.
 pub(super) fn request_for(facts: &Facts, member: &str, targets: &[String]) -> ProbeDevices {
     let mut request = ProbeDevices::default();
     for target in targets.iter().filter(|target| *target != member) {
@@ -51,10 +52,10 @@ pub(super) fn request_for(facts: &Facts, member: &str, targets: &[String]) -> Pr
         for device in
             facts.devices.iter().filter(|device| !sbd::is_watchdog(device) && facts.may_query(device))
         {
-            let answers =
+            let responses =
                 facts.probes_of(&device.id, target).filter(|p| !matches!(p.result, ProbeResult::Failed(_)));
             if levels.iter().flatten().any(|used| used.device == device.id)
-                && answers.count() < ANSWERS_WANTED
+                && responses.count() < RESPONSES_WANTED
                 && !is_banned(&facts.cib, &device.id, member, facts.now)
             {
                 request.targets.entry(device.id.clone()).or_default().push(target.clone());
@@ -64,18 +65,19 @@ pub(super) fn request_for(facts: &Facts, member: &str, targets: &[String]) -> Pr
     request
 }
 
-pub(super) async fn ask(ctx: &Ctx, member: &str, request: ProbeDevices) -> Option<Probed> {
+/// Has one member run the queries. Returns `None` if it does not respond.
+pub(super) async fn query_member(ctx: &Ctx, member: &str, request: ProbeDevices) -> Option<Probed> {
     if member == cluster_files::own_name(&ctx.app) {
-        return part(ctx, request).await.ok();
+        return query_locally(ctx, request).await.ok();
     }
-    let (names, time) = ([member.to_owned()], ctx.request_time(MEMBER_TIMEOUT));
-    let answers = peers::call_all(&ctx.app, &names, STONITH_TEST_PART, &request, &ctx.user, time).await;
-    let (_, answer) = answers.into_iter().next()?;
-    answer.inspect_err(|error| warn_unreachable(ctx, member, STONITH_TEST_PART.name, error)).ok()
+    let (names, timeout) = ([member.to_owned()], ctx.request_timeout(MEMBER_TIMEOUT));
+    let responses = peers::call_all(&ctx.app, &names, STONITH_TEST_PART, &request, &ctx.user, timeout).await;
+    let (_, response) = responses.into_iter().next()?;
+    response.inspect_err(|error| warn_unreachable(ctx, member, STONITH_TEST_PART.name, error)).ok()
 }
 
 /// Runs this node's queries. Agents and parameters come from the CIB, never from the request.
-pub async fn part(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
+pub async fn query_locally(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     cluster::check_acls(ctx).await?;
     query_devices(ctx, request, 1).await
 }
@@ -93,15 +95,16 @@ pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, divisor: u64) -> Do
             move || Prober { divisor, ..Prober::new(&app, device, timeout_ms) }.probe_all(&here, targets);
         jobs.push(async move { tokio::task::spawn_blocking(job).await.unwrap_or_default() });
     }
-    Ok(Probed { probes: stream::iter(jobs).buffered(CONCURRENT_DEVICES).concat().await, boot: boot() })
+    Ok(Probed { probes: stream::iter(jobs).buffered(CONCURRENT_DEVICES).concat().await, boot: boot_id() })
 }
 
 /// Identifies this boot. A container has its host's boot id, so the start time of init is added.
-pub fn boot() -> Option<String> {
+pub fn boot_id() -> Option<String> {
     let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     Some(format!("{} {}", id.trim(), Process::of(1)?.started))
 }
 
+/// Queries one device from this node.
 struct Prober<'a> {
     app: &'a App,
     device: Device,
@@ -111,6 +114,7 @@ struct Prober<'a> {
     agent: Result<Agent, String>,
     default_timeout_ms: u64,
     divisor: u64,
+    /// The duration of the last query.
     last_query_ms: u64,
 }
 
@@ -172,6 +176,8 @@ impl Prober<'_> {
         })
     }
 
+    /// Runs a query with a permit from the embedded core, so that it does not collide with the core's own use of the
+    /// device. Pacemaker has no permits.
     fn query_with_permit(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
         self.agent.as_ref().map_err(String::clone)?;
         let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms) / self.divisor;

@@ -15,8 +15,9 @@ const WAIT_DEFAULT_S: u64 = 600;
 const WAIT_MAX_S: u64 = 86_400;
 /// A node must stay online this long, because the CIB may still show its state from before the fencing.
 const STABLE: Duration = Duration::from_secs(2);
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
+/// Whether the cluster keeps quorum if it loses the node `without`.
 pub fn keeps_quorum(conf: &Conf, quorum: &Quorum, without: &str) -> bool {
     let Some(lost) = quorum.members.iter().find(|member| member.name == without) else {
         return quorum.quorate;
@@ -35,6 +36,7 @@ pub fn keeps_quorum(conf: &Conf, quorum: &Quorum, without: &str) -> bool {
     quorum.quorate && (votes >= quorum.quorum || wins_tie)
 }
 
+/// Returns the reason, if the node must not be fenced for a test.
 pub fn refusal(conf: &Conf, quorum: &Quorum, node: Option<&str>) -> Option<String> {
     let Some(node) = node else { return Some("--really needs the name of the node to fence".to_owned()) };
     match quorum.members.iter().find(|member| member.name == node) {
@@ -45,6 +47,7 @@ pub fn refusal(conf: &Conf, quorum: &Quorum, node: Option<&str>) -> Option<Strin
     }
 }
 
+/// Fences the node and waits for it to rejoin. The measured times are stored in `tested`.
 pub async fn run(
     ctx: &Ctx,
     facts: &Facts,
@@ -70,6 +73,7 @@ pub async fn run(
     tested.fenced_after_ms = Some(fenced_ms);
     for device in devices.iter().filter(|device| !sbd::is_watchdog(device)) {
         let acting_ms = fenced_ms.saturating_sub(device.longest_delay_ms(node));
+        // Warn if the device took more than three quarters of its timeout.
         if acting_ms > facts.timeout_ms(device) / 4 * 3 {
             ctx.warning(messages::fencing_at_risk("timeout", risks::too_short(facts, device, acting_ms)));
         }
@@ -93,9 +97,10 @@ pub async fn run(
 }
 
 async fn boot_of(ctx: &Ctx, node: &str) -> Option<String> {
-    probe::ask(ctx, node, ProbeDevices::default()).await?.boot
+    probe::query_member(ctx, node, ProbeDevices::default()).await?.boot
 }
 
+/// Returns when the node rejoined, once it has stayed online for [`STABLE`]. Returns `None` after the timeout.
 async fn await_rejoin(ctx: &Ctx, node: &str, before: &Members, timeout: Duration) -> Option<Instant> {
     let (deadline, mut since) = (Instant::now() + timeout, None::<Instant>);
     while (since.is_some() || Instant::now() < deadline) && !ctx.reports.is_abandoned() {
@@ -104,18 +109,18 @@ async fn await_rejoin(ctx: &Ctx, node: &str, before: &Members, timeout: Duration
         if since.is_some_and(|at| at.elapsed() >= STABLE) {
             return since;
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     None
 }
 
 async fn has_rejoined(ctx: &Ctx, node: &str, before: &Members) -> Option<bool> {
-    let now = ctx.app.engine().members().await.ok()?;
+    let current = ctx.app.engine().members().await.ok()?;
     let incarnation =
         |view: &Members| Some(view.members.iter().find(|m| m.name == node && m.online)?.incarnation);
-    let is_new = match incarnation(&now)? {
+    let is_new = match incarnation(&current)? {
         // Corosync has no incarnations.
-        0 => now.view != before.view,
+        0 => current.view != before.view,
         new => Some(new) != incarnation(before),
     };
     let cib = Cib::parse(&ctx.app.engine().snapshot().await.ok()?.cib).ok()?;

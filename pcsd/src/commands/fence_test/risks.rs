@@ -10,9 +10,16 @@ use rhapsody_rest::fencing::{ProbeResult, TestedNode};
 
 /// A reboot is about this many requests to the device: status, off, status, on.
 const REQUESTS_PER_REBOOT: u64 = 4;
+/// A device has cut the power after this many requests.
+const REQUESTS_UNTIL_OFF: u64 = 2;
+/// An sbd device needs 1.2 times its `msgwait`. This is that factor, in milliseconds for each second.
+const MS_PER_MSGWAIT_SECOND: u64 = 1200;
+/// The seconds that a suggested `pcmk_delay_base` adds to the computed minimum.
+const DELAY_MARGIN_S: u64 = 10;
 /// The embedded core's time slots decide a race only with a device that is this fast.
 const SLOT_MS: u64 = 1000;
 
+/// Returns the warnings for the nodes that can be fenced, and for the cluster as a whole.
 pub fn all(facts: &Facts, quorum: &Quorum, tested: &[TestedNode]) -> Vec<Message> {
     let mut risks = IndexSet::new();
     for TestedNode { node, levels, .. } in tested.iter().filter(|node| node.can_be_fenced) {
@@ -65,9 +72,12 @@ fn wait_ms(device: &Device, name: &str) -> u64 {
     device.param(name).and_then(duration::parse_ms).unwrap_or(0)
 }
 
+/// Returns a warning if the device is estimated to need longer than its timeout.
 pub fn timeout(facts: &Facts, device: &Device, node: &str) -> Option<String> {
     let probe = facts.probes_of(&device.id, node).find(|probe| verdict::problem(facts, probe).is_none())?;
-    let acting_ms = probe.msgwait_s.map_or(probe.elapsed_ms * REQUESTS_PER_REBOOT, |s| u64::from(s) * 1200);
+    let acting_ms = probe
+        .msgwait_s
+        .map_or(probe.elapsed_ms * REQUESTS_PER_REBOOT, |s| u64::from(s) * MS_PER_MSGWAIT_SECOND);
     let needed_ms =
         acting_ms.saturating_add(wait_ms(device, "delay")).saturating_add(wait_ms(device, "power_wait"));
     (needed_ms > facts.timeout_ms(device)).then(|| too_short(facts, device, needed_ms))
@@ -94,26 +104,26 @@ pub fn race(facts: &Facts) -> Option<String> {
     if !facts.conf.settings().quorum.two_node || priority_decides(facts) {
         return None;
     }
-    let first =
+    let first_device =
         |node| facts.device(&facts.levels(node).first()?.first()?.device).filter(|d| !sbd::is_watchdog(d));
-    let (of_a, of_b) = (first(a)?, first(b)?);
+    let (device_a, device_b) = (first_device(a)?, first_device(b)?);
     let delays = |device: &Device, node| {
         [device.delay_ms(node, 0), device.longest_delay_ms(node)]
             .map(|ms| ms.saturating_add(wait_ms(device, "delay")))
     };
-    let ([min_a, max_a], [min_b, max_b]) = (delays(of_a, a), delays(of_b, b));
+    let ([min_a, max_a], [min_b, max_b]) = (delays(device_a, a), delays(device_b, b));
     let lead_ms = min_a.saturating_sub(max_b).max(min_b.saturating_sub(max_a));
-    // The power is off after two requests.
-    let probes = facts.probes_of(&of_a.id, a).chain(facts.probes_of(&of_b.id, b));
-    let cut_ms = 2 * probes.map(|probe| probe.elapsed_ms).max()?;
-    let has_slots = !facts.external_daemons && [max_a, min_b, max_b] == [min_a; 3] && cut_ms <= SLOT_MS;
-    (lead_ms <= cut_ms && !has_slots).then(|| {
-        let (id, delay) = (&of_a.id, max_b.saturating_add(cut_ms) / 1000 + 10);
+    let probes = facts.probes_of(&device_a.id, a).chain(facts.probes_of(&device_b.id, b));
+    let power_off_ms = REQUESTS_UNTIL_OFF * probes.map(|probe| probe.elapsed_ms).max()?;
+    let has_slots = !facts.external_daemons && [max_a, min_b, max_b] == [min_a; 3] && power_off_ms <= SLOT_MS;
+    (lead_ms <= power_off_ms && !has_slots).then(|| {
+        let (id, delay) = (&device_a.id, max_b.saturating_add(power_off_ms) / 1000 + DELAY_MARGIN_S);
         format!("Fence race: in a split, {a} and {b} can fence each other at the same time. Add a quorum device, or \
                  give '{id}' pcmk_delay_base={a}:{delay}s and no pcmk_delay_max")
     })
 }
 
+/// Whether `priority-fencing-delay` can decide a fence race.
 fn priority_decides(facts: &Facts) -> bool {
     let cib = &facts.cib;
     facts.options().duration_ms("priority-fencing-delay") > 0

@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 /// corosync-qdevice's default `timeout`, of which qnetd waits 1.2 times before it drops a silent node.
 const QDEVICE_TIMEOUT_MS: u64 = 10_000;
 
+/// A node's armed watchdog.
 pub struct Watchdog {
     pub armed: Announcement,
     /// The paths of the disks that the node can read.
@@ -32,6 +33,7 @@ fn disks_of(device: &Device) -> Option<Vec<String>> {
     Some(sbd::Device::new(&device.id, &device.agent, params)?.disks)
 }
 
+/// Returns a transient attribute of a node.
 pub fn attribute<'a>(facts: &'a Facts, node: &str, name: &str) -> Option<&'a str> {
     let (_, state) = node_state::all(&facts.cib).find(|(uname, _)| *uname == node)?;
     node_state::attributes(&facts.cib, state).find(|(key, _)| *key == name).map(|(_, value)| value)
@@ -48,12 +50,12 @@ pub async fn watchdogs(ctx: &Ctx, facts: &Facts) -> Done<BTreeMap<String, Watchd
             Watchdog { armed: Announcement::parse(attribute(facts, node, ATTRIBUTE)?)?, disks },
         ))
     };
-    let mut found: BTreeMap<_, _> = facts.nodes.iter().filter_map(announced).collect();
+    let mut by_node: BTreeMap<_, _> = facts.nodes.iter().filter_map(announced).collect();
     let is_used = facts.devices.iter().any(|device| is_watchdog(device) || sbd::is_sbd(&device.agent));
     let may_run_daemon =
         |node: &str| facts.external_daemons || attribute(facts, node, DISKS_ATTRIBUTE).is_some();
-    if !is_used || !facts.members.iter().any(|node| may_run_daemon(node) && !found.contains_key(node)) {
-        return Ok(found);
+    if !is_used || !facts.members.iter().any(|node| may_run_daemon(node) && !by_node.contains_key(node)) {
+        return Ok(by_node);
     }
     let states = commands::sbd::status(ctx, Nothing {}).await?;
     for (node, text) in commands::sbd::config(ctx, Nothing {}).await? {
@@ -64,12 +66,13 @@ pub async fn watchdogs(ctx: &Ctx, facts: &Facts) -> Done<BTreeMap<String, Watchd
         {
             let armed =
                 Announcement { timeout_s, disks: disks.len(), slot: slot.unwrap_or_else(|| node.clone()) };
-            found.entry(node).or_insert(Watchdog { armed, disks });
+            by_node.entry(node).or_insert(Watchdog { armed, disks });
         }
     }
-    Ok(found)
+    Ok(by_node)
 }
 
+/// The longest `msgwait` in the headers of an sbd device's disks.
 pub fn msgwait_s(paths: &Paths, device: &Device) -> Option<u32> {
     let mut disks = disks_of(device)?;
     if disks.is_empty() {
@@ -85,6 +88,7 @@ fn watchdog_of<'a>(facts: &'a Facts, node: &str) -> Result<&'a Watchdog, String>
         .ok_or_else(|| format!("{node} reports no armed watchdog; see 'stonith sbd status'"))
 }
 
+/// Checks that waiting for the node's watchdog fences it. Returns the description of the result.
 pub fn check_wait(facts: &Facts, node: &str) -> Result<String, String> {
     let configured_ms =
         sbd::watchdog_wait_ms(&facts.cib, facts.now).ok_or("stonith-watchdog-timeout is not set")?;
@@ -103,6 +107,7 @@ pub fn check_wait(facts: &Facts, node: &str) -> Result<String, String> {
                 .map_or(0, |witness| witness.lease_ms().max(facts.conf.settings().token_ms));
             configured_ms.max(timing::wait_ms(armed.timeout_s) + lease_ms)
         }
+        // Without a positive `stonith-watchdog-timeout`, Pacemaker waits twice the watchdog's timeout.
         (true, 0) => 2000 * u64::from(armed.timeout_s),
         (true, _) => timing::check_wait(configured_ms, armed.timeout_s).map(|()| configured_ms)?,
     };
@@ -128,6 +133,7 @@ pub fn check_disk(facts: &Facts, device: &Device, node: &str) -> Result<(), Stri
     Ok(())
 }
 
+/// Returns a warning if the node's watchdog timeout does not suit the disks' `msgwait` or the cluster's recovery time.
 pub fn timeout_risk(facts: &Facts, device: &Device, node: &str) -> Option<String> {
     let timeout_s = facts.watchdogs.get(node)?.armed.timeout_s;
     let problem = if let Some(misfit) = attribute(facts, node, MISFIT_ATTRIBUTE) {

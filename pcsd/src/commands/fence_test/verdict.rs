@@ -5,11 +5,12 @@ use rhapsody_fencing::agents::Agent;
 use rhapsody_fencing::devices::Device;
 use rhapsody_rest::fencing::{DeviceProbe, ProbeResult, TestedDevice, TestedLevel, TestedNode};
 
+/// Evaluates each fencing level of the node.
 pub fn of_node(facts: &Facts, node: &str) -> TestedNode {
     let level = |ids: Vec<String>| {
         let devices = ids.into_iter().map(|device| {
-            let found = of_device(facts, &device, node);
-            TestedDevice { device, works: found.is_ok(), detail: found.unwrap_or_else(|reason| reason) }
+            let result = of_device(facts, &device, node);
+            TestedDevice { device, works: result.is_ok(), detail: result.unwrap_or_else(|reason| reason) }
         });
         let devices: Vec<_> = devices.collect();
         TestedLevel { works: !devices.is_empty() && devices.iter().all(|device| device.works), devices }
@@ -21,6 +22,7 @@ pub fn of_node(facts: &Facts, node: &str) -> TestedNode {
     TestedNode { node: node.to_owned(), can_be_fenced, levels, ..TestedNode::default() }
 }
 
+/// Returns the reason, if a node with these levels cannot be fenced.
 pub fn obstacle(facts: &Facts, levels: &[TestedLevel]) -> Option<&'static str> {
     if !facts.options().fencing_enabled() {
         Some("fencing is turned off (stonith-enabled=false)")
@@ -31,6 +33,7 @@ pub fn obstacle(facts: &Facts, levels: &[TestedLevel]) -> Option<&'static str> {
     }
 }
 
+/// Evaluates one device for the node. Both variants hold the text that the user sees.
 fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
     let device = facts.device(id).ok_or("it is disabled or does not exist")?;
     if device.excludes(node) {
@@ -57,7 +60,7 @@ fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
         return Err(bad
             .iter()
             .find_map(|probe| problem(facts, probe))
-            .unwrap_or_else(|| not_asked(facts, node)));
+            .unwrap_or_else(|| why_not_queried(facts, node)));
     };
     let state = match slowest.result {
         ProbeResult::On => "is on",
@@ -75,6 +78,7 @@ pub fn port(device: &Device, node: &str) -> String {
     params.get("plug").or(params.get("port")).cloned().unwrap_or_else(|| device.port(node))
 }
 
+/// Returns the reason, if the query shows that the device could not fence its target.
 pub fn problem(facts: &Facts, probe: &DeviceProbe) -> Option<String> {
     let DeviceProbe { target, from, .. } = probe;
     match &probe.result {
@@ -88,7 +92,7 @@ pub fn problem(facts: &Facts, probe: &DeviceProbe) -> Option<String> {
     }
 }
 
-fn not_asked(facts: &Facts, node: &str) -> String {
+fn why_not_queried(facts: &Facts, node: &str) -> String {
     match facts.unreachable.iter().find(|member| *member != node) {
         Some(member) => {
             format!("not checked, because rhapsody-pcsd on {member} did not answer; run the test there")
@@ -97,6 +101,7 @@ fn not_asked(facts: &Facts, node: &str) -> String {
     }
 }
 
+/// Returns another node for which a device is called with the same parameters.
 fn same_machine<'a>(facts: &'a Facts, device: &Device, node: &str) -> Option<&'a String> {
     let devices_of = |node: &str| {
         facts

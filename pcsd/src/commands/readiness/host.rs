@@ -14,14 +14,15 @@ use rustls::pki_types::pem::PemObject;
 use std::time::Duration;
 
 const FREE_BYTES_MIN: u64 = 16 << 20;
-const ANSWER_TIME: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Adds the results of all host probes to the evidence.
 pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvidence) {
     let here = cluster_files::own_name(app);
     let conf = crate::corosync::text(&app.paths).ok().flatten().and_then(|text| Conf::parse(&text).ok());
     let (units, names) = tokio::join!(units(app, candidates), unresolvable(&here, conf.as_ref()));
     for (candidate, properties) in &units {
-        judge_unit(&here, candidate, properties, evidence);
+        check_unit(&here, candidate, properties, evidence);
     }
     evidence.findings.extend(names.into_iter().chain(full_disks(app, &here)));
     evidence.findings.extend(super::planned::old_promotion_scores(app, candidates));
@@ -37,10 +38,11 @@ pub async fn probe(app: &App, candidates: &[Candidate], evidence: &mut NodeEvide
     }
     if app.engine().capabilities().external_daemons && conf.is_some_and(|conf| conf.witness().is_some()) {
         let quorum = app.engine().quorum().await.ok();
-        let of_nodes = |quorum: &rhapsody_api::core::Quorum| -> u32 {
+        // The member with id 0 is the quorum device.
+        let node_votes = |quorum: &rhapsody_api::core::Quorum| -> u32 {
             quorum.members.iter().filter(|member| member.id != 0).map(|member| member.votes).sum()
         };
-        evidence.has_witness_vote = quorum.map(|quorum| quorum.total_votes > of_nodes(&quorum));
+        evidence.has_witness_vote = quorum.map(|quorum| quorum.total_votes > node_votes(&quorum));
     }
 }
 
@@ -54,7 +56,7 @@ async fn units<'a>(app: &App, candidates: &'a [Candidate]) -> Vec<(&'a Candidate
     let names: Vec<String> = units.iter().map(|candidate| unit_name(candidate)).collect();
     let mut arguments = vec!["show", "--property=Id,LoadState,UnitFileState,After", "--"];
     arguments.extend(names.iter().map(String::as_str));
-    let shown = systemd::systemctl(&arguments, ANSWER_TIME).await.unwrap_or_default();
+    let shown = systemd::systemctl(&arguments, QUERY_TIMEOUT).await.unwrap_or_default();
     let blocks: Vec<&str> = shown.trim().split("\n\n").collect();
     let is_complete = blocks.len() == units.len();
     units.into_iter().zip(blocks.into_iter().map(str::to_owned)).filter(|_| is_complete).collect()
@@ -69,7 +71,8 @@ pub(super) fn unit_name(candidate: &Candidate) -> String {
     }
 }
 
-fn judge_unit(here: &str, candidate: &Candidate, properties: &str, evidence: &mut NodeEvidence) {
+/// Adds the problems that the unit's `systemctl show` properties reveal.
+fn check_unit(here: &str, candidate: &Candidate, properties: &str, evidence: &mut NodeEvidence) {
     let property =
         |name: &str| properties.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
     let (id, unit) = (&candidate.id, unit_name(candidate));
@@ -97,6 +100,7 @@ fn judge_unit(here: &str, candidate: &Candidate, properties: &str, evidence: &mu
     }
 }
 
+/// Returns a finding for each name in corosync.conf that does not resolve here.
 async fn unresolvable(here: &str, conf: Option<&Conf>) -> Vec<Finding> {
     let mut lookups = Vec::new();
     for node in conf.map(|conf| conf.settings().nodes).unwrap_or_default() {
@@ -109,8 +113,8 @@ async fn unresolvable(here: &str, conf: Option<&Conf>) -> Vec<Finding> {
 
 /// Returns a finding if the name does not resolve. A lookup that times out proves nothing, and gives none.
 async fn look_up(here: &str, name: String) -> Option<Finding> {
-    let found = tokio::time::timeout(ANSWER_TIME, tokio::net::lookup_host((name.clone(), 0))).await;
-    found.is_ok_and(|found| found.is_err()).then(|| {
+    let lookup = tokio::time::timeout(QUERY_TIMEOUT, tokio::net::lookup_host((name.clone(), 0))).await;
+    lookup.is_ok_and(|lookup| lookup.is_err()).then(|| {
         let text = format!("{here} cannot resolve {name}, an address in corosync.conf");
         warning(format!("unresolvable@{name}@{here}"), text, format!("add it to /etc/hosts on {here}"))
     })
@@ -136,13 +140,15 @@ fn full_disks(app: &App, here: &str) -> Vec<Finding> {
         .collect()
 }
 
+/// The expiry times of pcsd's certificate and of the one for the witness.
 pub fn certificates(app: &App) -> Vec<CertificateExpiry> {
     let pcsd = app.tls.pair().ok().map(|(certificate, _)| certificate.into_bytes());
     let expiry = |(name, pem): (&str, Option<Vec<u8>>)| {
         // A chain is refused as soon as one of its certificates has expired.
         let pem = pem?;
         let chain = CertificateDer::pem_slice_iter(&pem).map_while(Result::ok);
-        let expires_at = chain.filter_map(|it| rhapsody_tls::validity(&it)).map(|(_, end)| end).min()?;
+        let expires_at =
+            chain.filter_map(|certificate| rhapsody_tls::validity(&certificate)).map(|(_, end)| end).min()?;
         Some(CertificateExpiry { node: cluster_files::own_name(app), name: name.to_owned(), expires_at })
     };
     let witness = std::fs::read(app.paths.qdevice_identity()).ok();
@@ -164,18 +170,18 @@ mod tests {
             meta: Vec::new(),
             is_single: true,
         };
-        let judged = |properties| {
+        let checked = |properties| {
             let mut evidence = NodeEvidence::default();
-            judge_unit("n2", &web, properties, &mut evidence);
+            check_unit("n2", &web, properties, &mut evidence);
             (
                 evidence.resources.len(),
                 evidence.findings.into_iter().map(|finding| finding.id).collect::<Vec<_>>(),
             )
         };
-        assert_eq!(judged("LoadState=loaded\nUnitFileState=disabled\nAfter=network.target"), (0, vec![]));
-        assert_eq!(judged("LoadState=masked\nUnitFileState=masked").0, 1);
+        assert_eq!(checked("LoadState=loaded\nUnitFileState=disabled\nAfter=network.target"), (0, vec![]));
+        assert_eq!(checked("LoadState=masked\nUnitFileState=masked").0, 1);
         let (_, ids) =
-            judged("LoadState=loaded\nUnitFileState=enabled\nAfter=a.target rhapsody-core.service");
+            checked("LoadState=loaded\nUnitFileState=enabled\nAfter=a.target rhapsody-core.service");
         assert_eq!(ids, ["enabled-at-boot@web@n2", "ordered-after-core@web@n2"]);
     }
 }

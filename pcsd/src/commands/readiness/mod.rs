@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 /// Up to this size of the CIB, a prediction takes so little time that a status or a page can wait for it.
 const SMALL_CIB_BYTES: usize = 256 << 10;
 /// How long a result is cached. Rules and failure timeouts can change it without a change of the CIB.
-const ANSWER_AGE_MAX: Duration = Duration::from_secs(60);
+const PREDICTION_AGE_MAX: Duration = Duration::from_secs(60);
 /// Older results of probes are dropped. They are renewed much sooner while the cluster runs.
 const EVIDENCE_AGE_MAX_S: i64 = 3600;
 
@@ -35,12 +35,13 @@ pub struct Cache {
     cached: Mutex<Cached>,
     /// Lets one request compute the prediction while the others wait for its result.
     predicting: tokio::sync::Mutex<()>,
+    /// Lets one round of probes run at a time.
     probing: tokio::sync::Mutex<()>,
 }
 
 #[derive(Default)]
 struct Cached {
-    answer: Option<Answer>,
+    prediction: Option<Prediction>,
     evidence: Option<Evidence>,
     alike: spares::Alike,
     validations: resources::Validations,
@@ -48,12 +49,14 @@ struct Cached {
     generation: u64,
 }
 
+/// A cached result, with the CIB version and the generation of evidence that it was computed from.
 #[derive(Clone)]
-struct Answer {
+struct Prediction {
     key: Option<VersionKey>,
     generation: u64,
     scope: Scope,
-    made: Instant,
+    computed_at: Instant,
+    /// True if the CIB had at most [`SMALL_CIB_BYTES`].
     is_small: bool,
     readiness: Arc<Readiness>,
 }
@@ -65,12 +68,12 @@ impl Cache {
 
     fn find(&self, key: Option<VersionKey>, scope: Scope, age_max: Duration) -> Option<Arc<Readiness>> {
         let cached = self.cached();
-        let answer = cached
-            .answer
+        let prediction = cached
+            .prediction
             .as_ref()
-            .filter(|answer| answer.scope >= scope && answer.made.elapsed() < age_max)?;
-        (key.is_some() && answer.key == key && answer.generation == cached.generation)
-            .then(|| answer.readiness.clone())
+            .filter(|prediction| prediction.scope >= scope && prediction.computed_at.elapsed() < age_max)?;
+        (key.is_some() && prediction.key == key && prediction.generation == cached.generation)
+            .then(|| prediction.readiness.clone())
     }
 
     fn set_evidence(&self, evidence: Evidence, alike: spares::Alike) {
@@ -80,10 +83,13 @@ impl Cache {
     }
 }
 
+/// Collects the inputs of a prediction other than the CIB.
 async fn site(app: &App) -> Site {
     let conf = crate::corosync::text(&app.paths).ok().flatten().map(|text| Conf::parse(&text));
-    let mut site =
-        Site::new(rhapsody_host::unix_seconds() as i64, conf.as_ref().and_then(|it| it.as_ref().ok()));
+    let mut site = Site::new(
+        rhapsody_host::unix_seconds() as i64,
+        conf.as_ref().and_then(|parsed| parsed.as_ref().ok()),
+    );
     site.conf_errors.extend(conf.and_then(Result::err).map(|error| format!("this corosync.conf: {error}")));
     site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
     let cached = app.readiness.cached();
@@ -102,34 +108,34 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
 /// Returns the readiness of the cluster's current state, or `None` if the CIB is larger than `bytes_max`.
 async fn predict(app: &App, scope: Scope, bytes_max: usize) -> Result<Option<Arc<Readiness>>, EngineError> {
     let cache = &app.readiness;
-    if let Some(found) = cache.find(app.engine().version().await?, scope, ANSWER_AGE_MAX) {
-        return Ok(Some(found));
+    if let Some(cached) = cache.find(app.engine().version().await?, scope, PREDICTION_AGE_MAX) {
+        return Ok(Some(cached));
     }
     let snapshot = app.engine().snapshot().await?;
     if snapshot.cib.len() > bytes_max {
         return Ok(None);
     }
     let _predicting = cache.predicting.lock().await;
-    if let Some(found) = cache.find(snapshot.key, scope, ANSWER_AGE_MAX) {
-        return Ok(Some(found));
+    if let Some(cached) = cache.find(snapshot.key, scope, PREDICTION_AGE_MAX) {
+        return Ok(Some(cached));
     }
     let (generation, is_small) = (cache.cached().generation, snapshot.cib.len() <= SMALL_CIB_BYTES);
     let site = site(app).await;
     let work = move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::check(&cib, &site, scope));
     let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
     let readiness = Arc::new(blocking(work).await?.map_err(unreadable)?);
-    let (key, made) = (snapshot.key, Instant::now());
-    cache.cached().answer =
-        Some(Answer { key, generation, scope, made, is_small, readiness: readiness.clone() });
+    let (key, computed_at) = (snapshot.key, Instant::now());
+    cache.cached().prediction =
+        Some(Prediction { key, generation, scope, computed_at, is_small, readiness: readiness.clone() });
     Ok(Some(readiness))
 }
 
 /// Returns the readiness without a long wait. For a large cluster it is the last result, which the monitor renews when
 /// the cluster is quiet.
 pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Readiness>> {
-    let last = app.readiness.cached().answer.clone().filter(|answer| !answer.is_small);
+    let last = app.readiness.cached().prediction.clone().filter(|prediction| !prediction.is_small);
     match last {
-        Some(answer) => Some(answer.readiness),
+        Some(prediction) => Some(prediction.readiness),
         None => predict(app, scope, SMALL_CIB_BYTES).await.ok().flatten(),
     }
 }
@@ -174,8 +180,8 @@ async fn require_whole_view(ctx: &Ctx) -> Done {
 fn sees_all(ctx: &Ctx, whole: Cib) -> bool {
     let elements = acl_filter::elements(&whole);
     !acl::concern(&whole, &ctx.user.name)
-        || acl_filter::of(&ctx.app, &ctx.user, whole)
-            .is_some_and(|seen| acl_filter::elements(&seen) == elements)
+        || acl_filter::for_user(&ctx.app, &ctx.user, whole)
+            .is_some_and(|visible| acl_filter::elements(&visible) == elements)
 }
 
 pub async fn check(ctx: &Ctx, request: Check) -> Done<Readiness> {
@@ -195,6 +201,7 @@ pub async fn check(ctx: &Ctx, request: Check) -> Done<Readiness> {
     Ok(Arc::unwrap_or_clone(readiness))
 }
 
+/// Predicts the effect of several failures at once.
 async fn combination(ctx: &Ctx, cib: Cib, names: Vec<String>) -> Done<Readiness> {
     let site = site(&ctx.app).await;
     let predicted = blocking(move || rhapsody_readiness::check_combination(&cib, &site, &names)).await;

@@ -20,14 +20,14 @@ const PROBE_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(2 * 60);
 
 pub async fn run(app: Arc<App>) {
     let (mut key, mut announced) = (None, Verdict::Ready);
-    let (mut probed, mut generation) = (Instant::now(), 0);
+    let (mut last_probe, mut generation) = (Instant::now(), 0);
     loop {
         tokio::time::sleep(QUIET).await;
-        let Ok(now) = app.engine().version().await else {
-            app.readiness.cached().answer = None;
+        let Ok(current_key) = app.engine().version().await else {
+            app.readiness.cached().prediction = None;
             continue;
         };
-        if std::mem::replace(&mut key, now) != now {
+        if std::mem::replace(&mut key, current_key) != current_key {
             continue;
         }
         let (has_problems, latest) = {
@@ -35,10 +35,11 @@ pub async fn run(app: Arc<App>) {
             (cached.evidence.as_ref().is_none_or(has_problems), cached.generation)
         };
         if std::mem::replace(&mut generation, latest) != latest {
-            probed = Instant::now();
+            last_probe = Instant::now();
         }
-        if probed.elapsed() > if has_problems { PROBE_INTERVAL_WITH_PROBLEMS } else { PROBE_INTERVAL } {
-            probed = Instant::now();
+        let interval = if has_problems { PROBE_INTERVAL_WITH_PROBLEMS } else { PROBE_INTERVAL };
+        if last_probe.elapsed() > interval {
+            last_probe = Instant::now();
             if may_probe(&app).await
                 && let Err(error) = probes::renew(&app, Depth::Read).await
             {

@@ -41,7 +41,7 @@ pub(super) fn old_promotion_scores(app: &App, candidates: &[Candidate]) -> Vec<F
     };
     candidates
         .iter()
-        .filter(|it| it.agent.name == "pgsqlms" && app.engine().is_enabled())
+        .filter(|candidate| candidate.agent.name == "pgsqlms" && app.engine().is_enabled())
         .map(finding)
         .collect()
 }

@@ -23,6 +23,8 @@ pub async fn warn_of_change(ctx: &Ctx, before: &Cib, after: &Cib) {
     }
 }
 
+/// Predicts the loss of the nodes, where `kind` is `node` for a failure or `stop`. Also returns whether the cluster has
+/// quorum at present.
 async fn predict(ctx: &Ctx, kind: &str, nodes: &[String]) -> Option<(PredictedFailure, bool)> {
     let silent = Ctx::new(ctx.app.clone(), ctx.user.clone(), ctx.options.clone(), Sink::default());
     let (cib, site) = (cib::current(&silent).await.ok()?, site(&ctx.app).await);
@@ -48,13 +50,13 @@ fn actions(failure: &PredictedFailure, verb: &str, nodes: &[String]) -> Vec<Stri
     let named = nodes.iter().map(|node| format!("{verb} {node}"));
     let reset = failure.down.iter().filter(|node| !nodes.contains(node)).map(|node| format!("Reset {node}"));
     let lost = failure.lost.iter().map(|id| format!("Stop {id}"));
-    let recovered = failure.recoveries.iter().map(|it| {
-        let verb = match it.action.as_str() {
+    let recovered = failure.recoveries.iter().map(|recovery| {
+        let verb = match recovery.action.as_str() {
             "promote" => "Promote",
             "restart" => "Restart",
             _ => "Start",
         };
-        format!("{verb} {} ( {} )", it.resource, it.node)
+        format!("{verb} {} ( {} )", recovery.resource, recovery.node)
     });
     named.chain(reset).chain(lost).chain(recovered).collect()
 }
@@ -88,7 +90,7 @@ pub async fn of_stop(ctx: &Ctx, old: &Cib, params: Where) -> Done<Scenario> {
         return Err(ctx.stop(messages::request_refused("only the stop of nodes in the CIB has a dry run")));
     };
     warn_of_losses(ctx, &failure);
-    Ok(Scenario { actions: Some(actions(&failure, "Shutdown", &nodes)), ..Scenario::of(old.clone()) })
+    Ok(Scenario { actions: Some(actions(&failure, "Shutdown", &nodes)), ..Scenario::new(old.clone()) })
 }
 
 /// Warns if a stop would lose quorum in a cluster with a quorum device. This node's vote count does not show whether

@@ -20,9 +20,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The timeout for a node's response. It is longer than the node's own limit for its probes.
-const NODE_TIME: Duration = Duration::from_secs(40);
-const SHARE_TIME: Duration = Duration::from_secs(5);
+const NODE_TIMEOUT: Duration = Duration::from_secs(40);
+const SHARE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Probes all online members and the fence devices, compares the spares, and gives every member the result.
 pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let _probing = app.readiness.probing.lock().await;
     let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
@@ -35,14 +36,15 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
         blocking(move || Cib::parse(&snapshot.cib).map(read)).await?.unwrap_or_default();
     let mut evidence = Evidence { taken_at, definitions, ..Evidence::default() };
     let call = if depth == Depth::Validate { CLUSTER_CHECK_NODE } else { CLUSTER_CHECK_READ };
-    let (own, theirs) = tokio::join!(
-        tokio::time::timeout(NODE_TIME, probe_node(&ctx, depth)),
-        peers::call_all(app, &others, call, &Nothing {}, &ctx.user, NODE_TIME)
+    let (local, of_peers) = tokio::join!(
+        tokio::time::timeout(NODE_TIMEOUT, probe_node(&ctx, depth)),
+        peers::call_all(app, &others, call, &Nothing {}, &ctx.user, NODE_TIMEOUT)
     );
-    let own = (view.local.clone(), own.ok().and_then(Result::ok));
-    for (node, answer) in theirs.into_iter().map(|(node, answer)| (node, answer.ok())).chain([own]) {
-        match answer {
-            Some(answer) => drop(evidence.nodes.insert(node, answer)),
+    let local = (view.local.clone(), local.ok().and_then(Result::ok));
+    for (node, response) in of_peers.into_iter().map(|(node, response)| (node, response.ok())).chain([local])
+    {
+        match response {
+            Some(response) => drop(evidence.nodes.insert(node, response)),
             None => evidence.silent.push(node),
         }
     }
@@ -52,13 +54,13 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let alike = comparisons.add_to(&layout, &mut evidence);
     crate::commands::rolling::rehearsal::proofs::add_to(&ctx, &mut evidence).await;
     let results = Document::new(serde_json::json!([evidence, alike]));
-    let answers =
-        peers::call_all(app, &reached, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIME).await;
+    let responses =
+        peers::call_all(app, &reached, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIMEOUT).await;
     // The pcsd of 0.2.0 accepts only the evidence.
     let older: Vec<String> =
-        answers.into_iter().filter(|(_, it)| it.is_err()).map(|(node, _)| node).collect();
+        responses.into_iter().filter(|(_, response)| response.is_err()).map(|(node, _)| node).collect();
     let share = Share { evidence };
-    peers::call_all(app, &older, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIME).await;
+    peers::call_all(app, &older, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIMEOUT).await;
     app.readiness.set_evidence(share.evidence, alike);
     Ok(())
 }
@@ -97,20 +99,20 @@ pub async fn of_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
 pub async fn receive(ctx: &Ctx, Share { mut evidence }: Share) -> Done {
     if let Ok(cib) = cib::whole(ctx).await {
         let layout = blocking(move || Layout::new(&cib, rhapsody_host::unix_seconds() as i64)).await;
-        let why = "the last probes were those of an older pcsd; run 'rhapsody cluster check' on this node";
-        spares::not_compared(&layout.unwrap_or_default(), &mut evidence, |_, _| Some(why.to_owned()));
+        let reason = "the last probes were those of an older pcsd; run 'rhapsody cluster check' on this node";
+        spares::not_compared(&layout.unwrap_or_default(), &mut evidence, |_, _| Some(reason.to_owned()));
     }
-    keep(ctx, evidence, spares::Alike::new());
+    store_evidence(ctx, evidence, spares::Alike::new());
     Ok(())
 }
 
 pub async fn receive_results(ctx: &Ctx, results: Document) -> Done {
     let (evidence, alike) = spares::read(ctx, results)?;
-    keep(ctx, evidence, alike);
+    store_evidence(ctx, evidence, alike);
     Ok(())
 }
 
-fn keep(ctx: &Ctx, evidence: Evidence, alike: spares::Alike) {
+fn store_evidence(ctx: &Ctx, evidence: Evidence, alike: spares::Alike) {
     // Use this node's clock, because the evidence expires by it.
     let taken_at = rhapsody_host::unix_seconds() as i64;
     ctx.app.readiness.set_evidence(Evidence { taken_at, ..evidence }, alike);

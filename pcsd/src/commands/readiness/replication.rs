@@ -12,17 +12,19 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::process::Command;
 
-const QUERY_TIME: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Old servers know only the first, and MySQL 8.4 only the second.
 const QUERIES: [&str; 2] = ["SHOW SLAVE STATUS", "SHOW REPLICA STATUS"];
 
 pub async fn probe(app: &App, here: &str, layout: &Layout, candidates: &[Candidate]) -> Vec<Finding> {
     let replicas = candidates
         .iter()
-        .filter(|it| ["mysql", "mariadb"].contains(&it.agent.name.as_str()) && it.agent.class == "ocf")
-        .filter(|it| layout.is_replica_on(&it.id, here));
-    let ask = async |replica: &Candidate| judge(&replica.id, here, &status(app, replica).await?);
-    join_all(replicas.map(ask)).await.into_iter().flatten().collect()
+        .filter(|candidate| {
+            ["mysql", "mariadb"].contains(&candidate.agent.name.as_str()) && candidate.agent.class == "ocf"
+        })
+        .filter(|candidate| layout.is_replica_on(&candidate.id, here));
+    let check = async |replica: &Candidate| evaluate(&replica.id, here, &status(app, replica).await?);
+    join_all(replicas.map(check)).await.into_iter().flatten().collect()
 }
 
 /// Queries the replica's status with the agent's client, socket and account, and the agent's defaults for them.
@@ -38,7 +40,7 @@ async fn status(app: &App, replica: &Candidate) -> Option<String> {
             .arg(format!("--socket={}", parameter("socket", "/var/run/mysqld/mysqld.sock")))
             .arg(format!("--user={}", parameter("replication_user", "root")))
             .env("MYSQL_PWD", parameter("replication_passwd", ""));
-        let output = tool::run(&mut command, "", QUERY_TIME).await.ok()?;
+        let output = tool::run(&mut command, "", QUERY_TIMEOUT).await.ok()?;
         // Try the other query only after a syntax error. Other errors would repeat, and failed logins can lock the
         // account.
         if !output.stderr.contains("ERROR 1064") {
@@ -49,11 +51,11 @@ async fn status(app: &App, replica: &Candidate) -> Option<String> {
 }
 
 /// Evaluates the status. Only error numbers leave the node, because error texts quote the data.
-fn judge(id: &str, node: &str, status: &str) -> Option<Finding> {
+fn evaluate(id: &str, node: &str, status: &str) -> Option<Finding> {
     let fields = || status.lines().filter_map(|line| line.trim().split_once(": "));
     let field = |ending: &str| fields().find(|(name, _)| name.ends_with(ending)).map(|(_, value)| value);
     if let Some(number) =
-        field("Last_SQL_Errno").filter(|number| number.parse::<u32>().is_ok_and(|it| it > 0))
+        field("Last_SQL_Errno").filter(|number| number.parse::<u32>().is_ok_and(|errno| errno > 0))
     {
         let finding = stopped_replica(id, node, &format!("has stopped at the error {number}"));
         return Some(Finding { error: true, ..finding });
@@ -74,12 +76,12 @@ mod tests {
                 "*** 1. row ***\n {word}_IO_Running: {io}\n {word}_SQL_Running: {sql}\n Last_SQL_Errno: {errno}\n \
                  Last_SQL_Error: Duplicate entry 'private'\n {word}_SQL_Running_State: waits\n"
             );
-            judge("db", "n2", &text)
+            evaluate("db", "n2", &text)
         };
         assert!(status("Slave", "Yes", "Yes", 0).is_none() && status("Replica", "Yes", "Yes", 0).is_none());
         let stopped = status("Slave", "Yes", "No", 1062).unwrap();
         assert!(stopped.error && stopped.text.contains("1062") && !stopped.text.contains("private"));
         assert!(!status("Replica", "Connecting", "Yes", 0).unwrap().error);
-        assert!(!judge("db", "n2", "").unwrap().error, "it has no primary");
+        assert!(!evaluate("db", "n2", "").unwrap().error, "it has no primary");
     }
 }

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 const CONCURRENT_AGENTS: usize = 4;
 const VALIDATE_TIMEOUT_MS: u64 = 10_000;
 /// No further agent is started after this time.
-const PROBES_TIME: Duration = Duration::from_secs(15);
+const PROBES_TIMEOUT: Duration = Duration::from_secs(15);
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const REASON_CHARS_MAX: usize = 200;
 const LINES_SEARCHED_MAX: usize = 50;
@@ -33,6 +33,7 @@ const TRIES: usize = 2;
 pub enum Depth {
     /// Calls no agent. The last validation of each resource is reused while its definition is unchanged.
     Read,
+    /// Also runs each agent's `validate-all`.
     Validate,
 }
 
@@ -48,6 +49,7 @@ pub fn surroundings(app: &App) -> Surroundings {
     Surroundings::find(&paths.run(), &paths.log(), paths.at("/run/resource-agents"), paths.root())
 }
 
+/// Checks the candidates, several at a time, and computes the digests of the files in `/etc` that they name.
 pub fn probe(
     app: &App,
     here: &str,
@@ -60,8 +62,9 @@ pub fn probe(
         Prober { app, here, moving_paths, depth, surroundings: surroundings(app), began: Instant::now() };
     let next = AtomicUsize::new(0);
     let work = || {
-        let own = std::iter::from_fn(|| candidates.get(next.fetch_add(1, Ordering::Relaxed)));
-        own.filter_map(|candidate| Some((candidate.id.clone(), prober.problem(candidate)?)))
+        let claimed = std::iter::from_fn(|| candidates.get(next.fetch_add(1, Ordering::Relaxed)));
+        claimed
+            .filter_map(|candidate| Some((candidate.id.clone(), prober.problem(candidate)?)))
             .collect::<Vec<_>>()
     };
     let resources = std::thread::scope(|scope| {
@@ -95,7 +98,10 @@ fn digest(path: &str) -> Option<String> {
 fn line_about_moving_part(stderr: &str, moving_paths: &[String]) -> Option<String> {
     let moves = |path: &Path| moving_paths.iter().any(|moving| path.starts_with(moving));
     let link_into = |path: &str| {
-        Path::new(path).ancestors().filter_map(|it| std::fs::read_link(it).ok()).find(|target| moves(target))
+        Path::new(path)
+            .ancestors()
+            .filter_map(|ancestor| std::fs::read_link(ancestor).ok())
+            .find(|target| moves(target))
     };
     stderr.lines().rev().take(LINES_SEARCHED_MAX).find_map(|line| {
         let line = line.trim_start_matches("ocf-exit-reason:").trim();
@@ -103,7 +109,7 @@ fn line_about_moving_part(stderr: &str, moving_paths: &[String]) -> Option<Strin
             return Some(line.to_owned());
         }
         let path = paths_in(line)
-            .find_map(|it| moves(Path::new(it)).then(|| it.into()).or_else(|| link_into(it)))?;
+            .find_map(|named| moves(Path::new(named)).then(|| named.into()).or_else(|| link_into(named)))?;
         // The reason is truncated later, so put the path first unless it is sure to survive.
         let (path, is_short) = (path.to_str()?, line.len() <= REASON_CHARS_MAX);
         Some(if is_short && line.contains(path) { line.to_owned() } else { format!("{path}: {line}") })
@@ -120,6 +126,7 @@ struct Prober<'a> {
 }
 
 impl Prober<'_> {
+    /// Returns the reason why the resource could not start here, or why that is unknown.
     fn problem(&self, candidate: &Candidate) -> Option<ResourceProblem> {
         let (here, id) = (self.here, &candidate.id);
         let agent = &candidate.agent;
@@ -154,12 +161,12 @@ impl Prober<'_> {
             let last = last.filter(|(validated, _)| *validated == definition);
             return last.map_or_else(
                 || unknown("it is not validated yet; run 'rhapsody cluster check'"),
-                |(_, it)| it,
+                |(_, problem)| problem,
             );
         }
         let mut refusal = String::new();
         for _ in 0..TRIES {
-            if self.began.elapsed() > PROBES_TIME {
+            if self.began.elapsed() > PROBES_TIMEOUT {
                 return unknown("there was no time left to validate it");
             }
             let permit = Permit::acquire(&self.app.paths, Kind::Probe, id, VALIDATE_TIMEOUT_MS);
@@ -213,7 +220,11 @@ impl Prober<'_> {
             End::Exited(rc::OK | rc::UNIMPLEMENTED) => None,
             // An agent without the action may print its usage and exit with any code.
             End::Exited(_)
-                if !self.app.agents.metadata(agent).is_ok_and(|it| it.has_action("validate-all")) =>
+                if !self
+                    .app
+                    .agents
+                    .metadata(agent)
+                    .is_ok_and(|metadata| metadata.has_action("validate-all")) =>
             {
                 None
             }

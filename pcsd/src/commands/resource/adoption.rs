@@ -22,16 +22,18 @@ pub async fn warn(ctx: &Ctx, refresh: &Refresh) {
     if pending.is_empty() {
         return;
     }
-    let Ok(seen) = cib::current(ctx).await else { return };
+    let Ok(filtered) = cib::current(ctx).await else { return };
     let engine = ctx.app.engine();
     let checkpoints = engine.checkpoints().unwrap_or_default().into_iter().rev();
-    let mut earlier = checkpoints.filter_map(|it| Cib::parse(&engine.checkpoint(it.number).ok()??).ok());
+    let mut earlier =
+        checkpoints.filter_map(|checkpoint| Cib::parse(&engine.checkpoint(checkpoint.number).ok()??).ok());
     while let Some(old) = (!pending.is_empty()).then(|| earlier.next()).flatten() {
         pending.retain(|(id, recorded)| {
-            let Some(started) = parameters(&old, id).filter(|it| digest(it) == *recorded) else {
+            let Some(started) = parameters(&old, id).filter(|values| digest(values) == *recorded) else {
                 return true;
             };
-            let visible = parameters(&seen, id).filter(|it| parameters(&whole, id).as_ref() == Some(it));
+            let visible =
+                parameters(&filtered, id).filter(|values| parameters(&whole, id).as_ref() == Some(values));
             if let Some(configured) = visible {
                 ctx.warning(messages::refresh_adopts_parameters(id, &changed(&started, &configured)));
             }
@@ -48,25 +50,29 @@ fn started_with_other_parameters(cib: &Cib, refresh: &Refresh) -> BTreeSet<(Stri
         covered.map_or_else(|| tree::primitives(cib), |resource| tree::primitives_in(cib, resource));
     let status = Status::new(cib, unix_seconds() as i64);
     let unmanaged = status.resources.iter().flat_map(|entry| entry.primitives());
-    let unmanaged =
-        unmanaged.filter(|it| !it.managed && covered.iter().any(|e| cib.attr(*e, "id") == Some(&it.id)));
-    let mut found = BTreeSet::new();
+    let unmanaged = unmanaged.filter(|resource| {
+        !resource.managed && covered.iter().any(|e| cib.attr(*e, "id") == Some(&resource.id))
+    });
+    let mut mismatches = BTreeSet::new();
     for resource in unmanaged {
-        let nodes =
-            resource.nodes.iter().filter(|it| refresh.node.as_ref().is_none_or(|node| *node == it.name));
-        let records =
-            nodes.filter_map(|it| cib.node_state(&it.name)).flat_map(|state| cib.descendants(state));
+        let nodes = resource
+            .nodes
+            .iter()
+            .filter(|active_node| refresh.node.as_ref().is_none_or(|node| *node == active_node.name));
+        let records = nodes
+            .filter_map(|active_node| cib.node_state(&active_node.name))
+            .flat_map(|state| cib.descendants(state));
         let last = format!("{}_last_0", resource.id);
         let recorded =
             records.filter(|e| cib.attr(*e, "id") == Some(&last)).filter_map(|e| cib.attr(e, "op-digest"));
-        let configured = parameters(cib, &resource.id).map(|it| digest(&it));
-        found.extend(
+        let configured = parameters(cib, &resource.id).map(|values| digest(&values));
+        mismatches.extend(
             recorded
-                .filter(|it| Some(*it) != configured.as_deref())
-                .map(|it| (resource.id.clone(), it.to_owned())),
+                .filter(|recorded_digest| Some(*recorded_digest) != configured.as_deref())
+                .map(|recorded_digest| (resource.id.clone(), recorded_digest.to_owned())),
         );
     }
-    found
+    mismatches
 }
 
 fn parameters(cib: &Cib, id: &str) -> Option<Parameters> {

@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How often the roles are read while a promotion may still come.
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The most shortfalls that are explained, because each explanation takes a run of the scheduler.
 const EXPLAINED_MAX: usize = 5;
 
@@ -46,7 +46,7 @@ enum Shortfall {
 /// The outcome for one resource.
 struct Finding {
     /// The message that says where the resource runs.
-    place: Message,
+    location: Message,
     /// The reason why the resource is not in the requested state, if it is not.
     reason: Option<String>,
 }
@@ -114,10 +114,10 @@ impl Expectation {
     /// Like [`Expectation::wait`], for a caller that has already waited for an idle cluster.
     pub async fn report(self, ctx: &Ctx, deadline: Instant) -> Done {
         let (are_named, mut done) = (self.are_named, Ok(()));
-        for Finding { place, reason } in self.findings(ctx, deadline).await? {
+        for Finding { location, reason } in self.findings(ctx, deadline).await? {
             match reason {
-                Some(reason) => done = Err(ctx.stop(messages::with_reason(place, &reason))),
-                None if are_named => ctx.report(Report::info(place)),
+                Some(reason) => done = Err(ctx.stop(messages::with_reason(location, &reason))),
+                None if are_named => ctx.report(Report::info(location)),
                 None => {}
             }
         }
@@ -142,100 +142,104 @@ impl Expectation {
             let (mut findings, grace, running);
             let evaluate = move || Ok((self.evaluate(&cib), units::running(&self.resources, &cib), self));
             ((findings, grace), running, self) = super::simulate(ctx, evaluate).await?;
-            if Instant::now() + POLL > deadline.min(idle_since + grace) {
+            if Instant::now() + POLL_INTERVAL > deadline.min(idle_since + grace) {
                 units::watch(ctx, running, &mut findings).await;
                 return Ok(findings);
             }
-            tokio::time::sleep(POLL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     /// The findings, and how long the cluster may need to correct all of them by itself.
     fn evaluate(&self, cib: &Cib) -> (Vec<Finding>, Duration) {
-        let (before, now) = (Placement::new(&self.old), Placement::new(cib));
+        let (before, after) = (Placement::new(&self.old), Placement::new(cib));
         let mut graces = Vec::new();
         let finding = |awaited: &Awaited| {
-            let shortfall = shortfall(awaited, &before, &now);
+            let shortfall = shortfall(awaited, &before, &after);
             // An error must not report a group as running when it is about a member that is not.
             let subject = match &shortfall {
-                Some(Shortfall::Stopped(member)) if now.runs(&awaited.resource) => member,
+                Some(Shortfall::Stopped(member)) if after.runs(&awaited.resource) => member,
                 _ => &awaited.resource,
             };
-            let place = now.message(subject);
+            let location = after.message(subject);
             let reason = shortfall.map(|shortfall| {
                 graces.push(match &shortfall {
-                    Shortfall::Unpromoted(id) if !now.has_failed(id) => now.promotion_time(id),
+                    Shortfall::Unpromoted(id) if !after.has_failed(id) => after.promotion_time(id),
                     _ => Duration::ZERO,
                 });
-                now.reason(&shortfall, &awaited.resource, graces.len() <= EXPLAINED_MAX)
+                after.reason(&shortfall, &awaited.resource, graces.len() <= EXPLAINED_MAX)
             });
-            Finding { place, reason }
+            Finding { location, reason }
         };
         let findings = self.resources.iter().map(finding).collect();
         (findings, graces.into_iter().min().unwrap_or_default())
     }
 }
 
-fn shortfall(awaited: &Awaited, before: &Placement, now: &Placement) -> Option<Shortfall> {
-    now.primitives(&awaited.resource).into_iter().find_map(|id| match &awaited.wish {
-        Wish::Stopped => (!now.active(&id, false).is_empty()).then_some(Shortfall::Active(id)),
+/// Returns how the first primitive of the resource that misses the requested state differs from it.
+fn shortfall(awaited: &Awaited, before: &Placement, after: &Placement) -> Option<Shortfall> {
+    after.primitives(&awaited.resource).into_iter().find_map(|id| match &awaited.wish {
+        Wish::Stopped => (!after.active(&id, false).is_empty()).then_some(Shortfall::Active(id)),
         // A disabled member may stay stopped, unless nothing that was requested runs.
-        Wish::Running if now.is_disabled(&id) && now.runs(&awaited.resource) => None,
-        Wish::Running => not_running(id, now, true),
-        Wish::Any => after_update(id, before, now),
+        Wish::Running if after.is_disabled(&id) && after.runs(&awaited.resource) => None,
+        Wish::Running => not_running(id, after, true),
+        Wish::Any => after_update(id, before, after),
         Wish::Moved { to, promoted } => {
-            let left = before.active(&id, *promoted);
-            after_move(id, now, *promoted, &left, |nodes| {
-                to.as_ref().map_or(*nodes != left, |to| nodes.contains(to))
+            let previous = before.active(&id, *promoted);
+            after_move(id, after, *promoted, &previous, |nodes| {
+                to.as_ref().map_or(*nodes != previous, |to| nodes.contains(to))
             })
         }
         Wish::Banned { from, promoted } => {
-            let left = before.active(&id, *promoted);
-            let has_left = |nodes: &Nodes| from.as_ref().map_or(*nodes != left, |from| !nodes.contains(from));
-            after_move(id, now, *promoted, &left, has_left)
+            let previous = before.active(&id, *promoted);
+            let has_left =
+                |nodes: &Nodes| from.as_ref().map_or(*nodes != previous, |from| !nodes.contains(from));
+            after_move(id, after, *promoted, &previous, has_left)
         }
     })
 }
 
-fn not_running(id: String, now: &Placement, needs_promotion: bool) -> Option<Shortfall> {
-    if now.healthy(&id, false).is_empty() || now.lacks_failed_instance(&id) {
+fn not_running(id: String, after: &Placement, needs_promotion: bool) -> Option<Shortfall> {
+    if after.healthy(&id, false).is_empty() || after.lacks_failed_instance(&id) {
         return Some(Shortfall::Stopped(id));
     }
-    let lacks_promotion = needs_promotion && now.is_promotable(&id) && now.healthy(&id, true).is_empty();
+    let lacks_promotion = needs_promotion && after.is_promotable(&id) && after.healthy(&id, true).is_empty();
     lacks_promotion.then_some(Shortfall::Unpromoted(id))
 }
 
 /// The shortfall after an update. A resource that stays stopped for a reason other than a failure, such as a ticket,
 /// does not count.
-fn after_update(id: String, before: &Placement, now: &Placement) -> Option<Shortfall> {
+fn after_update(id: String, before: &Placement, after: &Placement) -> Option<Shortfall> {
     let is_new = !before.exists(&id);
-    if now.is_disabled(&id) {
-        let must_stop = !before.is_disabled(&id) && now.is_managed(&id);
-        return (must_stop && !now.active(&id, false).is_empty()).then_some(Shortfall::Active(id));
+    if after.is_disabled(&id) {
+        let must_stop = !before.is_disabled(&id) && after.is_managed(&id);
+        return (must_stop && !after.active(&id, false).is_empty()).then_some(Shortfall::Active(id));
     }
-    if !is_new && !now.is_managed(&id) {
+    if !is_new && !after.is_managed(&id) {
         return None;
     }
-    let must_run = is_new || before.is_disabled(&id) || now.has_failed(&id);
+    let must_run = is_new || before.is_disabled(&id) || after.has_failed(&id);
     let must_be_promoted = must_run || !before.is_promotable(&id) || !before.healthy(&id, true).is_empty();
-    (must_run || before.runs(&id)).then(|| not_running(id, now, must_be_promoted))?
+    (must_run || before.runs(&id)).then(|| not_running(id, after, must_be_promoted))?
 }
 
 /// The shortfall after a move. A resource that did not run before has none.
 fn after_move(
     id: String,
-    now: &Placement,
+    after: &Placement,
     promoted: bool,
-    left: &Nodes,
+    previous: &Nodes,
     has_moved: impl Fn(&Nodes) -> bool,
 ) -> Option<Shortfall> {
-    let nodes = now.healthy(&id, promoted);
-    if left.is_empty() || (!nodes.is_empty() && has_moved(&nodes) && has_moved(&now.active(&id, promoted))) {
+    let nodes = after.healthy(&id, promoted);
+    if previous.is_empty()
+        || (!nodes.is_empty() && has_moved(&nodes) && has_moved(&after.active(&id, promoted)))
+    {
         return None;
     }
     Some(match promoted {
         true => Shortfall::Unpromoted(id),
-        false if nodes.is_empty() || now.has_failed(&id) => Shortfall::Stopped(id),
+        false if nodes.is_empty() || after.has_failed(&id) => Shortfall::Stopped(id),
         false => Shortfall::Active(id),
     })
 }

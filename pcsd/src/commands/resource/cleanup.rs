@@ -23,7 +23,7 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
         let expectation = Expectation::of_resource(id, Wish::Any, &cib::current(ctx).await?);
         *ctx.reports.expectation() = Some(expectation);
     }
-    let done = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
+    let message = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
     let checks = match resource.as_deref().filter(|_| !strict) {
         Some(id) => checks_within(&cib::current(ctx).await?, id),
         None => Vec::new(),
@@ -33,18 +33,19 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
         let cleaned = ctx.app.engine().cleanup(scope, operation.clone(), interval_ms).await;
         cleaned.map_err(|error| refused(ctx, &error))?;
     }
-    let text = Cleaned { text: done.message.clone() };
-    ctx.info(done);
+    let text = Cleaned { text: message.message.clone() };
+    ctx.info(message);
     Ok(text)
 }
 
 /// Returns the health checks of a resource. Their failures count against the service, so they are cleaned up with it.
 fn checks_within(cib: &Cib, id: &str) -> Vec<String> {
-    let services =
-        tree::find(cib, id).into_iter().flat_map(|found| tree::primitives_in(cib, tree::top(cib, found)));
+    let services = tree::find(cib, id)
+        .into_iter()
+        .flat_map(|resource| tree::primitives_in(cib, tree::top(cib, resource)));
     services
         .flat_map(|service| check::of_service(cib, &tree::id(cib, service)))
-        .map(|it| tree::id(cib, it))
+        .map(|health_check| tree::id(cib, health_check))
         .collect()
 }
 
@@ -53,9 +54,9 @@ async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
     if let Some(node) = node {
         return vec![node.to_owned()];
     }
-    let Ok(known) = ctx.app.engine().members().await else { return Vec::new() };
-    let is_whole = known.members.iter().all(|member| member.online);
-    let online = known.members.into_iter().filter(|member| member.online && !is_whole);
+    let Ok(view) = ctx.app.engine().members().await else { return Vec::new() };
+    let are_all_online = view.members.iter().all(|member| member.online);
+    let online = view.members.into_iter().filter(|member| member.online && !are_all_online);
     online.map(|member| member.name).collect()
 }
 
@@ -64,10 +65,10 @@ pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
     guard::check_status_change(ctx)?;
     super::adoption::warn(ctx, &params).await;
     let Refresh { resource, node, strict } = params;
-    let done = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
+    let message = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
     ctx.app.engine().refresh(Scope { resource, node, strict }).await.map_err(|error| refused(ctx, &error))?;
-    let text = Cleaned { text: done.message.clone() };
-    ctx.info(done);
+    let text = Cleaned { text: message.message.clone() };
+    ctx.info(message);
     Ok(text)
 }
 
@@ -82,7 +83,7 @@ pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
     check_acls(ctx).await?;
     let mut new = old.clone();
     forget_failures(&mut new, &params, interval_ms);
-    Ok(Scenario::of(new))
+    Ok(Scenario::new(new))
 }
 
 fn interval_ms(ctx: &Ctx, params: &Cleanup) -> Done<Option<u64>> {
@@ -100,6 +101,7 @@ fn forget_failures(cib: &mut Cib, cleanup: &Cleanup, interval_ms: Option<u64>) {
         covered.map_or_else(|| tree::primitives(cib), |resource| tree::primitives_in(cib, resource));
     let ids: Vec<String> = primitives.into_iter().map(|primitive| tree::id(cib, primitive)).collect();
     let is_failure = |element: &Element| {
+        // A fail count is named `fail-count-INSTANCE#OPERATION_INTERVAL`.
         let count = || {
             let (rest, interval) =
                 cib.attr(*element, "name")?.strip_prefix("fail-count-")?.rsplit_once('_')?;

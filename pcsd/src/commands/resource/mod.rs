@@ -79,9 +79,9 @@ pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), 
 
 /// Runs an operation on the live CIB. Its reports are passed on only if it is refused.
 async fn change(ctx: &Ctx, step: &Step) -> Result<(), Stop> {
-    for n in 1..=ATTEMPTS_MAX {
+    for try_number in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, step).await?;
-        if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
+        if apply(ctx, &trial.old, trial.new, false, try_number < ATTEMPTS_MAX).await? {
             return Ok(());
         }
     }
@@ -97,10 +97,10 @@ async fn effects(ctx: &Ctx, cib: &Cib) -> Result<Effects, Stop> {
 /// Runs a computation of the scheduler on a blocking thread.
 pub(super) async fn simulate<T: Send + 'static>(
     ctx: &Ctx,
-    ask: impl FnOnce() -> Result<T, String> + Send + 'static,
+    compute: impl FnOnce() -> Result<T, String> + Send + 'static,
 ) -> Result<T, Stop> {
     let failed = |_| Err("the scheduler failed; see the log of rhapsody-pcsd".to_owned());
-    let planned = tokio::task::spawn_blocking(ask).await.unwrap_or_else(failed);
+    let planned = tokio::task::spawn_blocking(compute).await.unwrap_or_else(failed);
     planned.map_err(|reason| ctx.stop(messages::cib_simulate_error(reason)))
 }
 
@@ -115,8 +115,8 @@ async fn touched_by(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(BTreeMap<String,
 }
 
 /// Returns the ids of the primitives in these resources or tags. A primitive yields itself.
-fn inside(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
-    let mut all = BTreeSet::new();
+fn primitives_of(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
+    let mut primitives = BTreeSet::new();
     for id in ids {
         let members: Vec<String> = match rhapsody_ops::ids::find(cib, id) {
             Some(tag) if cib.name(tag) == "tag" => {
@@ -124,26 +124,28 @@ fn inside(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
             }
             _ => vec![id.clone()],
         };
-        for found in members.iter().filter_map(|member| tree::find(cib, member)) {
-            all.extend(tree::primitives_in(cib, found).into_iter().map(|inner| tree::id(cib, inner)));
+        for resource in members.iter().filter_map(|member| tree::find(cib, member)) {
+            primitives
+                .extend(tree::primitives_in(cib, resource).into_iter().map(|inner| tree::id(cib, inner)));
         }
     }
-    all
+    primitives
 }
 
 /// Returns the nodes where a resource is active, or with `promoted` only those where it has that role.
 pub(super) fn nodes_of(cib: &Cib, id: &str, promoted: bool) -> BTreeSet<String> {
     let status = Status::new(cib, unix_seconds() as i64);
-    let mut found = status.find(id);
-    if found.is_empty()
+    let mut instances = status.find(id);
+    if instances.is_empty()
         && let Some(group) = tree::find(cib, id)
     {
         // A group inside a clone has no entry of its own in the status.
         let members: Vec<String> =
             tree::primitives_in(cib, group).into_iter().map(|member| tree::id(cib, member)).collect();
-        found = members.iter().flat_map(|member| status.find(member)).collect();
+        instances = members.iter().flat_map(|member| status.find(member)).collect();
     }
-    let here =
-        found.into_iter().filter(|resource| resource.active && (!promoted || resource.role == "Promoted"));
-    here.flat_map(|resource| &resource.nodes).map(|node| node.name.clone()).collect()
+    let active = instances
+        .into_iter()
+        .filter(|resource| resource.active && (!promoted || resource.role == "Promoted"));
+    active.flat_map(|resource| &resource.nodes).map(|node| node.name.clone()).collect()
 }

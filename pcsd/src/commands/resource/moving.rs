@@ -3,7 +3,7 @@
 
 use super::awaited::Expectation;
 use super::undo_log::UndoEntry;
-use super::{Step, Trial, attempt, effects, inside, nodes_of, touched_by};
+use super::{Step, Trial, attempt, effects, nodes_of, primitives_of, touched_by};
 use crate::commands::cib::current;
 use crate::commands::live::ATTEMPTS_MAX;
 use crate::commands::preview::Scenario;
@@ -26,10 +26,10 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     let wish = Wish::Moved { to: params.node.clone(), promoted: params.master };
     let expectation = Expectation::of_resource(id, wish, &current(ctx).await?);
     let mut undo = None;
-    for n in 1..=ATTEMPTS_MAX {
+    for try_number in 1..=ATTEMPTS_MAX {
         let trial = attempt(ctx, &step).await?;
         let constraint_id = check(ctx, &params, &trial).await?;
-        undo = UndoEntry::constraint(ctx, trial, &constraint_id, n < ATTEMPTS_MAX).await?;
+        undo = UndoEntry::constraint(ctx, trial, &constraint_id, try_number < ATTEMPTS_MAX).await?;
         if undo.is_some() {
             break;
         }
@@ -44,13 +44,13 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
     arrived?;
     wait::idle(ctx, wait).await?;
     let unmet = expectation.unmet(ctx, wait).await?;
-    let now = nodes_of(&current(ctx).await?, id, params.master);
+    let nodes = nodes_of(&current(ctx).await?, id, params.master);
     if let Some(reason) = unmet {
         return Err(
-            ctx.stop(messages::with_reason(messages::resource_move_did_not_succeed(id, &now), &reason))
+            ctx.stop(messages::with_reason(messages::resource_move_did_not_succeed(id, &nodes), &reason))
         );
     }
-    ctx.info(messages::resource_running_on_nodes(id, &[("Started", now)]));
+    ctx.info(messages::resource_running_on_nodes(id, &[("Started", nodes)]));
     Ok(())
 }
 
@@ -58,7 +58,7 @@ pub async fn autoclean(ctx: &Ctx, params: Move) -> Done {
 pub async fn preview(ctx: &Ctx, _: &Cib, params: Move) -> Done<Scenario> {
     let trial = attempt(ctx, &step(&params)).await?;
     check(ctx, &params, &trial).await?;
-    Ok(Scenario::of(trial.new))
+    Ok(Scenario::new(trial.new))
 }
 
 fn step(params: &Move) -> Step {
@@ -69,37 +69,37 @@ fn step(params: &Move) -> Step {
 /// Refuses unless the resource would move and stay. Returns the id of the temporary constraint.
 async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Result<String, Stop> {
     let id = &params.resource_id;
-    let now = nodes_of(&trial.old, id, params.master);
-    if now.is_empty() {
+    let current_nodes = nodes_of(&trial.old, id, params.master);
+    if current_nodes.is_empty() {
         return Err(ctx.stop(messages::cannot_move_resource_not_running(id)));
     }
-    if params.node.as_ref().is_some_and(|node| now.contains(node)) {
-        return Err(ctx.stop(messages::resource_already_running_on_node(id, &now)));
+    if params.node.as_ref().is_some_and(|node| current_nodes.contains(node)) {
+        return Err(ctx.stop(messages::resource_already_running_on_node(id, &current_nodes)));
     }
     let Some(constraint_id) = new_constraint(&trial.old, &trial.new) else {
         return Err(ctx.stop(messages::resource_move_not_affecting_resource_again(id)));
     };
     let (touched, planned) = touched_by(ctx, &trial.old, &trial.new).await?;
     let moved = parse(ctx, &planned.after.to_xml())?;
-    let then = nodes_of(&moved, id, params.master);
+    let predicted_nodes = nodes_of(&moved, id, params.master);
     let moves = match &params.node {
-        Some(node) => then.contains(node),
-        None => then != now && !then.is_empty(),
+        Some(node) => predicted_nodes.contains(node),
+        None => then != current_nodes && !predicted_nodes.is_empty(),
     };
     if !moves {
         return Err(ctx.stop(messages::resource_move_not_affecting_resource(id)));
     }
-    let requested = inside(&trial.old, std::slice::from_ref(id));
+    let requested = primitives_of(&trial.old, std::slice::from_ref(id));
     let others: BTreeSet<String> = touched.into_keys().filter(|other| !requested.contains(other)).collect();
     if params.strict && !others.is_empty() {
         return Err(ctx.stop(messages::resource_move_affects_other_resources(id, &others)));
     }
-    let mut clean = moved;
-    if let Some(constraint) = rhapsody_ops::ids::find(&clean, &constraint_id) {
-        clean.remove(constraint);
+    let mut unconstrained = moved;
+    if let Some(constraint) = rhapsody_ops::ids::find(&unconstrained, &constraint_id) {
+        unconstrained.remove(constraint);
     }
-    let back = effects(ctx, &clean).await?.touched;
-    if back.keys().any(|other| requested.contains(other) || params.strict) {
+    let touched_by_removal = effects(ctx, &unconstrained).await?.touched;
+    if touched_by_removal.keys().any(|other| requested.contains(other) || params.strict) {
         return Err(ctx.stop(messages::resource_move_autoclean_simulation_failure(id)));
     }
     Ok(constraint_id)
@@ -115,7 +115,7 @@ fn new_constraint(old: &Cib, new: &Cib) -> Option<String> {
         let all = cib.constraints().map(|section| cib.children(section).collect::<Vec<Element>>());
         all.unwrap_or_default()
             .into_iter()
-            .filter_map(|found| cib.attr(found, "id"))
+            .filter_map(|constraint| cib.attr(constraint, "id"))
             .map(str::to_owned)
             .collect()
     };

@@ -33,29 +33,30 @@ pub async fn run(ctx: &Ctx, params: Relocate) -> Done {
         ctx.info(messages::resource_relocate_nothing_to_do());
         return Ok(());
     }
-    let mut made = Vec::new();
-    for found in &plan {
-        for node in found.to.difference(&found.from) {
-            let constraint = format!("{PREFIX}{}-{node}", found.resource);
-            ctx.info(messages::resource_relocate_constraint_created(&found.resource, node));
+    let mut undo_entries = Vec::new();
+    for relocation in &plan {
+        for node in relocation.to.difference(&relocation.from) {
+            let constraint = format!("{PREFIX}{}-{node}", relocation.resource);
+            ctx.info(messages::resource_relocate_constraint_created(&relocation.resource, node));
             let request = Request {
-                resource: found.resource.clone(),
+                resource: relocation.resource.clone(),
                 preferences: vec![Preference { node: node.clone(), score: "INFINITY".to_owned() }],
                 id: Some(constraint.clone()),
                 ..Request::default()
             };
-            made.push(
-                UndoEntry::by(ctx, &Step::new(table::CONSTRAINT_LOCATION_ADD, &request), &constraint).await?,
+            undo_entries.push(
+                UndoEntry::run_step(ctx, &Step::new(table::CONSTRAINT_LOCATION_ADD, &request), &constraint)
+                    .await?,
             );
         }
     }
     ctx.info(messages::wait_for_idle_started(None));
-    let arrived = wait::quietly(ctx, Wait::AsLongAsUsual).await;
-    for undo in made {
+    let arrived = wait::idle_quietly(ctx, Wait::AsLongAsUsual).await;
+    for undo in undo_entries {
         undo.roll_back(ctx).await?;
     }
     arrived?;
-    wait::quietly(ctx, Wait::AsLongAsUsual).await?;
+    wait::idle_quietly(ctx, Wait::AsLongAsUsual).await?;
     Ok(())
 }
 
@@ -64,9 +65,9 @@ pub async fn clear(ctx: &Ctx, _: Nothing) -> Done {
     let cib = current(ctx).await?;
     let section =
         cib.constraints().map(|section| cib.children(section).collect::<Vec<_>>()).unwrap_or_default();
-    let ids = section.into_iter().filter_map(|found| cib.attr(found, "id"));
-    let left: Vec<String> = ids.filter(|id| id.starts_with(PREFIX)).map(str::to_owned).collect();
-    if left.is_empty() { Ok(()) } else { change(ctx, &Step::remove_constraints(left)).await }
+    let ids = section.into_iter().filter_map(|constraint| cib.attr(constraint, "id"));
+    let leftover: Vec<String> = ids.filter(|id| id.starts_with(PREFIX)).map(str::to_owned).collect();
+    if leftover.is_empty() { Ok(()) } else { change(ctx, &Step::remove_constraints(leftover)).await }
 }
 
 async fn plan(ctx: &Ctx, cib: Cib, ids: Vec<String>) -> Result<Vec<Relocation>, Stop> {

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The timeout of the stop. pcs waits as long for an idle cluster.
-const TIME: Duration = Duration::from_secs(60 * 60);
+const STOP_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 
 /// Whether a removal stops its resources first. `FORCE` implies `NO_STOP`, unless `STOP` is given too.
 pub fn stops_first(params: &Value) -> bool {
@@ -79,21 +79,22 @@ async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
     }
     // Refuse unmanaged resources before stopping any. A later refusal would restart all the others.
     let status = rhapsody_status::Status::new(&trial.old, rhapsody_host::unix_seconds() as i64);
-    let stays = |id: &&String| status.find(id).iter().any(|resource| resource.active && !resource.managed);
-    let unmanaged: BTreeSet<String> = running.iter().filter(stays).cloned().collect();
+    let is_unmanaged =
+        |id: &&String| status.find(id).iter().any(|resource| resource.active && !resource.managed);
+    let unmanaged: BTreeSet<String> = running.iter().filter(is_unmanaged).cloned().collect();
     if !unmanaged.is_empty() {
         return Err(refuse(ctx, &trial.old, &unmanaged));
     }
     addresses::check(ctx, &trial.old, &trial.new, false).await?;
     ctx.info(messages::stopping_resources_before_deleting(&running));
-    let lease = StopLease::new(all(&trial.old, &trial.new));
-    let left = lease.stop(ctx, &running, TIME).await?;
-    if left.is_empty() {
+    let lease = StopLease::new(removed_ids(&trial.old, &trial.new));
+    let not_stopped = lease.stop(ctx, &running, STOP_TIMEOUT).await?;
+    if not_stopped.is_empty() {
         return Ok(true);
     }
     // The removal is refused, so let the resources start again.
     lease.release(ctx).await?;
-    Err(refuse(ctx, &current(ctx).await?, &left))
+    Err(refuse(ctx, &current(ctx).await?, &not_stopped))
 }
 
 fn refuse(ctx: &Ctx, cib: &Cib, active: &BTreeSet<String>) -> Stop {
@@ -102,11 +103,11 @@ fn refuse(ctx: &Ctx, cib: &Cib, active: &BTreeSet<String>) -> Stop {
 }
 
 /// Returns the removed resources and all primitives in them, because a member may have its own target role.
-fn all(old: &Cib, new: &Cib) -> Vec<String> {
-    let whole = tree::gone(old, new);
-    let parts = whole.iter().flat_map(|whole| tree::primitives_in(old, *whole));
-    let all: BTreeSet<String> = whole.iter().copied().chain(parts).map(|e| tree::id(old, e)).collect();
-    all.into_iter().collect()
+fn removed_ids(old: &Cib, new: &Cib) -> Vec<String> {
+    let removed = tree::gone(old, new);
+    let primitives = removed.iter().flat_map(|removed| tree::primitives_in(old, *removed));
+    let ids: BTreeSet<String> = removed.iter().copied().chain(primitives).map(|e| tree::id(old, e)).collect();
+    ids.into_iter().collect()
 }
 
 #[cfg(test)]
@@ -129,7 +130,8 @@ mod tests {
     fn a_removed_resource_is_stopped_with_its_members() {
         let group = "<group id='g'><primitive id='a'/><primitive id='b'/></group>";
         let old = cib(&format!("{group}<primitive id='c'/>"));
-        let check = |new: &str, expected: &[&str]| assert_eq!(all(&old, &cib(new)), expected, "{new}");
+        let check =
+            |new: &str, expected: &[&str]| assert_eq!(removed_ids(&old, &cib(new)), expected, "{new}");
         check("<primitive id='c'/>", &["a", "b", "g"]);
         check("<group id='g'><primitive id='a'/></group><primitive id='c'/>", &["b"]);
         check(group, &["c"]);

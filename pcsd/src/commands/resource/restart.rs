@@ -22,14 +22,14 @@ use std::collections::BTreeSet;
 pub async fn run(ctx: &Ctx, params: Restart) -> Done {
     let cib = current(ctx).await?;
     let (id, wait) = check(ctx, &cib, &params).await?;
-    let left = match &params.node {
+    let still_active = match &params.node {
         None => stop_everywhere(ctx, &cib, &id, wait).await?,
         Some(node) => stop_on(ctx, &id, node, wait).await?,
     };
-    if params.node.as_ref().map_or(!left.is_empty(), |node| left.contains(node)) {
-        return Err(ctx.stop(messages::resource_restart_error_not_stopped(&id, &left)));
+    if params.node.as_ref().map_or(!still_active.is_empty(), |node| still_active.contains(node)) {
+        return Err(ctx.stop(messages::resource_restart_error_not_stopped(&id, &still_active)));
     }
-    wait::quietly(ctx, wait).await?;
+    wait::idle_quietly(ctx, wait).await?;
     let wish = params.node.map_or(Wish::Any, |node| Wish::Moved { to: Some(node), promoted: false });
     if let Some(reason) = Expectation::of_restart(&id, wish, &cib).unmet(ctx, wait).await? {
         return Err(
@@ -43,8 +43,8 @@ pub async fn run(ctx: &Ctx, params: Restart) -> Done {
 pub async fn preview(ctx: &Ctx, old: &Cib, params: Restart) -> Done<Scenario> {
     let (id, _) = check(ctx, old, &params).await?;
     Ok(match &params.node {
-        Some(node) => Scenario::of(attempt(ctx, &ban(&id, node)).await?.new),
-        None => Scenario { restarted: Some(id), ..Scenario::of(old.clone()) },
+        Some(node) => Scenario::new(attempt(ctx, &ban(&id, node)).await?.new),
+        None => Scenario { restarted: Some(id), ..Scenario::new(old.clone()) },
     })
 }
 
@@ -53,7 +53,7 @@ async fn check(ctx: &Ctx, cib: &Cib, params: &Restart) -> Done<(String, Wait)> {
     let timeout = params.timeout.clone().unwrap_or(Value::Bool(true));
     let wait =
         Wait::parse(&timeout).ok_or_else(|| ctx.stop(messages::invalid_option_value_timeout(&timeout)))?;
-    let id = whole(ctx, cib, params)?;
+    let id = restart_target(ctx, cib, params)?;
     let nodes = nodes_of(cib, &id, false);
     if !params.node.as_ref().map_or(!nodes.is_empty(), |node| nodes.contains(node)) {
         return Err(ctx.stop(messages::resource_not_running(&id, params.node.as_deref())));
@@ -72,7 +72,7 @@ fn ban(id: &str, node: &str) -> Step {
 }
 
 /// Returns the resource to restart. For a member of a clone or bundle, that is the clone or bundle.
-fn whole(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
+fn restart_target(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
     let id = &params.resource_id;
     let Some(resource) = tree::find(cib, id) else {
         return Err(ctx.stop(messages::id_not_found(id, &["bundle", "clone", "group", "primitive"])));
@@ -81,11 +81,11 @@ fn whole(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
         return Err(ctx.stop(messages::resource_does_not_accept_stonith(None)));
     }
     let top = tree::top(cib, resource);
-    let many = tree::is_clone(cib, top) || cib.name(top) == "bundle";
-    if params.node.is_some() && !many {
+    let is_multi_instance = tree::is_clone(cib, top) || cib.name(top) == "bundle";
+    if params.node.is_some() && !is_multi_instance {
         return Err(ctx.stop(messages::resource_restart_node_is_for_multiinstance_only()));
     }
-    if many && top != resource {
+    if is_multi_instance && top != resource {
         let outer = tree::id(cib, top);
         ctx.warning(messages::resource_restart_using_parent_resource(id, &outer));
         return Ok(outer);
@@ -103,17 +103,17 @@ async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<B
     let running: Vec<String> =
         inner.iter().filter(|id| !nodes_of(cib, id, false).is_empty()).cloned().collect();
     let lease = StopLease::for_restart(inner.into_iter().chain([id.to_owned()]).collect(), cib);
-    let left = lease.stop(ctx, &running, wait::at_most(wait)).await;
+    let still_active = lease.stop(ctx, &running, wait::at_most(wait)).await;
     lease.release(ctx).await?;
-    if left?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }
+    if still_active?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }
 }
 
 /// Stops one instance by a ban, which is always rolled back.
 async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
-    let undo = UndoEntry::by(ctx, &ban(id, node), &format!("cli-ban-{id}-on-{node}")).await?;
-    let stopped = wait::quietly(ctx, wait).await;
-    let left = current(ctx).await.map(|cib| nodes_of(&cib, id, false));
+    let undo = UndoEntry::run_step(ctx, &ban(id, node), &format!("cli-ban-{id}-on-{node}")).await?;
+    let stopped = wait::idle_quietly(ctx, wait).await;
+    let still_active = current(ctx).await.map(|cib| nodes_of(&cib, id, false));
     undo.roll_back(ctx).await?;
     stopped?;
-    left
+    still_active
 }

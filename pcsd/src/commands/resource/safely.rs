@@ -1,7 +1,7 @@
 //! `resource.disable_safe`, which disables resources only if no others are affected, and `resource.disable_simulate`.
 
 use super::awaited::Expectation;
-use super::{Step, Trial, attempt, inside, touched_by};
+use super::{Step, Trial, attempt, primitives_of, touched_by};
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::{Ctx, Done, Stop};
 use rhapsody_api::messages;
@@ -13,6 +13,7 @@ use rhapsody_rest::resource::{Disable, Simulated};
 struct Prediction {
     trial: Trial,
     text: String,
+    /// The affected resources that the request does not name.
     others: Vec<String>,
 }
 
@@ -24,7 +25,7 @@ fn step(params: &Disable) -> Step {
 async fn predict(ctx: &Ctx, params: &Disable) -> Result<Prediction, Stop> {
     let trial = attempt(ctx, &step(params)).await?;
     let (touched, planned) = touched_by(ctx, &trial.old, &trial.new).await?;
-    let requested = inside(&trial.old, &params.resource_or_tag_ids);
+    let requested = primitives_of(&trial.old, &params.resource_or_tag_ids);
     let others = touched
         .into_iter()
         .filter(|(id, touch)| !requested.contains(id) && (params.strict || touch.loses()))
@@ -34,7 +35,7 @@ async fn predict(ctx: &Ctx, params: &Disable) -> Result<Prediction, Stop> {
 }
 
 pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
-    for n in 1..=ATTEMPTS_MAX {
+    for try_number in 1..=ATTEMPTS_MAX {
         let Prediction { trial, text, others } = predict(ctx, &params).await?;
         if !others.is_empty() {
             let disabled = &params.resource_or_tag_ids;
@@ -43,7 +44,7 @@ pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
             );
         }
         let expectation = Expectation::of_command(&step(&params), &trial.old, &trial.new);
-        if apply(ctx, &trial.old, trial.new, false, n < ATTEMPTS_MAX).await? {
+        if apply(ctx, &trial.old, trial.new, false, try_number < ATTEMPTS_MAX).await? {
             trial.reports.into_iter().for_each(|report| ctx.report(report));
             return expectation.wait(ctx, params.wait).await;
         }

@@ -12,39 +12,49 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How often to check whether the resources have stopped. The cluster may stay busy with other actions.
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The resources stay stopped for this long after the last renewal.
 const LEASE_TIME: Duration = Duration::from_secs(5);
+/// The `op-status` of an operation that has not finished.
+const OP_STATUS_PENDING: &str = "-1";
 
 /// One command's lease on the resources that it keeps stopped.
 pub struct StopLease {
-    all: Vec<String>,
+    resource_ids: Vec<String>,
+    /// A random number that distinguishes this lease from those of other commands.
     holder: u64,
     /// In a restart, the starts that preceded it.
     earlier_starts: Option<BTreeSet<Start>>,
 }
 
-/// The resource, its node, and the transition that started it there.
-type Start = (String, String, String);
+/// A start operation in the CIB's history.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Start {
+    resource: String,
+    node: String,
+    transition_key: String,
+}
 
 impl StopLease {
-    pub fn new(all: Vec<String>) -> StopLease {
+    pub fn new(resource_ids: Vec<String>) -> StopLease {
         // Use only 32 bits, which every JSON parser represents exactly.
-        StopLease { all, holder: uuid::Uuid::new_v4().as_fields().0.into(), earlier_starts: None }
+        StopLease { resource_ids, holder: uuid::Uuid::new_v4().as_fields().0.into(), earlier_starts: None }
     }
 
     /// A lease for a restart. If pcsd stalls beyond the lease, the cluster starts the resources again by itself, and
     /// they must not be stopped a second time.
-    pub fn for_restart(all: Vec<String>, cib: &Cib) -> StopLease {
-        StopLease { earlier_starts: Some(starts(cib)), ..StopLease::new(all) }
+    pub fn for_restart(resource_ids: Vec<String>, cib: &Cib) -> StopLease {
+        StopLease { earlier_starts: Some(starts(cib)), ..StopLease::new(resource_ids) }
     }
 
+    /// Returns those of `running` that still run. After an expired lease, one that has been restarted counts as
+    /// stopped.
     fn not_stopped(&self, cib: &Cib, running: &[String], lease_expired: bool) -> BTreeSet<String> {
         let earlier = self.earlier_starts.as_ref().filter(|_| lease_expired);
         let later = earlier.map(|earlier| &starts(cib) - earlier).unwrap_or_default();
         let has_restarted = |id: &String| {
             let nodes: BTreeSet<String> =
-                later.iter().filter(|start| start.0 == *id).map(|start| start.1.clone()).collect();
+                later.iter().filter(|start| start.resource == *id).map(|start| start.node.clone()).collect();
             !nodes.is_empty() && nodes_of(cib, id, false).is_subset(&nodes)
         };
         running.iter().filter(|id| !has_stopped(cib, id) && !has_restarted(id)).cloned().collect()
@@ -63,7 +73,7 @@ impl StopLease {
         loop {
             let renewed = Instant::now();
             self.renew(ctx, LEASE_TIME).await?;
-            let idle = match ctx.app.engine().wait_idle(POLL).await {
+            let idle = match ctx.app.engine().wait_idle(POLL_INTERVAL).await {
                 Ok(_) => true,
                 Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => false,
                 Err(error) => return Err(cluster::refused(ctx, &error)),
@@ -74,15 +84,15 @@ impl StopLease {
                 self.release(ctx).await?;
                 return Err(Stop);
             }
-            let mut left = self.not_stopped(&current(ctx).await?, running, false);
+            let mut remaining = self.not_stopped(&current(ctx).await?, running, false);
             if renewed.elapsed() >= LEASE_TIME {
                 // Read again, because the stall may have followed the first read.
-                left = self.not_stopped(&current(ctx).await?, running, true);
+                remaining = self.not_stopped(&current(ctx).await?, running, true);
                 was_idle = false;
             }
             // Require an idle cluster twice. The first time, a new DC may not have received the lease yet.
-            if (idle && was_idle) || left.is_empty() || Instant::now() >= deadline {
-                return Ok(left);
+            if (idle && was_idle) || remaining.is_empty() || Instant::now() >= deadline {
+                return Ok(remaining);
             }
             was_idle = idle;
         }
@@ -94,7 +104,7 @@ impl StopLease {
     }
 
     async fn renew(&self, ctx: &Ctx, time: Duration) -> Result<(), Stop> {
-        let renewed = ctx.app.engine().keep_stopped(self.all.clone(), time, self.holder).await;
+        let renewed = ctx.app.engine().keep_stopped(self.resource_ids.clone(), time, self.holder).await;
         renewed.map_err(|error| cluster::refused(ctx, &error))
     }
 }
@@ -103,24 +113,25 @@ fn starts(cib: &Cib) -> BTreeSet<Start> {
     let start = |node, op| {
         cib.attr(op, "operation").filter(|task| *task == "start")?;
         let resource = cib.attr(cib.parent(op)?, "id")?.split(':').next()?;
-        Some((
-            resource.to_owned(),
-            cib.attr(node, "uname")?.to_owned(),
-            cib.attr(op, "transition-key")?.to_owned(),
-        ))
+        Some(Start {
+            resource: resource.to_owned(),
+            node: cib.attr(node, "uname")?.to_owned(),
+            transition_key: cib.attr(op, "transition-key")?.to_owned(),
+        })
     };
     let nodes = cib.status().into_iter().flat_map(|status| cib.children(status));
     nodes.flat_map(|node| cib.descendants(node).filter_map(move |op| start(node, op))).collect()
 }
 
 fn has_stopped(cib: &Cib, id: &str) -> bool {
-    let is_it = |name: &str| name == id || name.strip_prefix(id).is_some_and(|rest| rest.starts_with(':'));
+    let is_instance =
+        |name: &str| name == id || name.strip_prefix(id).is_some_and(|rest| rest.starts_with(':'));
     let histories = cib.status().into_iter().flat_map(|status| cib.descendants(status));
-    let under_way = histories
-        .filter(|e| cib.name(*e) == "lrm_resource" && cib.attr(*e, "id").is_some_and(is_it))
+    let is_pending = histories
+        .filter(|e| cib.name(*e) == "lrm_resource" && cib.attr(*e, "id").is_some_and(is_instance))
         .flat_map(|e| cib.children(e))
-        .any(|op| cib.attr(op, "op-status") == Some("-1"));
-    !under_way && nodes_of(cib, id, false).is_empty()
+        .any(|op| cib.attr(op, "op-status") == Some(OP_STATUS_PENDING));
+    !is_pending && nodes_of(cib, id, false).is_empty()
 }
 
 #[cfg(test)]

@@ -17,23 +17,26 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Without quorum a rollback is retried for ten minutes.
-const RETRY: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 const TRIES: u32 = 300;
+/// The directory among pcsd's files that has one file for each pending rollback.
+const DIRECTORY: &str = "owed";
 
+/// The pending rollback of one change. If it is dropped, the rollback runs in the background.
 #[must_use]
 pub struct UndoEntry {
     app: Arc<App>,
     path: PathBuf,
     rollback: Step,
-    is_open: bool,
+    is_pending: bool,
 }
 
 impl UndoEntry {
     /// Runs an operation that creates the constraint `id`, and returns the entry that rolls it back.
-    pub(super) async fn by(ctx: &Ctx, step: &Step, id: &str) -> Result<UndoEntry, Stop> {
-        for n in 1..=ATTEMPTS_MAX {
+    pub(super) async fn run_step(ctx: &Ctx, step: &Step, id: &str) -> Result<UndoEntry, Stop> {
+        for try_number in 1..=ATTEMPTS_MAX {
             if let Some(undo) =
-                UndoEntry::constraint(ctx, attempt(ctx, step).await?, id, n < ATTEMPTS_MAX).await?
+                UndoEntry::constraint(ctx, attempt(ctx, step).await?, id, try_number < ATTEMPTS_MAX).await?
             {
                 return Ok(undo);
             }
@@ -51,14 +54,14 @@ impl UndoEntry {
         may_retry: bool,
     ) -> Result<Option<UndoEntry>, Stop> {
         let Trial { old, mut new, .. } = trial;
-        let own = rhapsody_cib::ids::for_now(id, old.version().epoch, &own_name(&ctx.app));
-        if let Some(made) = ids::find(&new, id) {
-            new.set_attr(made, "id", &own);
+        let unique_id = rhapsody_cib::ids::for_now(id, old.version().epoch, &own_name(&ctx.app));
+        if let Some(created) = ids::find(&new, id) {
+            new.set_attr(created, "id", &unique_id);
         }
         if let Some((section, before)) = new.constraints().zip(ids::find(&old, id)) {
             new.copy_from(section, usize::MAX, &old, before);
         }
-        let undo = UndoEntry::record(ctx, Step::remove_constraints(vec![own]));
+        let undo = UndoEntry::record(ctx, Step::remove_constraints(vec![unique_id]));
         if apply(ctx, &old, new, false, may_retry).await? {
             return Ok(Some(undo));
         }
@@ -69,7 +72,7 @@ impl UndoEntry {
     /// Records the rollback. Call this before the change.
     fn record(ctx: &Ctx, rollback: Step) -> UndoEntry {
         static LAST: AtomicU64 = AtomicU64::new(0);
-        let directory = ctx.app.paths.pcsd("owed");
+        let directory = ctx.app.paths.pcsd(DIRECTORY);
         let number = LAST.fetch_add(1, Ordering::Relaxed);
         let path = directory.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
         let text = serde_json::to_vec(&rollback).unwrap_or_default();
@@ -79,7 +82,7 @@ impl UndoEntry {
             // The command still works, unless this daemon ends before the rollback.
             tracing::warn!("{} cannot be written: {error}", path.display());
         }
-        UndoEntry { app: ctx.app.clone(), path, rollback, is_open: true }
+        UndoEntry { app: ctx.app.clone(), path, rollback, is_pending: true }
     }
 
     pub async fn roll_back(self, ctx: &Ctx) -> Result<(), Stop> {
@@ -90,14 +93,14 @@ impl UndoEntry {
 
     /// Discards the entry, because nothing was changed or the change is rolled back.
     fn forget(mut self) {
-        self.is_open = false;
+        self.is_pending = false;
         let _ = files::remove(&self.path);
     }
 }
 
 impl Drop for UndoEntry {
     fn drop(&mut self) {
-        if let (true, Ok(runtime)) = (self.is_open, tokio::runtime::Handle::try_current()) {
+        if let (true, Ok(runtime)) = (self.is_pending, tokio::runtime::Handle::try_current()) {
             runtime.spawn(retry_rollback(self.app.clone(), self.path.clone(), self.rollback.clone()));
         }
     }
@@ -114,7 +117,7 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
             let _ = files::remove(&path);
             return;
         }
-        tokio::time::sleep(RETRY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
     tracing::error!(
         "{} {} failed; an interrupted command was not rolled back",
@@ -126,7 +129,7 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
 
 /// Completes the rollbacks that an earlier pcsd left.
 pub fn recover(app: &Arc<App>) {
-    let entries = std::fs::read_dir(app.paths.pcsd("owed")).into_iter().flatten().flatten();
+    let entries = std::fs::read_dir(app.paths.pcsd(DIRECTORY)).into_iter().flatten().flatten();
     for path in entries.map(|entry| entry.path()) {
         match read(&path) {
             Some(rollback) => drop(tokio::spawn(retry_rollback(app.clone(), path, rollback))),

@@ -3,7 +3,7 @@
 use super::follow::{Outcome, Pace, Progress, follow};
 use super::records::{self, DRAIN, Drain, Instances, REASONS, Reason};
 use super::view::{Instance, View};
-use super::{background, list, own_name, returning, standby, timeout};
+use super::{background, comma_list, own_name, returning, standby, timeout};
 use crate::commands::preview::Scenario;
 use crate::commands::readiness::planned;
 use crate::commands::resource::simulate;
@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a drain that is rolled back waits for the services to return.
-const UNDO_TIME: Duration = Duration::from_secs(120);
+const UNDO_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) struct Request {
     pub node: String,
@@ -58,8 +58,8 @@ impl Refusal {
 pub async fn command(ctx: &Ctx, params: NodeDrain) -> Done {
     let pace = Pace::within(timeout(params.wait_timeout));
     let request = Request::new(ctx, params).await?;
-    let is_wanted = |_: &View| ctx.reports.is_abandoned().then(|| "the command was cancelled".to_owned());
-    run(ctx, &request, pace, is_wanted).await?;
+    let cancellation = |_: &View| ctx.reports.is_abandoned().then(|| "the command was cancelled".to_owned());
+    run(ctx, &request, pace, cancellation).await?;
     ctx.info(messages::node_drained(&request.node));
     Ok(())
 }
@@ -70,11 +70,11 @@ pub async fn preview(ctx: &Ctx, _: &Cib, params: NodeDrain) -> Done<Scenario> {
     view.require_member(ctx, node)?;
     if let Some(reason) = view.other_node_out(node, request.force) {
         ctx.warning(messages::node_drain_waits(node, reason));
-        return Ok(Scenario::of(view.cib.clone()));
+        return Ok(Scenario::new(view.cib.clone()));
     }
     let (record, mut cib) = (checked(ctx, &view, &request).await?, view.cib.clone());
     begin(&mut cib, node, &record);
-    Ok(Scenario::of(cib))
+    Ok(Scenario::new(cib))
 }
 
 /// Drains the node once no other is out. `obstacle` returns a reason to stop waiting for that.
@@ -97,8 +97,8 @@ pub(super) async fn run(
         {
             return complete(ctx, node, pace).await;
         }
-        let out = view.other_node_out(node, request.force);
-        if out.is_none() && view.is_idle(ctx, pace.poll).await {
+        let blocker = view.other_node_out(node, request.force);
+        if blocker.is_none() && view.is_idle(ctx, pace.poll).await {
             if !std::mem::replace(&mut has_probed, true) {
                 planned::probe(ctx).await;
                 continue;
@@ -109,15 +109,16 @@ pub(super) async fn run(
                 return complete(ctx, node, pace).await;
             }
         }
-        has_probed &= out.is_none();
+        has_probed &= blocker.is_none();
         if Instant::now() >= pace.deadline {
-            let reason = out.unwrap_or_else(|| "the cluster is not idle".to_owned());
+            let reason = blocker.unwrap_or_else(|| "the cluster is not idle".to_owned());
             return Err(fail(format!("the time is up, and {reason}")));
         }
         tokio::time::sleep(pace.poll).await;
     }
 }
 
+/// Runs [`check`] on a blocking thread, and reports a refusal.
 async fn checked(ctx: &Ctx, view: &Arc<View>, request: &Request) -> Done<Drain> {
     let (site, view, node, force) =
         (planned::site(ctx).await, view.clone(), request.node.clone(), request.force);
@@ -139,7 +140,7 @@ pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result
         return Err(refuse("the other nodes would have no quorum without it".to_owned()));
     }
     if let Some(other) = failure.down.iter().find(|other| *other != node) {
-        let causes = list(failure.notes.iter().cloned().chain(failure.causes.iter().map(text::cause)));
+        let causes = comma_list(failure.notes.iter().cloned().chain(failure.causes.iter().map(text::cause)));
         return Err(Refusal {
             reason: format!("{other} would be fenced or reset ({causes})"),
             is_forceable: false,
@@ -148,7 +149,7 @@ pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result
     let lost = text::unacknowledged(&failure);
     if !lost.is_empty() && !force {
         let causes: Vec<String> = failure.causes.iter().take(3).map(text::cause).collect();
-        let reason = format!("{} would stay down ({})", list(lost), causes.join("; "));
+        let reason = format!("{} would stay down ({})", comma_list(lost), causes.join("; "));
         return Err(Refusal { reason, is_forceable: true });
     }
     let mut clones = clones(view, node);
@@ -168,30 +169,37 @@ pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result
 /// Returns the reason, if a standby would not stop the resources on the node.
 pub(super) fn immovable(view: &View, node: &str) -> Option<String> {
     let (Cluster { config, observed, .. }, state) = (&view.cluster, view.node(node)?);
-    let unmanaged = state.active.iter().filter(|&&unit| !observed[unit].managed);
-    let unmanaged: BTreeSet<&str> = unmanaged.map(|&unit| config[unit].name.as_str()).collect();
-    match () {
-        () if config.settings.maintenance => Some("the cluster is in maintenance mode".to_owned()),
-        () if state.maintenance => Some(format!("{node} is in maintenance")),
-        () if unmanaged.is_empty() => None,
-        () => Some(format!("the cluster does not manage {}", list(unmanaged))),
+    let unmanaged = state.active.iter().filter(|&&primitive| !observed[primitive].managed);
+    let unmanaged: BTreeSet<&str> = unmanaged.map(|&primitive| config[primitive].name.as_str()).collect();
+    if config.settings.maintenance {
+        Some("the cluster is in maintenance mode".to_owned())
+    } else if state.maintenance {
+        Some(format!("{node} is in maintenance"))
+    } else if unmanaged.is_empty() {
+        None
+    } else {
+        Some(format!("the cluster does not manage {}", comma_list(unmanaged)))
     }
 }
 
+/// Counts the instances of each clone that runs on the node, so that its return can wait for them.
 fn clones(view: &View, node: &str) -> BTreeMap<String, Instances> {
-    let all: Vec<Instance> =
-        view.instances().filter(|it| view.cluster.config.clone_of(it.unit).is_some()).collect();
-    let before = |own: &Instance| {
-        let same = || all.iter().filter(|it| it.id == own.id);
+    let instances: Vec<Instance> = view
+        .instances()
+        .filter(|instance| view.cluster.config.clone_of(instance.primitive).is_some())
+        .collect();
+    let before = |local: &Instance| {
+        let same = || instances.iter().filter(|instance| instance.id == local.id);
         // Agents rank healthy replicas with similar scores, and give one that lags a far lower one.
-        let lowest = same().map(|it| it.score).filter(|score| *score > 0).min();
+        let lowest = same().map(|instance| instance.score).filter(|score| *score > 0).min();
         let score = (lowest.unwrap_or(0) / 2).max(1);
-        let promotable = same().filter(|it| it.promoted || it.score >= score).count();
-        (own.id.to_owned(), Instances { running: same().count(), promotable, score })
+        let promotable = same().filter(|instance| instance.promoted || instance.score >= score).count();
+        (local.id.to_owned(), Instances { running: same().count(), promotable, score })
     };
-    all.iter().filter(|it| it.node == node).map(before).collect()
+    instances.iter().filter(|instance| instance.node == node).map(before).collect()
 }
 
+/// Puts the node in standby, and stores the drain's record.
 pub(super) fn begin(cib: &mut Cib, node: &str, record: &Drain) {
     records::set(cib, node, "standby", "on");
     // The end of an earlier standby must not end the drain.
@@ -199,7 +207,8 @@ pub(super) fn begin(cib: &mut Cib, node: &str, record: &Drain) {
     records::write(cib, node, DRAIN, record);
 }
 
-pub(super) fn judge(view: &View, node: &str) -> Progress {
+/// Evaluates whether the services have left the node and run elsewhere.
+pub(super) fn progress(view: &View, node: &str) -> Progress {
     let record =
         records::read::<Drain>(&view.cib, node, DRAIN).filter(|_| records::is_on(&view.cib, node, "standby"));
     let (Some(record), Some(state)) = (record, view.node(node)) else {
@@ -209,28 +218,28 @@ pub(super) fn judge(view: &View, node: &str) -> Progress {
     if !view.cluster.observed.quorate {
         Progress::Waiting("this partition has no quorum".to_owned())
     } else if !state.active.is_empty() {
-        let active = state.active.iter().map(|&unit| view.cluster.config[unit].name.as_str());
-        Progress::Stuck(format!("{} did not stop on it", list(active)))
+        let active = state.active.iter().map(|&primitive| view.cluster.config[primitive].name.as_str());
+        Progress::Stuck(format!("{} did not stop on it", comma_list(active)))
     } else if down.is_empty() || record.complete {
         Progress::Reached(Duration::ZERO)
     } else {
         let failures = view.failures().into_iter().filter(|(id, ..)| down.contains(id));
         let causes: String =
             failures.map(|(id, at, _)| format!("; {}", view.describe_failure(&id, &at))).collect();
-        Progress::Stuck(format!("{} did not start elsewhere{causes}", list(down)))
+        Progress::Stuck(format!("{} did not start elsewhere{causes}", comma_list(down)))
     }
 }
 
 /// Waits for the services to arrive, and ends the standby if they do not.
 pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
-    let reason = match follow(ctx, pace, |view| judge(view, node)).await? {
+    let reason = match follow(ctx, pace, |view| progress(view, node)).await? {
         Outcome::Reached => return finish(ctx, node, |record, _| record.complete = true).await.map(drop),
         Outcome::TimedOut(reason) => format!("{reason}; it stays in standby"),
         Outcome::Failed(reason) => {
             if finish(ctx, node, |_, cib| records::set(cib, node, "standby", "")).await? {
                 // Only the failure of the drain is reported. If the return fails too, the status shows the node as
                 // returning.
-                let _ = returning::complete(&background(&ctx.app), node, Pace::within(UNDO_TIME)).await;
+                let _ = returning::complete(&background(&ctx.app), node, Pace::within(UNDO_TIMEOUT)).await;
                 format!("{reason}; the drain was undone")
             } else {
                 reason

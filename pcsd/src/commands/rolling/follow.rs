@@ -27,6 +27,7 @@ pub enum Outcome {
     TimedOut(String),
 }
 
+/// The deadline and the polling interval of a wait.
 #[derive(Clone, Copy)]
 pub struct Pace {
     pub deadline: Instant,
@@ -41,14 +42,16 @@ impl Pace {
     }
 }
 
-pub async fn follow(ctx: &Ctx, pace: Pace, mut judge: impl FnMut(&View) -> Progress) -> Done<Outcome> {
+/// Evaluates each new view of the cluster until its [`Progress`] is final or the deadline has passed.
+pub async fn follow(ctx: &Ctx, pace: Pace, mut evaluate: impl FnMut(&View) -> Progress) -> Done<Outcome> {
+    // The kind of progress that was first seen on an idle cluster, and when.
     let mut held = None;
     loop {
         let began = Instant::now();
         let view = View::read(ctx).await?;
         // A large CIB is read less often.
         let next = Instant::now() + pace.poll.max(began.elapsed());
-        let progress = judge(&view);
+        let progress = evaluate(&view);
         held = held.filter(|(kind, _)| *kind == discriminant(&progress));
         let (hold, missing) = match &progress {
             Progress::Failed(reason) => return Ok(Outcome::Failed(reason.clone())),

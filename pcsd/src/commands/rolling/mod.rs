@@ -49,6 +49,6 @@ fn errors(ctx: &Ctx) -> String {
     errors.map(|report| report.message.message).collect::<Vec<_>>().join("; ")
 }
 
-fn list<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
+fn comma_list<T: AsRef<str>>(names: impl IntoIterator<Item = T>) -> String {
     names.into_iter().map(|name| name.as_ref().to_owned()).collect::<Vec<_>>().join(", ")
 }

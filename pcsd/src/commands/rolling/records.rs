@@ -77,6 +77,7 @@ fn element(cib: &Cib, node: &str) -> Option<Element> {
     nodes(cib).find(|(name, _)| *name == node).map(|(_, element)| element)
 }
 
+/// Returns a permanent node attribute.
 pub fn get<'a>(cib: &'a Cib, node: &str, name: &str) -> Option<&'a str> {
     nvpair::value(cib, element(cib, node)?, "instance_attributes", name)
 }
@@ -111,6 +112,7 @@ pub fn write(cib: &mut Cib, node: &str, name: &str, record: &impl Serialize) {
     set(cib, node, name, &serde_json::to_string(record).unwrap_or_default());
 }
 
+/// Reads the record of this name from each node that has one.
 pub fn all<T: DeserializeOwned>(cib: &Cib, name: &str) -> Vec<(String, T)> {
     let record = |(node, element): (&str, Element)| {
         let text = nvpair::value(cib, element, "instance_attributes", name)?;
@@ -146,6 +148,7 @@ impl std::fmt::Display for Reason {
     }
 }
 
+/// The status's lines about planned work.
 pub fn warnings(cib: &Cib) -> Vec<Warning> {
     let mut all_warnings = Vec::new();
     let mut warn = |code, text: String| {

@@ -24,7 +24,9 @@ pub async fn command(ctx: &Ctx, params: NodeReturn) -> Done {
     }
     // Start the cluster on the node if needed, since it may not be enabled at boot.
     if !force
-        && view.map_or(node == here, |view| view.members().any(|it| it == node) && !view.is_online(&node))
+        && view.map_or(node == here, |view| {
+            view.members().any(|member| member == node) && !view.is_online(&node)
+        })
     {
         let nodes = Vec::from_iter((node != here).then(|| node.clone()));
         lifecycle::start(ctx, Where { nodes, wait: Wait::For(time), ..Where::default() }).await?;
@@ -49,13 +51,14 @@ pub(super) fn end_standby(cib: &mut Cib, node: &str) {
     records::set(cib, node, REASONS[0].1, "");
 }
 
+/// Waits for the node to join, ends its standby, and waits for its instances.
 pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     loop {
         let view = View::read(ctx).await?;
         // Wait until the start state is applied, because it would put the node in standby again.
         let has_joined = view.node(node).is_some_and(|state| state.attr(start_state::ATTRIBUTE).is_none());
-        let is_there = has_joined && view.is_online(node) && view.cluster.observed.quorate;
-        if is_there && view.change(ctx, |cib| end_standby(cib, node)).await? {
+        let is_ready = has_joined && view.is_online(node) && view.cluster.observed.quorate;
+        if is_ready && view.change(ctx, |cib| end_standby(cib, node)).await? {
             return complete(ctx, node, pace).await;
         }
         if Instant::now() >= pace.deadline {
@@ -70,7 +73,7 @@ pub(super) async fn run(ctx: &Ctx, node: &str, pace: Pace) -> Done {
 /// Waits for a node whose standby has ended, and then removes the record of its drain.
 pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     loop {
-        let reason = match follow(ctx, pace, |view| judge(view, node)).await? {
+        let reason = match follow(ctx, pace, |view| progress(view, node)).await? {
             Outcome::Failed(reason) | Outcome::TimedOut(reason) => reason,
             Outcome::Reached => match lagging(ctx, node).await? {
                 None => break,
@@ -97,11 +100,14 @@ pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
 async fn lagging(ctx: &Ctx, node: &str) -> Done<Option<String>> {
     let (view, site, suffix) = (View::read(ctx).await?, planned::site(ctx).await, format!("@{node}"));
     let findings = simulate(ctx, move || Ok(rhapsody_readiness::findings(&view.cib, &site))).await?;
-    let mut open = findings.into_iter().filter(|it| it.acknowledged.is_none());
-    Ok(open.find(|it| it.id.starts_with("replica-behind@") && it.id.ends_with(&suffix)).map(|it| it.text))
+    let mut unacknowledged = findings.into_iter().filter(|finding| finding.acknowledged.is_none());
+    Ok(unacknowledged
+        .find(|finding| finding.id.starts_with("replica-behind@") && finding.id.ends_with(&suffix))
+        .map(|finding| finding.text))
 }
 
-pub(super) fn judge(view: &View, node: &str) -> Progress {
+/// Evaluates whether the node's clone instances run again, and its replicas have caught up.
+pub(super) fn progress(view: &View, node: &str) -> Progress {
     let (config, record) = (&view.cluster.config, records::read::<Drain>(&view.cib, node, DRAIN));
     if records::is_on(&view.cib, node, "standby") {
         return Progress::Failed("it was put in standby again".to_owned());
@@ -111,7 +117,7 @@ pub(super) fn judge(view: &View, node: &str) -> Progress {
     }
     let Some(record) = record else { return Progress::Reached(Duration::ZERO) };
     let instances: Vec<Instance> = view.instances().collect();
-    let runs_here = |id: &str| instances.iter().any(|it| it.id == id && it.node == node);
+    let runs_here = |id: &str| instances.iter().any(|instance| instance.id == id && instance.node == node);
     let mut failures = view.failures().into_iter();
     if let Some((id, ..)) =
         failures.find(|(id, at, time)| at == node && *time >= record.reason.since && !runs_here(id))
@@ -120,24 +126,26 @@ pub(super) fn judge(view: &View, node: &str) -> Progress {
     }
     let mut hold = Duration::ZERO;
     for (id, before) in &record.clones {
-        let unit = view.services().find(|&unit| config[unit].name == *id);
-        let Some(unit) = unit.filter(|&unit| config[unit].target_role != Some(Role::Stopped)) else {
+        let primitive = view.services().find(|&primitive| config[primitive].name == *id);
+        let Some(primitive) =
+            primitive.filter(|&primitive| config[primitive].target_role != Some(Role::Stopped))
+        else {
             continue;
         };
-        let same = || instances.iter().filter(|it| it.id == id);
+        let same = || instances.iter().filter(|instance| instance.id == id);
         if !runs_here(id) && same().count() < before.running {
             return Progress::Waiting(format!("{id} does not run on it"));
         }
-        if !config.is_promotable(unit) {
+        if !config.is_promotable(primitive) {
             continue;
         }
         // Some agents give only one replica a score at a time, and that may now be another one.
         let promotable: Vec<&Instance> =
-            same().filter(|it| it.promoted || it.score >= before.score).collect();
-        if promotable.iter().all(|it| it.node != node) && promotable.len() < before.promotable {
+            same().filter(|instance| instance.promoted || instance.score >= before.score).collect();
+        if promotable.iter().all(|instance| instance.node != node) && promotable.len() < before.promotable {
             return Progress::Waiting(format!("the replica of {id} has not caught up"));
         }
-        hold = hold.max(view.score_time(unit));
+        hold = hold.max(view.score_time(primitive));
     }
     Progress::Reached(hold)
 }

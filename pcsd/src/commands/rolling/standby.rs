@@ -24,11 +24,12 @@ pub async fn maintenance(ctx: &Ctx, request: NodesOut) -> Done {
     take_out(ctx, request, REASONS[1], operations).await
 }
 
+/// Sets `attribute` on the selected nodes with one of the two operations, and records the reason in the same change.
 async fn take_out(
     ctx: &Ctx,
     request: NodesOut,
-    (attribute, name): (&str, &str),
-    [some, all]: [&str; 2],
+    (attribute, reason_attribute): (&str, &str),
+    [for_list, for_all]: [&str; 2],
 ) -> Done {
     let reason = reason(ctx, request.reason, request.until.as_deref())?;
     let nodes = match (request.all, request.nodes.is_empty()) {
@@ -37,8 +38,8 @@ async fn take_out(
         _ => request.nodes,
     };
     let (operation, params) = match request.all {
-        true => (all, json!({attribute: true})),
-        false => (some, json!({attribute: true, "node_names": nodes})),
+        true => (for_all, json!({attribute: true})),
+        false => (for_list, json!({attribute: true, "node_names": nodes})),
     };
     for attempt in 1..=ATTEMPTS_MAX {
         let old = cib::current(ctx).await?;
@@ -49,7 +50,7 @@ async fn take_out(
         }
         let listed: Vec<String> = records::nodes(&new).map(|(node, _)| node.to_owned()).collect();
         for node in listed.iter().filter(|node| request.all || nodes.contains(node)) {
-            records::write(&mut new, node, name, &reason);
+            records::write(&mut new, node, reason_attribute, &reason);
         }
         if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
             return Ok(());
@@ -58,6 +59,7 @@ async fn take_out(
     Err(Stop)
 }
 
+/// Validates the reason and the end time of a request.
 pub(super) fn reason(ctx: &Ctx, reason: Option<String>, until: Option<&str>) -> Done<Reason> {
     let refuse = |text: String| ctx.stop(messages::request_refused(text));
     let reason = reason.filter(|text| !text.trim().is_empty());
@@ -73,6 +75,7 @@ pub(super) fn reason(ctx: &Ctx, reason: Option<String>, until: Option<&str>) -> 
     Ok(Reason { by: ctx.user.name.clone(), since, reason, until })
 }
 
+/// Parses an end time, given as a duration from `now` or as a local time.
 pub(super) fn end(text: &str, now: i64) -> Result<i64, String> {
     let after = duration::parse_exact_ms(text).map(|ms| now.saturating_add((ms / 1000) as i64));
     let shown = text.escape_debug();

@@ -23,7 +23,7 @@ pub async fn apply(app: &Arc<App>) {
     let _alone = ONE_AT_A_TIME.lock().await;
     let node = crate::cluster_files::own_name(app);
     let values = app.engine().attribute(ATTRIBUTE.to_owned(), Some(node.clone())).await.unwrap_or_default();
-    let Some(value) = values.into_iter().find_map(|it| it.value) else { return };
+    let Some(value) = values.into_iter().find_map(|attribute| attribute.value) else { return };
     let ctx = background(app);
     if make_permanent(&ctx, &node, &value).await.is_err() {
         tracing::debug!("PCMK_node_start_state is not stored yet: {}", errors(&ctx));

@@ -83,13 +83,13 @@ fn a_drain_is_refused_if_a_service_or_the_quorum_would_be_lost() {
     let pinned = cluster(WEB, &(location("web", "n2", "-INFINITY") + &location("web", "n3", "-INFINITY")));
     assert!(refusal(&pinned, "n1", false).starts_with("web would stay down"));
     assert!(drain::check(&pinned, &site(), "n2", false).is_ok());
-    assert!(matches!(drain::judge(&drained(&pinned, "n1", true), "n1"), Progress::Stuck(_)));
+    assert!(matches!(drain::progress(&drained(&pinned, "n1", true), "n1"), Progress::Stuck(_)));
 
     let accepted = edited(&pinned, |cib| {
         let set = rhapsody_cib::ids::find(cib, "o").unwrap();
         rhapsody_cib::nvpair::set(cib, set, &rhapsody_readiness::acknowledged::property("web"), "local disk");
     });
-    assert_eq!(drain::judge(&drained(&accepted, "n1", false), "n1"), Progress::Reached(Duration::ZERO));
+    assert_eq!(drain::progress(&drained(&accepted, "n1", false), "n1"), Progress::Reached(Duration::ZERO));
 
     let healthy = cluster(WEB, "");
     assert!(refusal(&offline(&healthy, "n3"), "n1", true).contains("no quorum"));
@@ -113,20 +113,20 @@ fn a_node_is_out_from_its_drain_until_its_return() {
 fn a_return_waits_for_the_instance_and_then_for_a_fresh_score() {
     let in_standby = with(&drained(&cluster(DB, ""), "n1", false), "n1", "master-db", "-1000");
     let lifted = edited(&in_standby, |cib| returning::end_standby(cib, "n1"));
-    assert_eq!(returning::judge(&lifted, "n1"), Progress::Waiting("db does not run on it".to_owned()));
+    assert_eq!(returning::progress(&lifted, "n1"), Progress::Waiting("db does not run on it".to_owned()));
     for score in ["-1000", "1"] {
-        let progress = returning::judge(&with(&lifted, "n1", "master-db", score), "n1");
+        let progress = returning::progress(&with(&lifted, "n1", "master-db", score), "n1");
         assert_eq!(progress, Progress::Waiting("the replica of db has not caught up".to_owned()));
     }
     let caught_up = with(&lifted, "n1", "master-db", "980");
-    assert_eq!(returning::judge(&caught_up, "n1"), Progress::Reached(Duration::from_secs(8)));
+    assert_eq!(returning::progress(&caught_up, "n1"), Progress::Reached(Duration::from_secs(8)));
 }
 
 #[test]
 fn a_replica_that_had_no_score_needs_none_to_return() {
     let asynchronous = with(&cluster(DB, ""), "n3", "master-db", "-INFINITY");
     let back = with(&drained(&asynchronous, "n3", false), "n3", "standby", "");
-    assert!(matches!(returning::judge(&back, "n3"), Progress::Reached(_)));
+    assert!(matches!(returning::progress(&back, "n3"), Progress::Reached(_)));
 }
 
 #[test]
@@ -162,8 +162,14 @@ fn other_nodes_stop_a_reboot_whose_node_is_lost_or_late_or_whose_state_was_resto
 }
 
 fn rehearsal(view: &View, site: &Site) -> Vec<String> {
-    let line = |it: rhapsody_rest::rolling::RehearsedMove| {
-        format!("{} {} {:?} {}", it.resource, it.to, it.with, it.reason.unwrap_or_default())
+    let line = |planned: rhapsody_rest::rolling::RehearsedMove| {
+        format!(
+            "{} {} {:?} {}",
+            planned.resource,
+            planned.to,
+            planned.with,
+            planned.reason.unwrap_or_default()
+        )
     };
     plan::all(view, site, &[]).into_iter().map(line).collect()
 }
@@ -177,7 +183,7 @@ fn a_rehearsal_moves_colocated_resources_once_and_promotes_no_replica_without_a_
     }
     let mut finding = rhapsody_readiness::warning("replica-behind@db@n2", "it lags", "");
     finding.acknowledged = Some("known".to_owned());
-    let planned = plan::one(&view, &site(), &[finding], "db-clone", "n2").unwrap();
+    let planned = plan::single_move(&view, &site(), &[finding], "db-clone", "n2").unwrap();
     assert_eq!(planned.report.reason.as_deref(), Some("it lags"));
 }
 

@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// A CIB, and the scheduler's reading of it.
 pub struct View {
     pub cib: Cib,
     pub cluster: Cluster,
@@ -32,7 +33,7 @@ pub struct Place {
 
 /// A primitive, or an instance of it, that runs.
 pub struct Instance<'a> {
-    pub unit: ResourceIdx,
+    pub primitive: ResourceIdx,
     pub id: &'a str,
     pub node: &'a str,
     pub promoted: bool,
@@ -59,7 +60,8 @@ impl View {
     /// Whether the cluster is idle and still in exactly this state. It waits up to `timeout` for a busy cluster.
     pub async fn is_idle(&self, ctx: &Ctx, timeout: Duration) -> bool {
         let engine = ctx.app.engine();
-        engine.wait_idle(timeout).await.is_ok() && engine.snapshot().await.is_ok_and(|it| it.cib == self.text)
+        engine.wait_idle(timeout).await.is_ok()
+            && engine.snapshot().await.is_ok_and(|snapshot| snapshot.cib == self.text)
     }
 
     /// Applies an edit of this view's CIB. Returns false if the configuration has changed since.
@@ -104,14 +106,15 @@ impl View {
     }
 
     pub fn is_online(&self, name: &str) -> bool {
-        self.node(name).is_some_and(|it| it.online && !it.pending && !it.shutdown && !it.is_unclean())
+        self.node(name)
+            .is_some_and(|state| state.online && !state.pending && !state.shutdown && !state.is_unclean())
     }
 
     /// Returns a text such as `n2 is offline` if a node other than `except` is offline.
     pub fn offline(&self, except: &str) -> Option<String> {
         self.members()
             .find(|name| *name != except && !self.is_online(name))
-            .map(|it| format!("{it} is offline"))
+            .map(|name| format!("{name} is offline"))
     }
 
     /// Describes a rehearsal, or the drain of a node other than `except`. `--force` overrides neither.
@@ -129,36 +132,40 @@ impl View {
             state if state.standby => Some(format!("{name} is in standby")),
             _ => None,
         };
-        let out =
-            || self.offline(except).or_else(|| self.members().filter(|it| *it != except).find_map(set_aside));
+        let out = || {
+            self.offline(except).or_else(|| self.members().filter(|name| *it != except).find_map(set_aside))
+        };
         self.work_in_progress(except).or_else(|| (!force).then(out).flatten())
     }
 
     /// The configured primitives and their instances, without fence devices.
     pub fn services(&self) -> impl Iterator<Item = ResourceIdx> {
         let config = &self.cluster.config;
-        config
-            .units()
-            .filter(|&unit| config[unit].origin == Origin::Configured && !config[unit].is_fence_device())
+        config.units().filter(|&primitive| {
+            config[primitive].origin == Origin::Configured && !config[primitive].is_fence_device()
+        })
     }
 
+    /// The instances that run on online nodes, without failed ones and those that are still starting or being promoted.
     pub fn instances(&self) -> impl Iterator<Item = Instance<'_>> {
         let Cluster { config, observed, .. } = &self.cluster;
-        let is_ready = move |unit: &ResourceIdx| {
-            let task = observed[*unit].pending.map(|pending| pending.task);
-            !observed[*unit].failed && !matches!(task, Some(Task::Start | Task::Promote | Task::MigrateFrom))
+        let is_ready = move |primitive: &ResourceIdx| {
+            let task = observed[*primitive].pending.map(|pending| pending.task);
+            !observed[*primitive].failed
+                && !matches!(task, Some(Task::Start | Task::Promote | Task::MigrateFrom))
         };
-        self.services().filter(is_ready).flat_map(move |unit| {
-            let nodes = observed[unit].active.iter().filter(move |&&at| observed[at].online);
-            nodes.map(move |&at| {
-                let score = [&config[unit].id, &config[unit].name]
+        self.services().filter(is_ready).flat_map(move |primitive| {
+            let nodes =
+                observed[primitive].active.iter().filter(move |&&node_index| observed[node_index].online);
+            nodes.map(move |&node_index| {
+                let score = [&config[primitive].id, &config[primitive].name]
                     .into_iter()
-                    .find_map(|id| Score::parse(observed[at].attr(&format!("master-{id}"))?));
+                    .find_map(|id| Score::parse(observed[node_index].attr(&format!("master-{id}"))?));
                 Instance {
-                    unit,
-                    id: &config[unit].name,
-                    node: &config[at].name,
-                    promoted: observed[unit].role == Role::Promoted,
+                    primitive,
+                    id: &config[primitive].name,
+                    node: &config[node_index].name,
+                    promoted: observed[primitive].role == Role::Promoted,
                     score: score.map_or(0, |score| score.0),
                 }
             })
@@ -168,74 +175,85 @@ impl View {
     /// The enabled services that run nowhere, or are promoted nowhere.
     pub fn down(&self) -> BTreeSet<String> {
         let config = &self.cluster.config;
-        let serving = self.instances().filter(|it| it.promoted || !config.is_promotable(it.unit));
-        let serving: BTreeSet<&str> = serving.map(|it| it.id).collect();
-        let is_enabled = |unit: &ResourceIdx| config[*unit].target_role != Some(Role::Stopped);
-        let enabled = self.services().filter(is_enabled).map(|unit| config[unit].name.as_str());
+        let serving = self
+            .instances()
+            .filter(|instance| instance.promoted || !config.is_promotable(instance.primitive));
+        let serving: BTreeSet<&str> = serving.map(|instance| instance.id).collect();
+        let is_enabled = |primitive: &ResourceIdx| config[*primitive].target_role != Some(Role::Stopped);
+        let enabled = self.services().filter(is_enabled).map(|primitive| config[primitive].name.as_str());
         enabled.filter(|id| !serving.contains(id)).map(str::to_owned).collect()
     }
 
-    pub fn top(&self, unit: ResourceIdx) -> &str {
-        &self.cluster.config[self.cluster.config.outermost(unit)].name
+    /// The id of the outermost resource that contains this one.
+    pub fn top(&self, primitive: ResourceIdx) -> &str {
+        &self.cluster.config[self.cluster.config.outermost(primitive)].name
     }
 
+    /// Where each top-level resource runs or is promoted. Bundles and unpromoted clone instances are left out.
     pub fn places(&self) -> BTreeSet<Place> {
         let config = &self.cluster.config;
-        let is_placed = |it: &Instance| {
-            config.bundle_of(it.unit).is_none() && (it.promoted || config.clone_of(it.unit).is_none())
+        let is_placed = |instance: &Instance| {
+            config.bundle_of(instance.primitive).is_none()
+                && (instance.promoted || config.clone_of(instance.primitive).is_none())
         };
-        let place = |it: Instance| Place {
-            resource: self.top(it.unit).to_owned(),
-            node: it.node.to_owned(),
-            promoted: it.promoted,
+        let place = |instance: Instance| Place {
+            resource: self.top(instance.primitive).to_owned(),
+            node: instance.node.to_owned(),
+            promoted: instance.promoted,
         };
         self.instances().filter(is_placed).map(place).collect()
     }
 
     /// The running instances of a top-level resource on a node, in any role.
     pub fn instances_at<'a>(&'a self, place: &'a Place) -> impl Iterator<Item = Instance<'a>> {
-        self.instances().filter(move |it| it.node == place.node && self.top(it.unit) == place.resource)
+        self.instances().filter(move |instance| {
+            instance.node == place.node && self.top(instance.primitive) == place.resource
+        })
     }
 
-    fn monitors(&self, unit: ResourceIdx) -> impl Iterator<Item = &Operation> {
-        let operations = self.cluster.config[unit].operations.iter();
+    fn monitors(&self, primitive: ResourceIdx) -> impl Iterator<Item = &Operation> {
+        let operations = self.cluster.config[primitive].operations.iter();
         operations.filter(|op| op.enabled && op.name == "monitor" && op.interval_ms > 0)
     }
 
     /// The time within which an agent replaces a promotion score from before the instance's start.
-    pub fn score_time(&self, unit: ResourceIdx) -> Duration {
-        let longest = self.monitors(unit).map(|op| op.interval_ms).max();
+    pub fn score_time(&self, primitive: ResourceIdx) -> Duration {
+        let longest = self.monitors(primitive).map(|op| op.interval_ms).max();
         longest.map_or(Duration::ZERO, |ms| Duration::from_millis(ms.min(u32::MAX.into()) + 1000))
     }
 
     /// Whether the recurring monitor for the instance's role has succeeded. True if it has no such monitor.
     pub fn is_monitored(&self, instance: &Instance) -> bool {
         let Cluster { config, observed, .. } = &self.cluster;
-        let histories = observed[instance.unit].histories.iter();
-        let records =
-            histories.filter(|it| config[it.node].name == instance.node).flat_map(|it| observed.records(it));
-        let done: Vec<u64> =
-            records.filter(|it| it.result == Verdict::Done).map(|it| it.interval_ms.into()).collect();
+        let histories = observed[instance.primitive].histories.iter();
+        let records = histories
+            .filter(|history| config[history.node].name == instance.node)
+            .flat_map(|history| observed.records(history));
+        let done: Vec<u64> = records
+            .filter(|record| record.result == Verdict::Done)
+            .map(|record| record.interval_ms.into())
+            .collect();
         let fits = |op: &&Operation| {
             (op.role == Some(Role::Promoted)) == instance.promoted && op.role != Some(Role::Stopped)
         };
-        let mut intervals = self.monitors(instance.unit).filter(fits).map(|op| op.interval_ms).peekable();
+        let mut intervals =
+            self.monitors(instance.primitive).filter(fits).map(|op| op.interval_ms).peekable();
         intervals.peek().is_none() || intervals.any(|interval| done.contains(&interval))
     }
 
     /// The services that have a fail count, each with its node and the time of the last failure.
     pub fn failures(&self) -> BTreeSet<(String, String, i64)> {
         let Cluster { config, observed, .. } = &self.cluster;
-        let of_unit = |unit: ResourceIdx| {
-            observed[unit].fail_counts.iter().filter(|count| count.effective > 0).map(move |count| {
+        let of_primitive = |primitive: ResourceIdx| {
+            observed[primitive].fail_counts.iter().filter(|count| count.effective > 0).map(move |count| {
                 (
-                    config[unit].name.to_string(),
+                    config[primitive].name.to_string(),
                     config[count.node].name.to_string(),
                     count.last_failure.unwrap_or(0),
                 )
             })
         };
-        self.services().flat_map(of_unit).collect()
+        self.services().flat_map(of_primitive).collect()
     }
 
     /// Describes a failure, with the operation and the agent's reason if the history has them.
@@ -244,7 +262,7 @@ impl View {
         let failure = status.failures.iter().find(|failure| {
             let key = failure.op_key.as_deref().unwrap_or(&failure.id);
             let instance = key.rsplit_once(&format!("_{}_", failure.task)).map(|(instance, _)| instance);
-            failure.node == node && instance.and_then(|it| it.split(':').next()) == Some(id)
+            failure.node == node && instance.and_then(|name| name.split(':').next()) == Some(id)
         });
         let Some(failure) = failure else { return format!("{id} failed on {node}") };
         let result = match failure.exit_reason.as_str() {

@@ -17,7 +17,9 @@ use tokio::task::JoinHandle;
 const TICK: Duration = Duration::from_secs(1);
 /// A command that is still running gets this long to take a step itself, and to report it.
 const DELAY: Duration = Duration::from_secs(10);
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// A due time in the past, which makes the next tick check again.
+const NEXT_TICK: i64 = 0;
 
 #[derive(Default)]
 struct Watch {
@@ -58,7 +60,7 @@ impl Watch {
             return Ok(());
         }
         let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
-        self.due = Some(0);
+        self.due = Some(NEXT_TICK);
         // Until it is online with quorum, this node may have an old configuration.
         if !view.cluster.observed.quorate || !view.is_online(&here) {
             return Ok(());
@@ -70,16 +72,16 @@ impl Watch {
         for (node, record) in records::all::<Drain>(&view.cib, DRAIN) {
             let is_standby = records::is_on(&view.cib, &node, "standby");
             if !(is_standby && record.complete) {
-                due = Some(0);
+                due = Some(NEXT_TICK);
                 self.spawn(ctx, format!("drain of {node}"), move |ctx| complete_drain(ctx, node, is_standby));
             }
         }
         if records::rehearsal(&view.cib).is_some() {
-            due = Some(0);
+            due = Some(NEXT_TICK);
             self.spawn(ctx, "rehearsal".to_owned(), |ctx| async move { rehearsal::recover(&ctx).await });
         }
         if let Some(run) = self.history.supervise(ctx, &view, &here).await? {
-            due = Some(0);
+            due = Some(NEXT_TICK);
             if run.node() == Some(&here) {
                 self.spawn(ctx, "rolling reboot".to_owned(), |ctx| reboot::take_step(ctx, run));
             }
@@ -97,12 +99,12 @@ impl Watch {
         if self.jobs.contains_key(&name) {
             return;
         }
-        let (ctx, what) = (background(&ctx.app), name.clone());
+        let (ctx, job_name) = (background(&ctx.app), name.clone());
         let job = job(ctx.clone());
         let logged = async move {
             if job.await.is_err() {
-                tracing::info!("{what}: {}", errors(&ctx));
-                tokio::time::sleep(RETRY).await;
+                tracing::info!("{job_name}: {}", errors(&ctx));
+                tokio::time::sleep(RETRY_INTERVAL).await;
             }
         };
         self.jobs.insert(name, tokio::spawn(logged));

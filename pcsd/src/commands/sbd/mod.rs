@@ -7,7 +7,7 @@ pub mod setup;
 use super::hosts::warn_unreachable;
 use super::{Ctx, Done};
 use crate::daemons::{Daemon, sbd};
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use indexmap::IndexMap;
 use rhapsody_api::messages;
 use rhapsody_rest::Nothing;
@@ -16,24 +16,26 @@ use rhapsody_rest::fencing::SbdState;
 use serde_json::Value;
 
 pub async fn config(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Option<String>>> {
-    let ask = Ask::get("remote/get_sbd_config", &ctx.user).within(ctx.request_time(peers::REQUEST_TIME));
+    let request = PeerRequest::get("remote/get_sbd_config", &ctx.user)
+        .with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut texts = IndexMap::new();
-    for (node, answer) in peers::ask_all(&ctx.app, &ctx.nodes()?, &ask).await {
-        let text = answer.inspect_err(|error| warn_unreachable(ctx, &node, &ask.path, error)).ok();
+    for (node, response) in peers::send_all(&ctx.app, &ctx.nodes()?, &request).await {
+        let text = response.inspect_err(|error| warn_unreachable(ctx, &node, &request.path, error)).ok();
         texts.insert(node, text);
     }
     Ok(texts)
 }
 
 pub async fn status(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, SbdState>> {
-    let ask = Ask::post("remote/check_sbd", &ctx.user, &[("watchdog", ""), ("device_list", "[]")]);
-    let ask = ask.within(ctx.request_time(peers::REQUEST_TIME));
+    let request =
+        PeerRequest::post("remote/check_sbd", &ctx.user, &[("watchdog", ""), ("device_list", "[]")]);
+    let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut states = IndexMap::new();
-    for (node, answer) in peers::ask_all(&ctx.app, &ctx.nodes()?, &ask).await {
-        let answer = answer.inspect_err(|error| warn_unreachable(ctx, &node, &ask.path, error));
-        let answer = answer.unwrap_or_default();
-        let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
-        let state = |name: &str| answer["sbd"][name].as_bool();
+    for (node, response) in peers::send_all(&ctx.app, &ctx.nodes()?, &request).await {
+        let response = response.inspect_err(|error| warn_unreachable(ctx, &node, &request.path, error));
+        let response = response.unwrap_or_default();
+        let response: Value = serde_json::from_str(&response).unwrap_or_default();
+        let state = |name: &str| response["sbd"][name].as_bool();
         let state =
             SbdState { installed: state("installed"), enabled: state("enabled"), running: state("running") };
         states.insert(node, state);

@@ -38,7 +38,8 @@ fn is_action(value: &str) -> bool {
     flush <= 1 && action <= 1 && flush + action == value.split(',').count()
 }
 
-pub fn of(request: &EnableSbd, nodes: &[String], reports: &mut Reports) -> Plan {
+/// Derives each node's setup from the request, and adds its problems to `reports`.
+pub fn build(request: &EnableSbd, nodes: &[String], reports: &mut Reports) -> Plan {
     let is_settable = |name: &str| {
         name.starts_with(|c: char| c.is_ascii_alphabetic())
             && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -107,14 +108,14 @@ impl NodeSetup {
             return with_variables(existing, options);
         }
         let derived = [self.devices.join(";"), format!("-n {node}"), "yes".to_owned(), self.watchdog.clone()];
-        let mut wanted = options.clone();
-        wanted.extend(DERIVED.map(str::to_owned).into_iter().zip(derived));
-        with_variables(template, &wanted)
+        let mut variables = options.clone();
+        variables.extend(DERIVED.map(str::to_owned).into_iter().zip(derived));
+        with_variables(template, &variables)
     }
 }
 
 /// Sets variables in `template`. An empty value removes the variable.
-fn with_variables(template: &str, wanted: &Options) -> String {
+fn with_variables(template: &str, variables: &Options) -> String {
     let assignment = |name: &str, value: &str| match value {
         "" => String::new(),
         _ if value.chars().all(|c| c.is_ascii_alphanumeric() || "/,._-".contains(c)) => {
@@ -122,13 +123,13 @@ fn with_variables(template: &str, wanted: &Options) -> String {
         }
         _ => format!("{name}=\"{value}\"\n"),
     };
-    let mut missing = wanted.clone();
+    let mut missing = variables.clone();
     let mut text = String::new();
     for line in template.lines() {
         match line
             .split_once('=')
             .map(|(name, _)| name.trim().trim_start_matches("export "))
-            .filter(|name| wanted.contains_key(*name))
+            .filter(|name| variables.contains_key(*name))
         {
             Some(name) => text.extend(missing.shift_remove(name).map(|value| assignment(name, &value))),
             None => text.extend([line, "\n"]),
@@ -146,8 +147,11 @@ mod tests {
 
     fn planned(request: &Value) -> (Plan, Vec<String>) {
         let mut reports = Reports::default();
-        let plan =
-            of(&serde_json::from_value(request.clone()).unwrap(), &["n1".into(), "n2".into()], &mut reports);
+        let plan = build(
+            &serde_json::from_value(request.clone()).unwrap(),
+            &["n1".into(), "n2".into()],
+            &mut reports,
+        );
         let errors = reports.into_list().into_iter().filter(|report| report.is_error());
         (plan, errors.map(|report| report.message.code).collect())
     }

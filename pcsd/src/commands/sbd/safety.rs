@@ -114,7 +114,7 @@ pub async fn keep_tie_breaker(ctx: &Ctx, before: &Conf, after: Conf, running: &[
     with_tie_breaker(ctx, after, running.is_empty() && old.auto_tie_breaker.is_none()).await
 }
 
-/// Refuses a watchdog wait that would not fence. With such a value, Pacemaker exits on every node.
+/// Refuses a `stonith-watchdog-timeout` that would not fence. With such a value, Pacemaker exits on every node.
 pub async fn check_timeout(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
     for name in TIMEOUT_PROPERTIES {
         let Some(value) = new.property(name).filter(|value| old.property(name) != Some(value)) else {

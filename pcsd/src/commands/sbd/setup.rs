@@ -6,7 +6,7 @@ use crate::commands::conf::{self, push};
 use crate::commands::services::{self, all_succeeded};
 use crate::commands::{Ctx, Done, Stop};
 use crate::daemons::{Daemon, sbd};
-use crate::peers::{self, Ask};
+use crate::peers::{self, PeerRequest};
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_ops::options::Options;
@@ -23,14 +23,14 @@ pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
     let before = conf::read(ctx)?;
     let names = push::names(&before);
     let mut reports = Reports::default();
-    let mut plan = plan::of(&request, &names, &mut reports);
-    pass_on(ctx, reports)?;
+    let mut plan = plan::build(&request, &names, &mut reports);
+    report_and_stop_on_error(ctx, reports)?;
     services::require(ctx, Daemon::Sbd)?;
-    let nodes = push::ask_nodes(ctx, &names, skip_offline).await?;
+    let nodes = push::query_nodes(ctx, &names, skip_offline).await?;
     plan.retain(|node, _| nodes.reached.contains(node));
     if sbd::is_built_in(&ctx.app) {
         keep_existing_files(ctx, &request, &mut plan).await?;
-        fit_timeout(ctx, &plan, &before, &mut request.sbd_options).await?;
+        raise_sbd_watchdog_timeout(ctx, &plan, &before, &mut request.sbd_options).await?;
     }
     check_nodes(ctx, &plan, !request.no_watchdog_validation).await?;
     if !plan::has_disks(&plan) {
@@ -39,9 +39,10 @@ pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
             push::to_all(ctx, &before, after, skip_offline).await?;
         }
     }
-    // The old wait may be too short for the new watchdog timeout. The core never waits less than it has computed.
+    // Remove `stonith-watchdog-timeout`, which may be too short for the new `SBD_WATCHDOG_TIMEOUT`. It can stay for the
+    // embedded core without disks, which waits at least as long as the announced watchdog timeout requires.
     if !sbd::is_built_in(&ctx.app) || plan::has_disks(&plan) {
-        change_timeout(ctx, &nodes, "remote/remove_stonith_watchdog_timeout").await?;
+        reset_stonith_watchdog_timeout(ctx, &nodes, "remote/remove_stonith_watchdog_timeout").await?;
     }
     install(ctx, &plan, &request.sbd_options).await?;
     if !nodes.running.is_empty() {
@@ -56,10 +57,10 @@ async fn keep_existing_files(ctx: &Ctx, request: &EnableSbd, plan: &mut Plan) ->
         return Ok(());
     }
     let nodes: Vec<String> = plan.keys().cloned().collect();
-    for (node, answer) in
-        peers::ask_all(&ctx.app, &nodes, &Ask::get("remote/get_sbd_config", &ctx.user)).await
+    for (node, response) in
+        peers::send_all(&ctx.app, &nodes, &PeerRequest::get("remote/get_sbd_config", &ctx.user)).await
     {
-        let Ok(text) = answer else { continue };
+        let Ok(text) = response else { continue };
         let refuse =
             |reason: String| ctx.fail(Report::error(messages::sbd_settings_unsafe(&reason)).on_node(&node));
         let Settings { watchdog, disks, .. } = Settings::parse(&text).map_err(refuse)?;
@@ -67,11 +68,12 @@ async fn keep_existing_files(ctx: &Ctx, request: &EnableSbd, plan: &mut Plan) ->
     }
     let mut reports = Reports::default();
     plan.iter().for_each(|(node, setup)| setup.check(node, plan::has_disks(plan), &mut reports));
-    pass_on(ctx, reports)
+    report_and_stop_on_error(ctx, reports)
 }
 
-/// Raises a watchdog timeout that is too short. If the request sets it explicitly, it is refused instead.
-async fn fit_timeout(ctx: &Ctx, plan: &Plan, conf: &Conf, options: &mut Options) -> Done {
+/// Raises `SBD_WATCHDOG_TIMEOUT` if it is too short for diskless sbd. A too short value in the request is refused
+/// instead.
+async fn raise_sbd_watchdog_timeout(ctx: &Ctx, plan: &Plan, conf: &Conf, options: &mut Options) -> Done {
     let template = local_config(ctx, Nothing {}).await?.unwrap_or_default();
     let needed_s = safety::timeout_min_s(conf);
     for (node, setup) in plan {
@@ -87,18 +89,18 @@ async fn fit_timeout(ctx: &Ctx, plan: &Plan, conf: &Conf, options: &mut Options)
 
 pub async fn disable(ctx: &Ctx, request: DisableSbd) -> Done {
     let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
-    let nodes = push::ask_nodes(ctx, &ctx.nodes()?, skip_offline).await?;
-    change_timeout(ctx, &nodes, "remote/set_stonith_watchdog_timeout_to_zero").await?;
+    let nodes = push::query_nodes(ctx, &ctx.nodes()?, skip_offline).await?;
+    reset_stonith_watchdog_timeout(ctx, &nodes, "remote/set_stonith_watchdog_timeout_to_zero").await?;
     services::control_on(ctx, &nodes.reached, Daemon::Sbd, ServiceAction::Disable).await?;
     ctx.warning(messages::cluster_restart_required_to_apply_changes());
     Ok(())
 }
 
-/// Changes the timeout property through one running node, or on every node of a stopped cluster, where each has its own
-/// CIB.
-async fn change_timeout(ctx: &Ctx, nodes: &push::Nodes, path: &str) -> Done {
-    let asked = nodes.running.get(..1).unwrap_or(&nodes.reached);
-    services::ask_all(ctx, asked, &Ask::get(path, &ctx.user)).await.map(drop)
+/// Calls the route at `path`, which removes `stonith-watchdog-timeout` or sets it to 0. One running node is enough. In
+/// a stopped cluster every node is called, because each has its own CIB.
+async fn reset_stonith_watchdog_timeout(ctx: &Ctx, nodes: &push::Nodes, path: &str) -> Done {
+    let targets = nodes.running.get(..1).unwrap_or(&nodes.reached);
+    services::send_all(ctx, targets, &PeerRequest::get(path, &ctx.user)).await.map(drop)
 }
 
 /// Plans the sbd setup of new nodes to match this node's. The plan is empty if this node does not use sbd.
@@ -115,7 +117,7 @@ pub async fn plan_new_nodes(ctx: &Ctx, nodes: &[NewNode], check_watchdogs: bool)
             reports.error(messages::sbd_not_used_cannot_set_sbd_options(name, option));
         }
     }
-    pass_on(ctx, reports)?;
+    report_and_stop_on_error(ctx, reports)?;
     check_nodes(ctx, &plan, check_watchdogs).await?;
     Ok(plan)
 }
@@ -128,34 +130,39 @@ pub async fn install(ctx: &Ctx, plan: &Plan, options: &Options) -> Done {
     }
     let template = local_config(ctx, Nothing {}).await?.unwrap_or_default();
     let nodes: Vec<String> = plan.keys().cloned().collect();
-    let ask =
-        |node: &str| Ask::post(PATH, &ctx.user, &[("config", &plan[node].config(node, options, &template))]);
-    for (node, _) in all_succeeded(ctx, PATH, peers::each(&ctx.app, &nodes, ask).await)? {
+    let request_for = |node: &str| {
+        PeerRequest::post(PATH, &ctx.user, &[("config", &plan[node].config(node, options, &template))])
+    };
+    for (node, _) in all_succeeded(ctx, PATH, peers::send_each(&ctx.app, &nodes, request_for).await)? {
         ctx.report(Report::info(messages::sbd_config_accepted_by_node()).on_node(node));
     }
     services::control_on(ctx, &nodes, Daemon::Sbd, ServiceAction::Enable).await
 }
 
+/// Checks that each node has sbd and its disks, and with `check_watchdogs` its watchdog.
 async fn check_nodes(ctx: &Ctx, plan: &Plan, check_watchdogs: bool) -> Done {
     const PATH: &str = "remote/check_sbd";
     let nodes: Vec<String> = plan.keys().cloned().collect();
-    let ask = |node: &str| {
+    let request_for = |node: &str| {
         let watchdog = if check_watchdogs { plan[node].watchdog.as_str() } else { "" };
-        Ask::post(
+        PeerRequest::post(
             PATH,
             &ctx.user,
             &[("watchdog", watchdog), ("device_list", &json!(plan[node].devices).to_string())],
         )
     };
     let mut reports = Reports::default();
-    for (node, answer) in all_succeeded(ctx, PATH, peers::each(&ctx.app, &nodes, ask).await)? {
-        problems(&answer).into_iter().for_each(|problem| reports.add(Report::error(problem).on_node(&node)));
+    for (node, response) in all_succeeded(ctx, PATH, peers::send_each(&ctx.app, &nodes, request_for).await)? {
+        problems(&response)
+            .into_iter()
+            .for_each(|problem| reports.add(Report::error(problem).on_node(&node)));
     }
-    pass_on(ctx, reports)
+    report_and_stop_on_error(ctx, reports)
 }
 
-fn problems(answer: &str) -> Vec<Message> {
-    let Ok(check) = serde_json::from_str::<SbdCheck>(answer) else {
+/// The problems that a node's response to `check_sbd` shows.
+fn problems(response: &str) -> Vec<Message> {
+    let Ok(check) = serde_json::from_str::<SbdCheck>(response) else {
         return vec![messages::invalid_response_format("check_sbd")];
     };
     let missing = (!check.sbd.installed).then(|| messages::service_not_installed(&["sbd"]));
@@ -171,7 +178,7 @@ fn problems(answer: &str) -> Vec<Message> {
     missing.into_iter().chain(watchdog).chain(disks).collect()
 }
 
-fn pass_on(ctx: &Ctx, reports: Reports) -> Done {
+fn report_and_stop_on_error(ctx: &Ctx, reports: Reports) -> Done {
     let failed = reports.failed();
     reports.into_list().into_iter().for_each(|report| ctx.report(report));
     if failed { Err(Stop) } else { Ok(()) }

@@ -17,21 +17,24 @@ pub struct Request {
     pub ended_s: i64,
 }
 
+/// How a unit's process ended, and the last lines of that run.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Excerpt {
     pub exit: Option<String>,
     pub lines: Vec<String>,
 }
 
-pub async fn part(ctx: &Ctx, request: Document) -> Done<Document> {
+/// Handles a [`Request`] with this node's journal.
+pub async fn local_excerpt(ctx: &Ctx, request: Document) -> Done<Document> {
     on_nodes::serve(ctx, request, |query: Request| {
-        let words = [
+        let arguments = [
             format!("--unit={}", query.unit),
             format!("--until=@{}", query.ended_s.saturating_add(2)),
             format!("--lines={ENTRIES_MAX}"),
         ];
-        let words = words.into_iter().chain(["--reverse", "--output=json", "--quiet"].map(str::to_owned));
-        excerpt(&super::output("journalctl", words.collect()).unwrap_or_default(), query.began_s)
+        let arguments =
+            arguments.into_iter().chain(["--reverse", "--output=json", "--quiet"].map(str::to_owned));
+        excerpt(&super::output("journalctl", arguments.collect()).unwrap_or_default(), query.began_s)
     })
     .await
 }
@@ -46,24 +49,24 @@ pub fn exit_text(code: &str, status: &str) -> String {
 
 /// Extracts the unit's last run before the failure. `entries` has the newest first.
 fn excerpt(entries: &str, began_s: i64) -> Excerpt {
-    let mut found = Excerpt::default();
+    let mut result = Excerpt::default();
     for entry in entries.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
         let field = |name: &str| entry[name].as_str();
-        if let (None, Some(code), Some(status)) = (&found.exit, field("EXIT_CODE"), field("EXIT_STATUS")) {
-            found.exit = Some(exit_text(code, status));
+        if let (None, Some(code), Some(status)) = (&result.exit, field("EXIT_CODE"), field("EXIT_STATUS")) {
+            result.exit = Some(exit_text(code, status));
         }
-        let is_start =
-            field("JOB_TYPE") == Some("start") && field("JOB_RESULT").is_none_or(|it| it == "done");
-        found.lines.extend(field("MESSAGE").map(|text| text.chars().take(LINE_CHARS_MAX).collect()));
+        let is_start = field("JOB_TYPE") == Some("start")
+            && field("JOB_RESULT").is_none_or(|job_result| job_result == "done");
+        result.lines.extend(field("MESSAGE").map(|text| text.chars().take(LINE_CHARS_MAX).collect()));
         let time_us = field("__REALTIME_TIMESTAMP").and_then(|text| text.parse::<i64>().ok());
         // Stop at the start of the failed run. A later start may belong to the recovery.
-        if is_start && (found.exit.is_some() || time_us.is_some_and(|us| us / 1_000_000 < began_s)) {
+        if is_start && (result.exit.is_some() || time_us.is_some_and(|us| us / 1_000_000 < began_s)) {
             break;
         }
     }
-    found.lines.truncate(LINES_MAX);
-    found.lines.reverse();
-    found
+    result.lines.truncate(LINES_MAX);
+    result.lines.reverse();
+    result
 }
 
 #[cfg(test)]

@@ -18,19 +18,21 @@ use std::time::Duration;
 
 /// The most failures that are described, because each costs a run of journalctl.
 const FAILURES_MAX: usize = 10;
-const TOOL_TIME_MS: u64 = 3000;
-const NODE_TIME: Duration = Duration::from_secs(4);
+const TOOL_TIMEOUT_MS: u64 = 3000;
+const NODE_TIMEOUT: Duration = Duration::from_secs(4);
 
+/// The name of a primitive's systemd unit, if it is of that class.
 pub fn unit_of(cib: &Cib, primitive: Element) -> Option<&str> {
     cib.attr(primitive, "type").filter(|_| cib.attr(primitive, "class") == Some("systemd"))
 }
 
-fn output(program: &str, words: Vec<String>) -> Option<String> {
-    let command = Command { args: words, stdout_bytes_max: 1 << 20, ..Command::new(program) };
-    let finished = exec::run(&command.timeout_ms(TOOL_TIME_MS));
+fn output(program: &str, arguments: Vec<String>) -> Option<String> {
+    let command = Command { args: arguments, stdout_bytes_max: 1 << 20, ..Command::new(program) };
+    let finished = exec::run(&command.timeout_ms(TOOL_TIMEOUT_MS));
     (finished.end == End::Exited(0)).then_some(finished.stdout)
 }
 
+/// Describes the most recent failures of units. Only a user who may see secrets gets the log lines.
 pub async fn failures(ctx: &Ctx, request: UnitFailuresOf) -> Done<Vec<UnitFailure>> {
     let cib = cib::current(ctx).await?;
     let status = Status::new(&cib, rhapsody_host::unix_seconds() as i64);
@@ -41,17 +43,17 @@ pub async fn failures(ctx: &Ctx, request: UnitFailuresOf) -> Done<Vec<UnitFailur
         let is_within = |scope: Element| [failed, service].iter().any(|e| cib.is_within(*e, scope));
         unit_of(&cib, service).filter(|_| scope.is_none_or(|scope| scope.is_some_and(is_within)))
     };
-    let mut found: Vec<(&Failure, &str)> =
-        status.failures.iter().filter_map(|it| Some((it, with_unit(it)?))).collect();
-    found.sort_by_key(|(failure, _)| failure.last_rc_change);
-    found.drain(..found.len().saturating_sub(FAILURES_MAX));
+    let mut failed_units: Vec<(&Failure, &str)> =
+        status.failures.iter().filter_map(|failure| Some((failure, with_unit(failure)?))).collect();
+    failed_units.sort_by_key(|(failure, _)| failure.last_rc_change);
+    failed_units.drain(..failed_units.len().saturating_sub(FAILURES_MAX));
     let is_online = |name: &str| status.nodes.iter().any(|node| node.name == name && node.online);
-    let mut asked = Vec::new();
-    for (failure, unit) in &found {
-        asked.push(excerpt(ctx, failure, unit, is_online(&failure.node)));
+    let mut requests = Vec::new();
+    for (failure, unit) in &failed_units {
+        requests.push(excerpt(ctx, failure, unit, is_online(&failure.node)));
     }
-    let excerpts = futures_util::future::join_all(asked).await;
-    let hidden = match acl_filter::knows_secrets(&ctx.app, &ctx.user) && !found.is_empty() {
+    let excerpts = futures_util::future::join_all(requests).await;
+    let hidden = match acl_filter::knows_secrets(&ctx.app, &ctx.user) && !failed_units.is_empty() {
         true => Some(secrets::hide(&mut *cib::whole(ctx).await?)),
         false => None,
     };
@@ -75,7 +77,7 @@ pub async fn failures(ctx: &Ctx, request: UnitFailuresOf) -> Done<Vec<UnitFailur
         (described.unit, described.exit) = (unit.to_owned(), excerpt.exit);
         described
     };
-    Ok(found.into_iter().zip(excerpts).map(describe).collect())
+    Ok(failed_units.into_iter().zip(excerpts).map(describe).collect())
 }
 
 /// Fetches the journal excerpt of a failure. It is empty if the node does not respond.
@@ -84,6 +86,7 @@ async fn excerpt(ctx: &Ctx, failure: &Failure, unit: &str, is_online: bool) -> E
     let ended_s = began_s.saturating_add(failure.exec.parse::<i64>().unwrap_or(0) / 1000);
     let query = json!(Request { unit: unit.to_owned(), began_s, ended_s });
     let nodes = std::slice::from_ref(&failure.node);
-    let mut answers = on_nodes::run(ctx, nodes, rhapsody_rest::UNIT_JOURNAL_PART, query, NODE_TIME).await;
-    answers.pop().and_then(|(_, answer)| answer.ok()).unwrap_or_default()
+    let mut responses =
+        on_nodes::run(ctx, nodes, rhapsody_rest::UNIT_JOURNAL_PART, query, NODE_TIMEOUT).await;
+    responses.pop().and_then(|(_, response)| response.ok()).unwrap_or_default()
 }

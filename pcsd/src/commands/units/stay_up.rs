@@ -11,48 +11,55 @@ use std::time::Duration;
 /// How long a unit must stay up. Pacemaker waits as long in every start of a unit, so this adds no delay on that
 /// engine.
 const STAY_UP: Duration = Duration::from_secs(2);
-const NODE_TIME: Duration = Duration::from_secs(10);
+const NODE_TIMEOUT: Duration = Duration::from_secs(10);
 const PROPERTIES: &str = "ActiveState,InvocationID,ActiveEnterTimestampMonotonic,ExecMainCode,ExecMainStatus";
 
 type Properties = BTreeMap<String, String>;
 
 /// Watches each (node, unit), and returns how those ended that did not stay up. A node that does not respond, such as
 /// one with an older pcsd, counts as no failure.
-pub async fn ended(ctx: &Ctx, places: BTreeSet<(String, String)>) -> BTreeMap<(String, String), String> {
-    let nodes: BTreeSet<&String> = places.iter().map(|(node, _)| node).collect();
-    let mut asked = Vec::new();
+pub async fn ended(ctx: &Ctx, watched: BTreeSet<(String, String)>) -> BTreeMap<(String, String), String> {
+    let nodes: BTreeSet<&String> = watched.iter().map(|(node, _)| node).collect();
+    let mut requests = Vec::new();
     for node in nodes {
         let units: Vec<&String> =
-            places.iter().filter(|place| place.0 == *node).map(|place| &place.1).collect();
+            watched.iter().filter(|entry| entry.0 == *node).map(|entry| &entry.1).collect();
         let (nodes, call) = (std::slice::from_ref(node), rhapsody_rest::UNIT_STAYS_UP_PART);
-        asked.push(on_nodes::run::<BTreeMap<String, String>>(ctx, nodes, call, json!(units), NODE_TIME));
+        requests.push(on_nodes::run::<BTreeMap<String, String>>(
+            ctx,
+            nodes,
+            call,
+            json!(units),
+            NODE_TIMEOUT,
+        ));
     }
-    let mut found = BTreeMap::new();
-    for (node, answer) in futures_util::future::join_all(asked).await.into_iter().flatten() {
-        found.extend(answer.into_iter().flatten().map(|(unit, how)| ((node.clone(), unit), how)));
+    let mut ends = BTreeMap::new();
+    for (node, response) in futures_util::future::join_all(requests).await.into_iter().flatten() {
+        ends.extend(response.into_iter().flatten().map(|(unit, how)| ((node.clone(), unit), how)));
     }
-    found
+    ends
 }
 
-pub async fn part(ctx: &Ctx, request: Document) -> Done<Document> {
+pub async fn watch_locally(ctx: &Ctx, request: Document) -> Done<Document> {
     on_nodes::serve(ctx, request, |units: Vec<String>| watch(&units).unwrap_or_default()).await
 }
 
+/// Waits until the newest of the units has been up for [`STAY_UP`], and describes those that ended.
 fn watch(units: &[String]) -> Option<BTreeMap<String, String>> {
     let before = show(units)?;
     let now = Duration::try_from(clock_gettime(ClockId::Monotonic)).ok()?;
     let started_us =
         before.iter().filter_map(|unit| unit.get("ActiveEnterTimestampMonotonic")?.parse().ok()).max()?;
-    let left = STAY_UP.saturating_sub(now.saturating_sub(Duration::from_micros(started_us)));
-    std::thread::sleep(left);
-    let after = if left.is_zero() { before.clone() } else { show(units)? };
+    let remaining = STAY_UP.saturating_sub(now.saturating_sub(Duration::from_micros(started_us)));
+    std::thread::sleep(remaining);
+    let after = if remaining.is_zero() { before.clone() } else { show(units)? };
     let states = units.iter().zip(before.iter().zip(&after));
     Some(states.filter_map(|(unit, (before, after))| Some((unit.clone(), end(before, after)?))).collect())
 }
 
 fn show(units: &[String]) -> Option<Vec<Properties>> {
-    let words = ["show".to_owned(), format!("--property={PROPERTIES}"), "--".to_owned()];
-    let text = super::output("systemctl", [&words, units].concat())?;
+    let arguments = ["show".to_owned(), format!("--property={PROPERTIES}"), "--".to_owned()];
+    let text = super::output("systemctl", [&arguments, units].concat())?;
     Some(text.split("\n\n").map(properties).collect()).filter(|all: &Vec<_>| all.len() == units.len())
 }
 
@@ -67,6 +74,7 @@ fn end(before: &Properties, after: &Properties) -> Option<String> {
     if is_active && before.get("InvocationID") == after.get("InvocationID") {
         return None;
     }
+    // `ExecMainCode` is 0 while the process runs, 1 (`CLD_EXITED`) after an exit, and higher after a signal.
     let exit = |unit: &Properties| match unit.get("ExecMainCode")?.as_str() {
         "0" => None,
         code => Some(exit_text(if code == "1" { "exited" } else { "killed" }, unit.get("ExecMainStatus")?)),

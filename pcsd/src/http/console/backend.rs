@@ -88,8 +88,12 @@ impl Backend for Commands {
     }
 
     fn not_recovered(&self, started_ms: u64) -> Vec<String> {
-        let all = self.runtime.block_on(events::failovers(&self.app, &self.user)).unwrap_or_default();
-        all.into_iter().filter(|it| it.started_ms == started_ms).flat_map(|it| it.not_recovered).collect()
+        let failovers = self.runtime.block_on(events::failovers(&self.app, &self.user)).unwrap_or_default();
+        failovers
+            .into_iter()
+            .filter(|failover| failover.started_ms == started_ms)
+            .flat_map(|failover| failover.not_recovered)
+            .collect()
     }
 
     fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
@@ -105,7 +109,7 @@ impl Backend for Commands {
             };
             (failover, given.threshold.map(|_| "threshold".to_owned()).or(given.detected_by))
         };
-        let all = self.runtime.block_on(events::failovers(&self.app, &self.user)).map_err(error)?;
-        Ok(all.into_iter().map(convert).collect())
+        let failovers = self.runtime.block_on(events::failovers(&self.app, &self.user)).map_err(error)?;
+        Ok(failovers.into_iter().map(convert).collect())
     }
 }

@@ -18,7 +18,8 @@ use std::time::Duration;
 const HEARTBEAT: Duration = Duration::from_secs(2);
 const CHANGED: &str = "data: changed\n\n";
 const ALIVE: &str = "data: alive\n\n";
-const POLL: &str = "retry: 2000\ndata: changed\n\n";
+/// Makes the page refresh, and sets the delay after which the browser reconnects.
+const RECONNECT: &str = "retry: 2000\ndata: changed\n\n";
 
 pub async fn stream(
     State(app): State<Arc<App>>,
@@ -29,7 +30,7 @@ pub async fn stream(
     let headers = [(header::CONTENT_TYPE, CONTENT_TYPE), (header::CONNECTION, "close")];
     // A user from whom ACLs hide the events polls by reconnecting.
     let Ok(listener) = Listener::new(&app, &session.user, &peer, None).await else {
-        return Ok((headers, POLL).into_response());
+        return Ok((headers, RECONNECT).into_response());
     };
     let batches =
         stream::unfold(listener, |mut listener| async move { Some((listener.next().await?, listener)) });
@@ -38,6 +39,6 @@ pub async fn stream(
         Some((if batch.is_empty() { ALIVE } else { CHANGED }, batches))
     });
     let frames = frames.take_while(move |_| std::future::ready(session.is_valid(&app)));
-    Ok((headers, Body::from_stream(stream::iter([POLL]).chain(frames).map(Ok::<_, Infallible>)))
+    Ok((headers, Body::from_stream(stream::iter([RECONNECT]).chain(frames).map(Ok::<_, Infallible>)))
         .into_response())
 }

@@ -24,9 +24,9 @@ const IRREGULAR: [(&str, &str); 4] = [
 
 fn command_at(path: &str) -> Option<&'static str> {
     static BY_PATH: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
-        let own = rest::COMMANDS.iter().map(|row| row.signature);
+        let of_pcsd = rest::COMMANDS.iter().map(|row| row.signature);
         let names =
-            rhapsody_ops::signatures().chain(conf::signatures()).chain(own).map(|command| command.name);
+            rhapsody_ops::signatures().chain(conf::signatures()).chain(of_pcsd).map(|command| command.name);
         let regular = names.filter(|name| !name.starts_with("rhapsody."));
         let regular = regular.map(|name| (name.replace(['.', '_'], "-") + "/v1", name));
         regular.chain(IRREGULAR.map(|(path, name)| (path.to_owned(), name))).collect()
@@ -64,15 +64,15 @@ pub async fn run(call: Call) -> Reply {
 pub async fn add_nodes(call: Call) -> Result<Reply, Reply> {
     let params = Value::Object(required_json(&call, "data_json")?);
     let envelope = execute(&call, rest::CLUSTER_ADD_NODES.name, params).await;
-    let mut answer = json!(envelope);
+    let mut response = json!(envelope);
     let flat = |Report { severity, message, .. }| {
         json!({
             "severity": severity.level, "forceable": severity.force_code,
             "code": message.code, "info": message.payload, "report_text": message.message,
         })
     };
-    answer["report_list"] = envelope.report_list.into_iter().map(flat).collect();
-    Ok(Reply::v0(&answer))
+    response["report_list"] = envelope.report_list.into_iter().map(flat).collect();
+    Ok(Reply::v0(&response))
 }
 
 /// Handles `/remote/get_resource_agent_metadata` and its equivalent for fence agents, which return no envelope.
@@ -92,7 +92,7 @@ pub async fn agent_metadata(call: Call, parameter: &str) -> Result<Reply, Reply>
 
 async fn execute(call: &Call, name: &str, params: Value) -> Envelope {
     let command = Command { command_name: name.to_owned(), params, options: CommandOptions::default() };
-    let reports = Sink::read_by(call.waits.clone());
+    let reports = Sink::read_by(call.connected.clone());
     let (finish, data) = commands::run(call.app.clone(), call.user.clone(), command, reports.clone()).await;
     let report_list = reports.list();
     let denial = report_list.iter().find(|report| report.message.code == "NOT_AUTHORIZED");
@@ -105,7 +105,7 @@ async fn execute(call: &Call, name: &str, params: Value) -> Envelope {
 }
 
 /// Replaces an agent, or each of a list, by its description in this API's shape.
-async fn with_metadata(call: &Call, found: Value, describe: bool) -> Value {
+async fn with_metadata(call: &Call, listed: Value, describe: bool) -> Value {
     let installed = call.app.agents.clone();
     let described = move |agent: &Value| {
         let name = agent["name"].as_str()?;
@@ -114,9 +114,9 @@ async fn with_metadata(call: &Call, found: Value, describe: bool) -> Value {
         let metadata = describe.then(|| agents::complete_metadata(&*installed, &name).ok()).flatten();
         Some(dto::agents::api_v1(&name, metadata.as_ref()))
     };
-    let all = tokio::task::spawn_blocking(move || match found.as_array() {
+    let describing = tokio::task::spawn_blocking(move || match listed.as_array() {
         Some(list) => list.iter().filter_map(described).collect(),
-        None => described(&found).unwrap_or_default(),
+        None => described(&listed).unwrap_or_default(),
     });
-    all.await.unwrap_or_default()
+    describing.await.unwrap_or_default()
 }

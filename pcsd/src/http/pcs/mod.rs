@@ -25,7 +25,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::LazyLock;
 
-pub type Answer = Pin<Box<dyn Future<Output = Reply> + Send>>;
+pub type ReplyFuture = Pin<Box<dyn Future<Output = Reply> + Send>>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Methods {
@@ -50,21 +50,21 @@ pub struct Route {
     pub path: &'static str,
     pub methods: Methods,
     pub access: Access,
-    pub run: fn(Call) -> Answer,
+    pub run: fn(Call) -> ReplyFuture,
 }
 
 impl Route {
     /// Runs the handler, and writes an audit record if the route does more than read. The superuser's requests get
     /// none: nodes send them to each other during a command, which has its own record.
-    pub fn call(&'static self, call: Call) -> Answer {
+    pub fn call(&'static self, call: Call) -> ReplyFuture {
         if call.user.is_superuser() || !matches!(self.access, Needs(Write | Grant | Full)) {
             return (self.run)(call);
         }
-        let what = format!("{} (node: {})", self.path, crate::cluster_files::own_name(&call.app));
-        let note = crate::commands::audit::note(&call.app, &call.user, &what);
+        let description = format!("{} (node: {})", self.path, crate::cluster_files::own_name(&call.app));
+        let record = crate::commands::audit::begin(&call.app, &call.user, &description);
         Box::pin(async move {
             let reply = (self.run)(call).await;
-            note.write(reply.status == 200).await;
+            record.write(reply.status == 200).await;
             reply
         })
     }

@@ -53,6 +53,7 @@ const WITH_VALUE: &[&str] = &["-u", "-p", "--request-timeout"];
 const TIMEOUT: Duration = Duration::from_secs(20 * 60);
 static PROCESSES: Semaphore = Semaphore::const_new(16);
 
+/// Whether `words` begin with one of the commands, and contain no option.
 fn is_among(commands: &[&str], words: &[String]) -> bool {
     let begins = |command: &&str| command.split(' ').eq(words.iter().take(command.split(' ').count()));
     commands.iter().any(begins) && !words.iter().any(|word| word.starts_with('-'))

@@ -10,8 +10,10 @@ use serde_json::json;
 use std::time::{Duration, Instant};
 
 /// The timeout for the members to agree on the new file.
-const RELOAD_TIME: Duration = Duration::from_secs(40);
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(40);
 
+/// Destroys the cluster on this node. `stop_all` refuses if resources stay running. `engine` and `added` prepare the
+/// host for the cluster that it joins next.
 pub async fn destroy(call: Call) -> Reply {
     if call.form().get("stop_all").is_some()
         && let Err(error) = local_node::stop_all(&call.app).await
@@ -20,9 +22,9 @@ pub async fn destroy(call: Call) -> Reply {
     }
     let select =
         |()| call.form().get("engine").map_or(Ok(()), |name| local_node::select_engine(&call.app, name));
-    let note =
-        |()| if call.form().get("added").is_some() { local_node::note_added(&call.app) } else { Ok(()) };
-    match local_node::destroy(&call.app).await.and_then(select).and_then(note) {
+    let mark_added =
+        |()| if call.form().get("added").is_some() { local_node::mark_as_added(&call.app) } else { Ok(()) };
+    match local_node::destroy(&call.app).await.and_then(select).and_then(mark_added) {
         // Repeat this for the engine just selected: Debian enables sbd on installation, and Corosync then needs a
         // watchdog.
         Ok(()) => match crate::daemons::leave_cluster(&call.app).await {
@@ -66,10 +68,10 @@ pub async fn stop(call: Call) -> Reply {
     let first_asked =
         form.get("first_asked").and_then(|seconds| seconds.parse().ok()).map(Duration::from_secs);
     let (mut was_started_since, received) = (false, Instant::now());
-    if let Some(asked) = first_asked.filter(|asked| !asked.is_zero()) {
+    if let Some(elapsed) = first_asked.filter(|elapsed| !elapsed.is_zero()) {
         let _ = call.app.engine().starts_ended().await;
         was_started_since =
-            call.app.engine().uptime().is_some_and(|age| age < asked.saturating_add(received.elapsed()));
+            call.app.engine().uptime().is_some_and(|age| age < elapsed.saturating_add(received.elapsed()));
     }
     if was_started_since {
         return Reply::text("");
@@ -105,7 +107,7 @@ pub async fn quorum_info(call: Call) -> Reply {
 }
 
 pub async fn reload_corosync_conf(call: Call) -> Reply {
-    let reloading = call.app.engine().reload(RELOAD_TIME).await;
+    let reloading = call.app.engine().reload(RELOAD_TIMEOUT).await;
     // A refused file is certainly not in force, but after a timeout it may still take effect.
     let refused = matches!(
         &reloading,

@@ -1,7 +1,7 @@
 //! v0: the files that other hosts write, remove and fetch on this one.
 
 use crate::backup::Backup;
-use crate::cluster_files::{self, Over};
+use crate::cluster_files::{self, Overwrite};
 use crate::http::{Call, Reply};
 use crate::known_hosts::{Host, HostsFile};
 use crate::permissions;
@@ -55,12 +55,12 @@ fn bad_file(label: &str, text: &str) -> Reply {
 }
 
 pub async fn remove_file(call: Call) -> Reply {
-    let wanted = match labelled(&call) {
-        Ok(wanted) => wanted,
+    let requested = match labelled(&call) {
+        Ok(requested) => requested,
         Err(reply) => return reply,
     };
     let mut paths = Vec::new();
-    for (label, file) in &wanted {
+    for (label, file) in &requested {
         let kind = file["type"].as_str().unwrap_or_default();
         match kind {
             "pcsd_settings" => paths.push((label, call.app.paths.pcsd("pcs_settings.conf"))),
@@ -69,26 +69,26 @@ pub async fn remove_file(call: Call) -> Reply {
             other => return bad_file(label, &format!("unsupported 'type' {other}")),
         }
     }
-    let mut answer = Map::new();
+    let mut results = Map::new();
     for (label, path) in paths {
         let (code, message) = match files::remove(&path) {
             Ok(true) => ("deleted", String::new()),
             Ok(false) => ("not_found", String::new()),
             Err(error) => ("unexpected", error.to_string()),
         };
-        answer.insert(label.clone(), json!({"code": code, "message": message}));
+        results.insert(label.clone(), json!({"code": code, "message": message}));
     }
-    Reply::v0(&json!({"files": answer}))
+    Reply::v0(&json!({"files": results}))
 }
 
 pub async fn put_file(call: Call) -> Reply {
-    let wanted = match labelled(&call) {
-        Ok(wanted) => wanted,
+    let requested = match labelled(&call) {
+        Ok(requested) => requested,
         Err(reply) => return reply,
     };
     // All are checked before the first is written.
     let mut checked = Vec::new();
-    for (label, file) in &wanted {
+    for (label, file) in &requested {
         let kind = file["type"].as_str().unwrap_or_default();
         let Some(data) = file["data"].as_str() else {
             return bad_file(label, "missing 'data'");
@@ -121,19 +121,19 @@ pub async fn put_file(call: Call) -> Reply {
             Value::Null => false,
             other => other.as_str().is_none_or(|text| !text.is_empty()),
         };
-        let over = match (rewrite, &file["if_newer"]) {
-            (false, _) => Over::Nothing,
-            (true, Value::Bool(true)) => Over::Older,
-            (true, _) => Over::Anything,
+        let overwrite = match (rewrite, &file["if_newer"]) {
+            (false, _) => Overwrite::Nothing,
+            (true, Value::Bool(true)) => Overwrite::Older,
+            (true, _) => Overwrite::Anything,
         };
-        checked.push((label.clone(), target, bytes, over));
+        checked.push((label.clone(), target, bytes, overwrite));
     }
-    let mut answer = Map::new();
-    for (label, target, bytes, over) in checked {
-        let (code, message) = target.put(&call.app, &bytes, over);
-        answer.insert(label, json!({"code": code, "message": message}));
+    let mut results = Map::new();
+    for (label, target, bytes, overwrite) in checked {
+        let (code, message) = target.put(&call.app, &bytes, overwrite);
+        results.insert(label, json!({"code": code, "message": message}));
     }
-    Reply::v0(&json!({"files": answer}))
+    Reply::v0(&json!({"files": results}))
 }
 
 pub async fn get_corosync_conf(call: Call) -> Reply {
@@ -151,8 +151,9 @@ pub async fn set_corosync_conf(call: Call) -> Reply {
     // Only Rhapsody sends `if_newer`. pcs's clients expect exactly "Failed" as the error.
     let if_newer = form.get("if_newer").is_some();
     let replaced = cluster_files::replace_corosync_conf(&call.app, text, if_newer);
-    let by_hand = form.get("by_hand").is_some();
-    match replaced.and_then(|()| cluster_files::note_changed(&call.app, (!by_hand).then_some(text))) {
+    let is_manual = form.get("by_hand").is_some();
+    match replaced.and_then(|()| cluster_files::record_changed_conf(&call.app, (!is_manual).then_some(text)))
+    {
         Ok(()) => Reply::text("Succeeded"),
         Err(error) => {
             tracing::error!("corosync.conf is not replaced: {error:#}");
@@ -191,10 +192,10 @@ pub async fn get_sync_capabilities(_call: Call) -> Reply {
 pub async fn get_configs(call: Call) -> Reply {
     let form = call.form();
     let name = cluster_files::cluster_name(&call.app);
-    let wanted = form.get("cluster_name").unwrap_or_default();
+    let requested = form.get("cluster_name").unwrap_or_default();
     match name {
         None => Reply::v0(&json!({"status": "not_in_cluster"})),
-        Some(name) if name != wanted => Reply::v0(&json!({"status": "wrong_cluster_name"})),
+        Some(name) if name != requested => Reply::v0(&json!({"status": "wrong_cluster_name"})),
         Some(name) => match call.app.known_hosts.load() {
             Ok(file) => Reply::v0(&json!({
                 "status": "ok",
@@ -213,9 +214,9 @@ pub async fn set_configs(call: Call) -> Reply {
     let Ok(data) = call.form().json("configs") else {
         return Reply::v0(&json!({"status": "bad_json"}));
     };
-    let own = cluster_files::cluster_name(&call.app);
+    let local_name = cluster_files::cluster_name(&call.app);
     let named = data["cluster_name"].as_str().unwrap_or_default();
-    if own.as_deref().unwrap_or_default() != named {
+    if local_name.as_deref().unwrap_or_default() != named {
         return Reply::v0(&json!({"status": "wrong_cluster_name"}));
     }
     let Some(configs) = data["configs"].as_object() else {
@@ -236,7 +237,7 @@ pub async fn set_configs(call: Call) -> Reply {
             },
             "pcs_settings.conf" if serde_json::from_str::<Map<String, Value>>(text).is_err() => "error",
             "pcs_settings.conf" => {
-                let over = if force { Over::Anything } else { Over::Older };
+                let over = if force { Overwrite::Anything } else { Overwrite::Older };
                 match cluster_files::Target::Settings.put(&call.app, text.as_bytes(), over).0 {
                     "conflict" => "rejected",
                     "unexpected" => "error",

@@ -21,7 +21,7 @@ pub async fn get(call: Call) -> Reply {
         ("grant", "Grant", "Change permissions and ACLs"),
         ("full", "Full", "Everything, including keys, certificates and nodes"),
     ];
-    let answer = permissions::list(&ctx, Nothing {}).await.map(|list| {
+    let response = permissions::list(&ctx, Nothing {}).await.map(|list| {
         json!({
             "user_types": user_types.map(described),
             "permission_types": levels.map(described),
@@ -29,7 +29,7 @@ pub async fn get(call: Call) -> Reply {
             "users_permissions": list.permissions,
         })
     });
-    reply(&ctx, answer)
+    reply(&ctx, response)
 }
 
 #[derive(Deserialize)]

@@ -10,22 +10,22 @@ const NO_JSON: &str = "Request body is missing, has wrong format or wrong/missin
 pub async fn run(call: Call) -> Reply {
     match command_of(&call) {
         Ok(command) => {
-            let reports = Sink::read_by(call.waits.clone());
+            let reports = Sink::read_by(call.connected.clone());
             let ident = uuid::Uuid::new_v4().to_string();
             let shown = commands::without_secrets(&command);
             let is_read = commands::is_read(&command.command_name);
-            let mut waits = call.waits;
+            let mut connected = call.connected;
             let running = commands::run(call.app, call.user, command, reports.clone());
             let (finish, result) = tokio::select! {
                 done = running => done,
                 // A read is cancelled when the client disconnects. A change continues.
-                _ = waits.changed(), if is_read => return Reply::v2_error(408, Some("The client has disconnected.")),
+                _ = connected.changed(), if is_read => return Reply::v2_error(408, Some("The client has disconnected.")),
             };
-            let ready = reports.ready();
-            let answer = commands::task_result(ident, shown, reports, finish, result);
-            match ready {
-                Some(json) => with_ready(&answer, &json),
-                None => Reply::json(&answer),
+            let serialized = reports.serialized_result();
+            let response = commands::task_result(ident, shown, reports, finish, result);
+            match serialized {
+                Some(json) => with_serialized_result(&response, &json),
+                None => Reply::json(&response),
             }
         }
         Err(reply) => reply,
@@ -33,11 +33,11 @@ pub async fn run(call: Call) -> Reply {
 }
 
 /// Builds the response with a result that is already serialized. It relies on `result` being the last field.
-fn with_ready(answer: &TaskResult, json: &str) -> Reply {
-    let text = serde_json::to_string(answer).unwrap_or_default();
+fn with_serialized_result(response: &TaskResult, json: &str) -> Reply {
+    let text = serde_json::to_string(response).unwrap_or_default();
     match text.strip_suffix("null}") {
         Some(head) => Reply::new(200, JSON, [head, json, "}"].concat()),
-        None => Reply::json(answer),
+        None => Reply::json(response),
     }
 }
 

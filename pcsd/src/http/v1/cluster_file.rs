@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 /// errors can name lines.
 pub fn read(run: Run, headers: &HeaderMap, body: &[u8]) -> Result<Option<(Run, Value)>, Problem> {
     let media_type = header_text(headers, header::CONTENT_TYPE).and_then(|value| value.split(';').next());
-    let is_toml = media_type.is_some_and(|found| found.trim().eq_ignore_ascii_case("application/toml"));
+    let is_toml = media_type.is_some_and(|name| name.trim().eq_ignore_ascii_case("application/toml"));
     if !is_toml || !matches!(run.body, Body::Configuration) {
         return Ok(None);
     }

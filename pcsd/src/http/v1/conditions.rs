@@ -3,7 +3,7 @@
 //! A tag is the configuration's version. If the representation includes status, `-HASH` follows, so that no 304
 //! hides a change of the status. A write changes only the configuration, and so compares only the version.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::route::{Action, Route};
 use super::{table, view};
@@ -84,7 +84,7 @@ impl Tags {
 }
 
 impl Conditions {
-    pub fn of(headers: &HeaderMap) -> Conditions {
+    pub fn from_headers(headers: &HeaderMap) -> Conditions {
         Conditions {
             if_match: Tags::parse(headers, header::IF_MATCH),
             if_none_match: Tags::parse(headers, header::IF_NONE_MATCH),
@@ -92,7 +92,7 @@ impl Conditions {
     }
 
     /// Replaces the successful response to a GET with 412 or 304, if a condition is false.
-    pub fn read(&self, mut response: Response) -> Answer {
+    pub fn read(&self, mut response: Response) -> HandlerResult {
         if !response.status().is_success() {
             return Ok(response);
         }
@@ -145,7 +145,7 @@ impl Conditions {
                 Some(Action::GetItem(kind)) if kind.find(cib, &id).is_none() => Some(kind.not_found(&id)),
                 _ => None,
             };
-            let version = versions::of(cib);
+            let version = versions::of_cib(cib);
             let is_excluded = conditions
                 .if_none_match
                 .as_ref()

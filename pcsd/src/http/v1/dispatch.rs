@@ -28,7 +28,8 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Instant;
 
-pub type Answer = Result<Response, Problem>;
+/// The response of a handler, or the problem to send instead.
+pub type HandlerResult = Result<Response, Problem>;
 
 /// An authenticated and authorized request.
 pub struct Call {
@@ -44,7 +45,7 @@ pub struct Call {
 
 impl Call {
     pub fn reply(&self, status: u16, content_type: &'static str, body: Bytes) -> Response {
-        let mut response = Response::new(self.app.outbox.body(body, &self.peer.slot.cut));
+        let mut response = Response::new(self.app.outbox.body(body, &self.peer.slot.close));
         *response.status_mut() = StatusCode::from_u16(status).unwrap_or_default();
         response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
         response
@@ -74,12 +75,12 @@ pub fn router() -> Router<Arc<App>> {
 
 async fn handle(app: Arc<App>, route: &'static Route, request: Request) -> Response {
     let started = Instant::now();
-    let response = answer(app.clone(), route, request).await.into_response();
+    let response = respond(app.clone(), route, request).await.into_response();
     app.v1.requests.observe(route, response.status().as_u16(), started.elapsed());
     response
 }
 
-async fn answer(app: Arc<App>, route: &'static Route, request: Request) -> Answer {
+async fn respond(app: Arc<App>, route: &'static Route, request: Request) -> HandlerResult {
     let (mut head, body) = request.into_parts();
     let peer: Peer = head.extensions.remove().ok_or_else(messages::internal_error)?;
     let user = match route.access {
@@ -95,7 +96,7 @@ async fn answer(app: Arc<App>, route: &'static Route, request: Request) -> Answe
     let segments = segments.map_err(|error| Problem::refused(400, &error.body_text()))?;
     let id = segments.iter().next().map(|(_, id)| id.to_owned()).unwrap_or_default();
     let query = Query::parse(head.uri.query().unwrap_or_default(), &route.query)?;
-    let conditions = Conditions::of(&head.headers);
+    let conditions = Conditions::from_headers(&head.headers);
     let call = Call { app, user, peer, id, query, headers: head.headers };
     let response = match route.action {
         Action::List(kind) => read(&call, route, &|view| Ok(reads::list(view, kind))).await?,
@@ -113,7 +114,7 @@ async fn read(
     call: &Call,
     route: &Route,
     render: &(dyn Fn(&View) -> Result<Value, Problem> + Sync),
-) -> Answer {
+) -> HandlerResult {
     let view = view::get(&call.app, &call.user).await?;
     let (body, etag) = view.rendered(&[&*route.path, &call.id].concat(), || {
         let value = render(&view)?;
@@ -129,16 +130,16 @@ fn with_etag(mut response: Response, etag: Option<HeaderValue>) -> Response {
     response
 }
 
-async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Answer {
+async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> HandlerResult {
     let received = admission::read_body(&call.app, Some(&call.user), &call.headers, body).await;
-    let (bytes, room) = received.map_err(|(status, reason)| Problem::refused(status, &reason))?;
+    let (bytes, memory_permit) = received.map_err(|(status, reason)| Problem::refused(status, &reason))?;
     let (run, body) = match cluster_file::read(run, &call.headers, &bytes)? {
         Some(as_file) => as_file,
         None => (run, parse(&call, route, bytes)?),
     };
     let params = params(&call, run, body);
     require(&call, run.subject).await?;
-    let conditions = Conditions::of(&call.headers);
+    let conditions = Conditions::from_headers(&call.headers);
     let options = Options {
         dry_run: call.query.has(DRY_RUN),
         if_match: conditions.required_versions(),
@@ -150,7 +151,8 @@ async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Ans
     conditions.guard(&call, route, &sink).await?;
     let guarded = sink.clone();
     let work = execute::run(call.app.clone(), call.user.clone(), run.command, params, options, sink.clone());
-    let work = room.hold_during(Box::pin(work.map_err(move |problem| conditions::refine(problem, &guarded))));
+    let work = memory_permit
+        .hold_during(Box::pin(work.map_err(move |problem| conditions::refine(problem, &guarded))));
     if call.query.has(ASYNC) {
         return tasks::start(&call, run.command, sink, work);
     }
@@ -164,6 +166,7 @@ async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Ans
     Ok(with_etag(call.json(if created { 201 } else { 200 }, &outcome), etag))
 }
 
+/// Parses a JSON body, and validates it against the route's schema.
 fn parse(call: &Call, route: &Route, bytes: Bytes) -> Result<Value, Problem> {
     // An empty PUT must not count as `{}`, which removes everything.
     let mut body = if bytes.is_empty() && matches!(route.method, Method::POST | Method::DELETE) {
@@ -204,6 +207,7 @@ fn to_text(value: &mut Value) {
     }
 }
 
+/// Builds the command's parameters from the body, the path and the query.
 fn params(call: &Call, run: Run, body: Value) -> Value {
     let mut params = match run.body {
         Body::ItemSpec(kind) => json!({"kind": kind, "spec": body}),
@@ -223,7 +227,7 @@ fn params(call: &Call, run: Run, body: Value) -> Value {
 /// Fails with 404 unless the subject exists.
 async fn require(call: &Call, subject: Subject) -> Result<(), Problem> {
     let view = || view::get(&call.app, &call.user);
-    let (kind, found) = match subject {
+    let (kind, element) = match subject {
         Subject::Unchecked => return Ok(()),
         Subject::Object(kind) => (kind, kind.find(&view().await?.cib, &call.id)),
         Subject::Item(kind) => {
@@ -232,7 +236,7 @@ async fn require(call: &Call, subject: Subject) -> Result<(), Problem> {
         }
         Subject::AnyResource => (Kind::Resource, tree::find(&view().await?.cib, &call.id)),
     };
-    match found {
+    match element {
         Some(_) => Ok(()),
         None => Err(reads::not_found(&*view().await?, kind, &call.id)),
     }

@@ -1,6 +1,6 @@
 //! `/docs`: the OpenAPI document as one page, without scripts or requests to other hosts.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::openapi;
 use super::schema::{alternatives, fields, items, referenced};
 use axum::http::header;
@@ -24,7 +24,7 @@ h3 { font-size: 1rem; margin-bottom: .2rem }
 ul { margin: .2rem 0 }
 ";
 
-pub async fn serve(call: Call) -> Answer {
+pub async fn serve(call: Call) -> HandlerResult {
     static PAGE: LazyLock<String> = LazyLock::new(|| page(&openapi::document()).into_string());
     let response = call.reply(200, crate::http::HTML, PAGE.as_str().into());
     Ok(([(header::CONTENT_SECURITY_POLICY, POLICY)], response).into_response())
@@ -36,7 +36,7 @@ fn text(value: &Value) -> &str {
 
 /// Text in which backquotes mark code.
 fn prose(value: &Value) -> Markup {
-    html! { @for (at, part) in text(value).split('`').enumerate() { @if at % 2 == 1 { code { (part) } } @else { (part) } } }
+    html! { @for (index, part) in text(value).split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } } }
 }
 
 fn page(document: &Value) -> Markup {
@@ -100,6 +100,7 @@ fn operation(method: &str, path: &str, operation: &Value) -> Markup {
     }
 }
 
+/// Renders a schema: its type, alternatives and fields.
 fn shape(schema: &Value) -> Markup {
     let words = ["const", "enum", "type"]
         .iter()
@@ -112,7 +113,7 @@ fn shape(schema: &Value) -> Markup {
         .find(|inner| inner.is_object());
     html! {
         @if let Some(name) = referenced(schema) { a href={ "#" (name) } { (name) } " " }
-        @for (at, alternative) in alternatives(schema).iter().enumerate() { @if at > 0 { " or " } (shape(alternative)) }
+        @for (index, alternative) in alternatives(schema).iter().enumerate() { @if index > 0 { " or " } (shape(alternative)) }
         i { (words.iter().map(text).collect::<Vec<_>>().join(" | ")) }
         @if let Some(inner) = inner { " of " (shape(inner)) }
         @if schema["properties"].is_object() {

@@ -102,5 +102,5 @@ async fn call(app: &Arc<App>, user: &User, name: &str, params: Value, sink: &Sin
     let command = Command { command_name: name.to_owned(), params, options: Default::default() };
     let (finish, result) = Box::pin(commands::run(app.clone(), user.clone(), command, sink.clone())).await;
     (finish == TaskFinish::Success)
-        .then(|| sink.ready().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or(result))
+        .then(|| sink.serialized_result().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or(result))
 }

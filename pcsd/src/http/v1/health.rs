@@ -1,6 +1,6 @@
 //! Health checks. Load balancers send no token, so these reveal nothing but the verdict.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::reads::Instances;
 use super::view::{self, View};
 use crate::auth::User;
@@ -13,7 +13,7 @@ pub struct HealthCheck {
     healthy: bool,
 }
 
-pub async fn node(call: Call) -> Answer {
+pub async fn node(call: Call) -> HandlerResult {
     check(&call, |view| {
         let local = view.status.nodes.iter().find(|node| node.name == view.members.local);
         local.is_some_and(|node| node.online)
@@ -21,10 +21,10 @@ pub async fn node(call: Call) -> Answer {
     .await
 }
 
-pub async fn resource(call: Call) -> Answer {
+pub async fn resource(call: Call) -> HandlerResult {
     check(&call, |view| {
         let Some(resource) = tree::find(&view.cib, &call.id) else { return false };
-        let (placement, local) = (Instances::of(view).placement(resource), view.members.local.as_str());
+        let (placement, local) = (Instances::new(view).placement(resource), view.members.local.as_str());
         let (is_running, is_promoted) =
             (placement.running_on.contains(local), placement.promoted_on.contains(local));
         match call.query.text("role") {
@@ -39,7 +39,7 @@ pub async fn resource(call: Call) -> Answer {
 
 /// Responds with the verdict. A node without quorum is never healthy: the others may promote or start elsewhere before
 /// it has stopped anything.
-async fn check(call: &Call, is_healthy: impl FnOnce(&View) -> bool) -> Answer {
+async fn check(call: &Call, is_healthy: impl FnOnce(&View) -> bool) -> HandlerResult {
     let healthy = view::get(&call.app, &User::superuser())
         .await
         .is_ok_and(|view| view.quorum.quorate && is_healthy(&view));

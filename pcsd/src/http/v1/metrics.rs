@@ -1,6 +1,6 @@
 //! `/metrics`: the names and labels of ha_cluster_exporter, so that its dashboards work, and our own as `rhapsody_*`.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::events::Hub;
 use super::route::Route;
 use super::view::{self, View};
@@ -64,7 +64,7 @@ impl Series {
     }
 }
 
-pub async fn scrape(call: Call) -> Answer {
+pub async fn scrape(call: Call) -> HandlerResult {
     let (app, mut scrape) = (&call.app, Scrape::default());
     let view = match view::get(app, &call.user).await {
         Err(problem) if problem.status == 403 => return Err(problem),
@@ -93,7 +93,7 @@ pub async fn scrape(call: Call) -> Answer {
             scrape.series("rhapsody_token_expiry_timestamp_seconds", "When the token of this scrape ends");
         expiry.add(&[("name", &token.name)], token.expires_at as f64);
     }
-    scrape.events(Hub::of(app).await);
+    scrape.events(Hub::get(app).await);
     let (mut registry, requests, mut text) = (scrape.0, &app.v1.requests, String::new());
     registry.register(
         "rhapsody_api_request_duration_seconds",
@@ -164,14 +164,14 @@ impl Scrape {
             self.series("ha_cluster_pacemaker_location_constraints", "The score of a location constraint");
         for location in cib.constraints().into_iter().flat_map(|all| cib.children_named(all, "rsc_location"))
         {
-            let of = |name| cib.attr(location, name).unwrap_or_default();
+            let attribute = |name| cib.attr(location, name).unwrap_or_default();
             let labels = [
-                ("constraint", of("id")),
-                ("node", of("node")),
-                ("resource", of("rsc")),
-                ("role", &of("role").to_lowercase()),
+                ("constraint", attribute("id")),
+                ("node", attribute("node")),
+                ("resource", attribute("rsc")),
+                ("role", &attribute("role").to_lowercase()),
             ];
-            locations.add(&labels, Score::parse(of("score")).map_or(0.0, |parsed| score(parsed.0)));
+            locations.add(&labels, Score::parse(attribute("score")).map_or(0.0, |parsed| score(parsed.0)));
         }
     }
 
@@ -313,14 +313,14 @@ impl Scrape {
 
     fn events(&mut self, hub: &Hub) {
         self.gauge("rhapsody_api_event_listeners", "Open event streams", hub.listeners() as f64);
-        let (all, seconds) = (hub.failovers(), |ms: u64| ms as f64 / 1000.0);
+        let (failovers, seconds) = (hub.failovers(), |ms: u64| ms as f64 / 1000.0);
         self.gauge(
             "rhapsody_failover_in_progress",
             "Whether a failover is under way",
-            all.iter().any(|failover| failover.duration_ms.is_none()),
+            failovers.iter().any(|failover| failover.duration_ms.is_none()),
         );
         let Some((last, duration_ms)) =
-            all.iter().find_map(|failover| Some((failover, failover.duration_ms?)))
+            failovers.iter().find_map(|failover| Some((failover, failover.duration_ms?)))
         else {
             return;
         };

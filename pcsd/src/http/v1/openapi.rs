@@ -1,6 +1,6 @@
 //! The OpenAPI 3.1 document, generated from the route table and the types.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::problem::{self, Problem};
 use super::route::{Action, Route};
 use super::{events, schema, table, tasks::Task, view};
@@ -15,7 +15,7 @@ use std::sync::LazyLock;
 const DESCRIPTION: &str = "Every node serves this API on port 2224. Create a token with `rhapsody token create`, and \
     send it as `Authorization: Bearer TOKEN`. Errors are problem details (RFC 9457).";
 
-pub async fn serve(call: Call) -> Answer {
+pub async fn serve(call: Call) -> HandlerResult {
     static TEXT: LazyLock<String> = LazyLock::new(text);
     Ok(call.reply(200, JSON, TEXT.as_str().into()))
 }
@@ -40,8 +40,8 @@ pub fn document() -> Value {
         paths[&route.path][route.method.as_str().to_lowercase()] = operation(route, generator);
     }
     let responses = json!({
-        "Problem": response("An error", problem::CONTENT_TYPE, schema::of::<Problem>(generator)),
-        "Task": response("The task, which `Location` names", JSON, schema::of::<Task>(generator)),
+        "Problem": response("An error", problem::CONTENT_TYPE, schema::for_type::<Problem>(generator)),
+        "Task": response("The task, which `Location` names", JSON, schema::for_type::<Task>(generator)),
     });
     let mut schemas = generator.take_definitions(true);
     schemas.values_mut().for_each(|schema| *schema = portable(schema.take()));
@@ -68,7 +68,7 @@ fn response(description: &str, content_type: &str, schema: Value) -> Value {
 }
 
 fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
-    let text = |name: &str, place: &str| json!({"name": name, "in": place, "required": place == "path", "schema": {"type": "string"}});
+    let text = |name: &str, location: &str| json!({"name": name, "in": location, "required": location == "path", "schema": {"type": "string"}});
     let mut parameters = Vec::from_iter(route.path.contains("{id}").then(|| text("id", "path")));
     parameters.extend(route.query.iter().map(|parameter| parameter.openapi(generator)));
     let content_type = if let Action::Serve(_, content_type, _) = route.action { content_type } else { JSON };
@@ -86,7 +86,7 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
             parameters.push(text("Last-Event-ID", "header"));
             responses["200"]["description"] = json!("Server-sent events; the data of each is a ClusterEvent");
             responses["200"]["content"][content_type]["x-data-schema"] =
-                schema::of::<events::ClusterEvent>(generator);
+                schema::for_type::<events::ClusterEvent>(generator);
         }
         Action::Serve(..) if route.is_health_check() => {
             responses["503"] = response("Not healthy", JSON, body)

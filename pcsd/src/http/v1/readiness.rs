@@ -1,6 +1,6 @@
 //! `/v1/readiness`, and the same result as an event and as metrics.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::events::{ClusterEvent, EventKind, Hub};
 use super::execute;
 use super::metrics::Scrape;
@@ -12,12 +12,12 @@ use rhapsody_rest::readiness::ReadinessAnswer;
 use serde_json::json;
 use std::sync::Arc;
 
-pub async fn get(call: Call) -> Answer {
+pub async fn get(call: Call) -> HandlerResult {
     let (app, user, command) = (call.app.clone(), call.user.clone(), rhapsody_rest::CLUSTER_CHECK.name);
     let checked = execute::run(app, user, command, json!({}), Default::default(), Default::default()).await?;
     let readiness: Readiness = serde_json::from_value(checked.result).unwrap_or_default();
-    let answer = ReadinessAnswer::new(&readiness, Verdict::of(&readiness).as_str(), unknowns(&readiness));
-    Ok(call.reply(200, JSON, json!(answer).to_string().into()))
+    let response = ReadinessAnswer::new(&readiness, Verdict::of(&readiness).as_str(), unknowns(&readiness));
+    Ok(call.reply(200, JSON, json!(response).to_string().into()))
 }
 
 /// Publishes an event for a changed verdict.
@@ -33,7 +33,7 @@ pub async fn announce(app: &Arc<App>, readiness: &Readiness) {
         fields: json!({"ready": readiness.ready, "verdict": Verdict::of(readiness).as_str()}),
         ..Default::default()
     };
-    Hub::of(app).await.push(event);
+    Hub::get(app).await.push(event);
 }
 
 /// Adds the readiness metrics. The totals are always present, so that an alerting rule never lacks its series.
@@ -49,11 +49,11 @@ pub async fn add_metrics(app: &App, scrape: &mut Scrape) {
         let labels = [("kind", kind.as_str().unwrap_or_default()), ("name", failure.name.as_str())];
         lost.add(&labels, text::unacknowledged(failure).len() as f64);
     }
-    let open = readiness.findings.iter().filter(|finding| finding.acknowledged.is_none()).count();
+    let unacknowledged = readiness.findings.iter().filter(|finding| finding.acknowledged.is_none()).count();
     scrape.gauge(
         "rhapsody_readiness_findings",
         "The unacknowledged findings of the cluster check",
-        open as f64,
+        unacknowledged as f64,
     );
     let without_vote = readiness.witness.as_ref().map_or(0, |witness| witness.problems.len());
     scrape.gauge(
@@ -78,7 +78,8 @@ pub async fn add_metrics(app: &App, scrape: &mut Scrape) {
         "Online nodes without one, where others have one",
         unarmed as f64,
     );
-    let unreadable: usize = watchdogs.iter().map(|it| it.disks.saturating_sub(it.readable_disks)).sum();
+    let unreadable: usize =
+        watchdogs.iter().map(|watchdog| watchdog.disks.saturating_sub(watchdog.readable_disks)).sum();
     scrape.gauge(
         "rhapsody_sbd_disks_unreadable",
         "The sbd disks that nodes cannot read, summed",

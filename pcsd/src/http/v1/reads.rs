@@ -73,7 +73,7 @@ pub struct Instances<'a> {
 }
 
 impl<'a> Instances<'a> {
-    pub fn of(view: &'a View) -> Self {
+    pub fn new(view: &'a View) -> Self {
         let mut by_id: HashMap<_, Vec<_>> = HashMap::new();
         for instance in view.status.resources.iter().flat_map(Entry::primitives) {
             by_id.entry(instance.id.split(':').next().unwrap_or_default()).or_default().push(instance);
@@ -130,7 +130,7 @@ impl<'a> Instances<'a> {
 }
 
 pub fn list(view: &View, kind: Kind) -> Value {
-    let instances = Instances::of(view);
+    let instances = Instances::new(view);
     kind.elements(&view.cib).into_iter().map(|(id, element)| instances.object(kind, id, element)).collect()
 }
 
@@ -154,7 +154,7 @@ pub fn not_found(view: &View, kind: Kind, id: &str) -> Problem {
 
 pub fn object(view: &View, kind: Kind, id: &str) -> Result<Value, Problem> {
     let element = kind.find(&view.cib, id).ok_or_else(|| not_found(view, kind, id))?;
-    Ok(Instances::of(view).object(kind, id, element))
+    Ok(Instances::new(view).object(kind, id, element))
 }
 
 pub fn items(view: &View, kind: ItemKind) -> Value {

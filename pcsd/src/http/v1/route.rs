@@ -1,6 +1,6 @@
 //! A row of the route table, and the schemas of its request and response.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::execute::Outcome;
 use super::problem::Problem;
 use super::query::{ASYNC, DRY_RUN, FORCE, Parameter, WAIT};
@@ -17,7 +17,7 @@ use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
 use std::pin::Pin;
 
-pub type Handler = fn(Call) -> Pin<Box<dyn Future<Output = Answer> + Send>>;
+pub type Handler = fn(Call) -> Pin<Box<dyn Future<Output = HandlerResult> + Send>>;
 
 pub struct Route {
     pub method: Method,
@@ -174,7 +174,7 @@ impl Route {
             Action::Run(run) => {
                 let mut result = Value::from((schemas(run.command).result)(generator));
                 if result["type"] == "null" || matches!(run.body, Body::Spec(_) | Body::ItemSpec(_)) {
-                    return schema::of::<Outcome>(generator);
+                    return schema::for_type::<Outcome>(generator);
                 }
                 if declaration(run.command).preview {
                     result = json!({"anyOf": [result, {"type": "null"}]});

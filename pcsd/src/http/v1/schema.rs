@@ -14,7 +14,7 @@ pub fn generator() -> SchemaGenerator {
         .into_generator()
 }
 
-pub fn of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Value {
+pub fn for_type<T: JsonSchema>(generator: &mut SchemaGenerator) -> Value {
     generator.subschema_for::<T>().into()
 }
 
@@ -42,7 +42,7 @@ pub fn items(value: &Value) -> &[Value] {
     match value {
         Value::Null => &[],
         Value::Array(items) => items,
-        one => std::slice::from_ref(one),
+        single => std::slice::from_ref(single),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The routes. A route that runs a command has that command's permission.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::route::{Action, Body, Route, Run, Subject, all_commands};
 use super::{docs_page, events, execute, health, metrics, openapi, query, reads, schema, tasks, why};
@@ -40,10 +40,10 @@ fn objects() -> Vec<Route> {
         ("/v1/properties/{id}", Kind::Property),
     ] {
         let (noun, name) = (kind.noun(), kind.noun().replace(' ', "_"));
-        if let Some(all) = path.strip_suffix("/{id}").filter(|_| kind != Kind::Property) {
+        if let Some(collection) = path.strip_suffix("/{id}").filter(|_| kind != Kind::Property) {
             routes.push(Route::new(
                 Method::GET,
-                all,
+                collection,
                 &format!("list_{name}s"),
                 &format!("List the {noun}s"),
                 Action::List(kind),
@@ -68,27 +68,28 @@ fn objects() -> Vec<Route> {
 }
 
 fn items() -> Vec<Route> {
-    let routes = |all: &str, kind: ItemKind, bound: fn(&str) -> Value| {
-        let (one, noun, name) = (format!("{all}/{{id}}"), kind.noun(), kind.noun().replace(' ', "_"));
+    let routes = |collection: &str, kind: ItemKind, bound: fn(&str) -> Value| {
+        let (item_path, noun, name) =
+            (format!("{collection}/{{id}}"), kind.noun(), kind.noun().replace(' ', "_"));
         let write = |command, subject| run(command, subject, Body::ItemSpec(kind), |id| json!({"id": id}));
         let list = Route::new(
             Method::GET,
-            all,
+            collection,
             &format!("list_{name}s"),
             &format!("List the {noun}s"),
             Action::ListItems(kind),
         );
-        let of_one = [
+        let item_routes = [
             (Method::GET, "Show", Action::GetItem(kind)),
             (Method::PUT, "Create or replace", write(ops::ITEM_PUT.name, Subject::Unchecked)),
             (Method::PATCH, "Change a part of", write(ops::ITEM_PATCH.name, Subject::Item(kind))),
             (Method::DELETE, "Delete", run(ops::ITEM_DELETE.name, Subject::Item(kind), Body::None, bound)),
         ];
-        let of_one = of_one.map(|(method, verb, action)| {
+        let item_routes = item_routes.map(|(method, verb, action)| {
             let name = format!("{}_{name}", method.as_str().to_lowercase());
-            Route::new(method, &one, &name, &format!("{verb} the {noun}"), action)
+            Route::new(method, &item_path, &name, &format!("{verb} the {noun}"), action)
         });
-        [list].into_iter().chain(of_one)
+        [list].into_iter().chain(item_routes)
     };
     let alerts = routes("/v1/alerts", ItemKind::Alert, |id| json!({"kind": ItemKind::Alert, "id": id}));
     let levels = routes(
@@ -174,7 +175,7 @@ fn changes() -> Vec<Route> {
 
 macro_rules! serve {
     ($handler:path, $content_type:expr, $response:ty) => {
-        Action::Serve(|call| Box::pin($handler(call)), $content_type, schema::of::<$response>)
+        Action::Serve(|call| Box::pin($handler(call)), $content_type, schema::for_type::<$response>)
     };
 }
 
@@ -182,8 +183,8 @@ macro_rules! serve {
 fn other_reads() -> Vec<Route> {
     let get = |path, name, summary, action| Route::new(Method::GET, path, name, summary, action);
     vec![
-        get("/v1/cluster", "get_cluster", "Show the state of the whole cluster", Action::View(reads::cluster, schema::of::<reads::Cluster>)),
-        get("/v1/config", "get_config", "Show the whole configuration", Action::View(reads::config, schema::of::<Configuration>)),
+        get("/v1/cluster", "get_cluster", "Show the state of the whole cluster", Action::View(reads::cluster, schema::for_type::<reads::Cluster>)),
+        get("/v1/config", "get_config", "Show the whole configuration", Action::View(reads::config, schema::for_type::<Configuration>)),
         get("/v1/resources/{id}/why", "explain_resource", "Explain where a resource, group or clone runs, or why it does not", serve!(why::get, JSON, Vec<Explanation>)),
         get("/v1/events", "watch_events", "Stream events, resuming after `Last-Event-ID`", serve!(events::stream, events::CONTENT_TYPE, String)).with(query::KIND),
         get("/v1/failovers", "list_failovers", "List recent failovers, the newest first", serve!(failovers, JSON, Vec<Failover>)),
@@ -213,11 +214,11 @@ fn commands() -> Vec<Route> {
     names.into_iter().filter(|command| crate::commands::access(command).is_some()).map(route).collect()
 }
 
-async fn failovers(call: Call) -> Answer {
+async fn failovers(call: Call) -> HandlerResult {
     all_or_one(&call, &json!(events::failovers(&call.app, &call.user).await?), "failover", "id")
 }
 
-async fn tokens(call: Call) -> Answer {
+async fn tokens(call: Call) -> HandlerResult {
     let (app, user) = (call.app.clone(), call.user.clone());
     let listed =
         execute::run(app, user, rest::TOKEN_LIST.name, json!({}), Default::default(), Default::default())
@@ -226,12 +227,14 @@ async fn tokens(call: Call) -> Answer {
 }
 
 /// The list, or its item whose `key` is the path's `{id}`.
-fn all_or_one(call: &Call, list: &Value, noun: &str, key: &str) -> Answer {
-    let found = if call.id.is_empty() {
+fn all_or_one(call: &Call, list: &Value, noun: &str, key: &str) -> HandlerResult {
+    let selected = if call.id.is_empty() {
         Some(list)
     } else {
         schema::items(list).iter().rfind(|item| item[key] == call.id)
     };
-    Ok(call
-        .json(200, found.ok_or_else(|| Problem::new(404, messages::id_not_found_of_kind(noun, &call.id)))?))
+    Ok(call.json(
+        200,
+        selected.ok_or_else(|| Problem::new(404, messages::id_not_found_of_kind(noun, &call.id)))?,
+    ))
 }

@@ -4,11 +4,11 @@
 //! its own tasks, also in older releases.
 
 use super::conditions::Conditions;
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::execute::Outcome;
 use super::problem::Problem;
 use crate::commands::Sink;
-use crate::peers::{self, Ask, PeerError};
+use crate::peers::{self, PeerError, PeerRequest};
 use crate::{cluster_files, http};
 use axum::http::header;
 use axum::response::IntoResponse;
@@ -24,9 +24,9 @@ use std::time::{Duration, Instant};
 /// How long a finished task is retained, for clients that poll rarely.
 const RETENTION: Duration = Duration::from_secs(3600);
 /// The timeout for other nodes. One that is off delays the response only if no node has the task.
-const PEER_TIME: Duration = Duration::from_secs(5);
+const PEER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval at which `?wait` polls another node.
-const POLL: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 #[derive(Serialize, JsonSchema)]
 pub struct Task {
@@ -55,7 +55,7 @@ pub fn start(
     command: &str,
     sink: Sink,
     work: impl Future<Output = Result<Outcome, Problem>> + Send + 'static,
-) -> Answer {
+) -> HandlerResult {
     let work = Box::pin(async {
         match work.await {
             Ok(outcome) => (TaskFinish::Success, json!(outcome).to_string().into()),
@@ -89,18 +89,18 @@ impl From<TaskResult> for Task {
 }
 
 /// Lists the user's tasks without their outcomes, each of which may hold a whole CIB.
-pub async fn list(call: Call) -> Answer {
+pub async fn list(call: Call) -> HandlerResult {
     let tasks = &call.app.tasks;
-    let own = tasks.of_user(&call.user).into_iter().filter_map(|id| tasks.result(&call.user, &id));
-    Ok(call.json(200, &own.map(|task| Task { outcome: None, ..task.into() }).collect::<Vec<_>>()))
+    let results = tasks.of_user(&call.user).into_iter().filter_map(|id| tasks.result(&call.user, &id));
+    Ok(call.json(200, &results.map(|task| Task { outcome: None, ..task.into() }).collect::<Vec<_>>()))
 }
 
-pub async fn get(call: Call) -> Answer {
+pub async fn get(call: Call) -> HandlerResult {
     let deadline = Instant::now() + Duration::from_secs(call.query.wait().unwrap_or(0));
     let (node, mut task) = find(&call).await?;
     while task.task_finish_type == TaskFinish::Unfinished && Instant::now() < deadline {
         match node {
-            Some(_) => tokio::time::sleep(POLL).await,
+            Some(_) => tokio::time::sleep(POLL_INTERVAL).await,
             None => {
                 _ = tokio::time::timeout_at(deadline.into(), call.app.tasks.ended(&call.user, &call.id)).await
             }
@@ -110,13 +110,17 @@ pub async fn get(call: Call) -> Answer {
     Ok(call.json(200, &Task::from(task)))
 }
 
-pub async fn cancel(call: Call) -> Answer {
+pub async fn cancel(call: Call) -> HandlerResult {
     let (node, _) = find(&call).await?;
-    Conditions::of(&call.headers).write_untagged()?;
+    Conditions::from_headers(&call.headers).write_untagged()?;
     if let Some(node) = &node {
         let form = Some(json!({"task_ident": call.id}).to_string());
-        let kill = Ask { form, content_type: http::JSON, ..Ask::get("api/v2/task/kill", &call.user) };
-        ask(&call, node, kill).await.map_err(|error| peer_problem(&call, node, &error))?;
+        let kill = PeerRequest {
+            form,
+            content_type: http::JSON,
+            ..PeerRequest::get("api/v2/task/kill", &call.user)
+        };
+        request(&call, node, kill).await.map_err(|error| peer_problem(&call, node, &error))?;
     } else {
         call.app.tasks.kill(&call.user, &call.id);
     }
@@ -159,13 +163,18 @@ async fn read_again(call: &Call, node: Option<&str>) -> Result<TaskResult, Probl
 }
 
 async fn read_on(call: &Call, node: &str) -> Result<TaskResult, PeerError> {
-    let text =
-        ask(call, node, Ask::get(&format!("api/v2/task/result?task_ident={}", call.id), &call.user)).await?;
+    let text = send_to(
+        call,
+        node,
+        PeerRequest::get(&format!("api/v2/task/result?task_ident={}", call.id), &call.user),
+    )
+    .await?;
     serde_json::from_str(&text).map_err(|error| PeerError::Refused(format!("unrecognized response: {error}")))
 }
 
-async fn ask(call: &Call, node: &str, request: Ask) -> Result<String, PeerError> {
-    let mut responses = peers::ask_all(&call.app, &[node.to_owned()], &request.within(PEER_TIME)).await;
+async fn send_to(call: &Call, node: &str, request: PeerRequest) -> Result<String, PeerError> {
+    let mut responses =
+        peers::send_all(&call.app, &[node.to_owned()], &request.with_timeout(PEER_TIMEOUT)).await;
     responses.pop().map_or_else(|| Err(PeerError::Unknown(node.to_owned())), |(_, response)| response)
 }
 

@@ -28,7 +28,7 @@ impl Validator<'_> {
         if let Some(expected) = mismatch(value, schema) {
             return error(pointer, format!("must be {expected}"));
         }
-        // The alternative that was meant is the one whose type and tag fit.
+        // The alternative that was meant is the one whose type and tag fit, and then the one with the fewest errors.
         let closest = alternatives(schema).iter().map(|alternative| {
             let errors = self.check(value, alternative, pointer);
             let has_other_tag = fields(&alternative["properties"])
@@ -79,8 +79,8 @@ impl Validator<'_> {
 
 /// Describes the expected value if this one does not fit the schema. Nested values are not checked.
 fn mismatch(value: &Value, schema: &Value) -> Option<String> {
-    let listed = |words: &[Value]| {
-        words.iter().map(|word| word.to_string().replace('"', "")).collect::<Vec<_>>().join(" or ")
+    let listed = |values: &[Value]| {
+        values.iter().map(|allowed| allowed.to_string().replace('"', "")).collect::<Vec<_>>().join(" or ")
     };
     let is_of_type = |name: &Value| match value {
         Value::Null => name == "null",
@@ -90,12 +90,12 @@ fn mismatch(value: &Value, schema: &Value) -> Option<String> {
         Value::Array(_) => name == "array",
         Value::Object(_) => name == "object",
     };
-    let (types, words) = (items(&schema["type"]), items(schema.get("enum").unwrap_or(&schema["const"])));
+    let (types, values) = (items(&schema["type"]), items(schema.get("enum").unwrap_or(&schema["const"])));
     if !types.is_empty() && !types.iter().any(is_of_type) {
         return Some(format!("of type {}", listed(types)));
     }
-    if !words.is_empty() && !words.contains(value) {
-        return Some(listed(words));
+    if !values.is_empty() && !values.contains(value) {
+        return Some(listed(values));
     }
     let (size, least, most, unit) = match value {
         Value::Array(list) => (list.len() as f64, "minItems", "maxItems", " items"),

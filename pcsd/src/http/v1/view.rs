@@ -40,7 +40,7 @@ pub struct View {
     /// The secrets that this user must not see.
     pub hidden: Arc<BTreeSet<String>>,
     key: Option<VersionKey>,
-    made: Instant,
+    computed_at: Instant,
     with_secrets: bool,
     /// Set while ACLs are enabled, because each user then has another view.
     only_for: Option<User>,
@@ -83,11 +83,13 @@ pub struct Cache {
 
 /// Returns the user's view. It includes every change that this node knew of at the time of the call.
 pub async fn get(app: &Arc<App>, user: &User) -> Result<Arc<View>, Problem> {
-    let (cache, asked) = (&app.v1.views, Instant::now());
+    let (cache, requested_at) = (&app.v1.views, Instant::now());
     let with_secrets = acl_filter::knows_secrets(app, user);
     let key = cache.version.get(async { app.engine().version().await }).await?;
-    let is_current =
-        |view: &View| view.made >= asked || (key.is_some() && view.key == key && view.made + AGE_MAX > asked);
+    let is_current = |view: &View| {
+        view.computed_at >= requested_at
+            || (key.is_some() && view.key == key && view.computed_at + AGE_MAX > requested_at)
+    };
     let is_for_user = |view: &View| {
         view.with_secrets == with_secrets && view.only_for.as_ref().is_none_or(|only| only == user)
     };
@@ -108,15 +110,15 @@ pub async fn get(app: &Arc<App>, user: &User) -> Result<Arc<View>, Problem> {
 }
 
 async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, Problem> {
-    let (engine, made) = (app.engine(), Instant::now());
+    let (engine, computed_at) = (app.engine(), Instant::now());
     let (snapshot, fencing, quorum, members) =
         tokio::try_join!(engine.snapshot(), engine.fence_history(), engine.quorum(), engine.members())?;
     let computing = tokio::task::spawn_blocking(move || {
         let whole = Cib::parse(&snapshot.cib).map_err(messages::cib_load_error)?;
         let (elements, only_for) = (acl_filter::elements(&whole), acl::enabled(&whole).then(|| user.clone()));
         let hidden = Arc::new(if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) });
-        let mut cib =
-            acl_filter::of(&app, &user, whole).ok_or_else(|| messages::not_authorized_to_see(&user.name))?;
+        let mut cib = acl_filter::for_user(&app, &user, whole)
+            .ok_or_else(|| messages::not_authorized_to_see(&user.name))?;
         if !with_secrets {
             // Other readers share this view, even if this user has just been given more permissions.
             secrets::hide(&mut cib);
@@ -127,7 +129,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         if is_partial {
             status.seen_in_part();
         }
-        let (version, key, rendered) = (versions::of(&cib), snapshot.key, Mutex::default());
+        let (version, key, rendered) = (versions::of_cib(&cib), snapshot.key, Mutex::default());
         Ok(View {
             cib,
             status,
@@ -137,7 +139,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
             is_partial,
             hidden,
             key,
-            made,
+            computed_at,
             with_secrets,
             only_for,
             rendered,

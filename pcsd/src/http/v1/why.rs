@@ -1,6 +1,6 @@
 //! `/v1/resources/{id}/why`: the scheduler's reasons for where a resource runs, or why it does not.
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::view;
 use rhapsody_api::messages;
@@ -15,7 +15,7 @@ use tokio::sync::Semaphore;
 /// Each request runs the scheduler, and readers must not take all cores with that.
 static SCHEDULING: Semaphore = Semaphore::const_new(1);
 
-pub async fn get(call: Call) -> Answer {
+pub async fn get(call: Call) -> HandlerResult {
     let permit = SCHEDULING.acquire().await;
     let view = view::get(&call.app, &call.user).await?;
     let (shared, id) = (view.clone(), call.id.clone());

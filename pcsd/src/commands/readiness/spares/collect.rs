@@ -43,25 +43,27 @@ const STATE_ENDINGS: [&str; 4] = ["pid", "log", "lock", "state"];
 const NETWORK_FILE_SYSTEMS: [&str; 8] =
     ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs", "gfs2", "ocfs2"];
 
+/// Describes each service whose first active node is this one.
 pub fn all(host: &Host) -> Usages {
-    let is_first =
-        |it: &&Candidate| host.layout.active.get(&it.id).and_then(|nodes| nodes.first()) == Some(&host.name);
-    let own: Vec<&Candidate> = host.candidates.iter().filter(is_first).collect();
-    let (units, mounts) = (unit_files(&own), mounts());
+    let is_first = |candidate: &&Candidate| {
+        host.layout.active.get(&candidate.id).and_then(|nodes| nodes.first()) == Some(&host.name)
+    };
+    let services: Vec<&Candidate> = host.candidates.iter().filter(is_first).collect();
+    let (units, mounts) = (unit_files(&services), mounts());
     let mut usages = Usages::new();
-    for candidate in own {
+    for candidate in services {
         let unit_files = units.get(&candidate.id).map_or(&[][..], Vec::as_slice);
         usages.insert(candidate.id.clone(), of_service(host, candidate, unit_files, &mounts));
     }
-    let code = |usage: &Usage| -> Vec<String> {
+    let code_paths = |usage: &Usage| -> Vec<String> {
         let is_code =
-            |it: &&PathUse| matches!(it.kind, Kind::Program | Kind::Library) && it.need == Need::Loss;
-        usage.paths.iter().filter(is_code).map(|it| it.path.clone()).collect()
+            |used: &&PathUse| matches!(used.kind, Kind::Program | Kind::Library) && used.need == Need::Loss;
+        usage.paths.iter().filter(is_code).map(|used| used.path.clone()).collect()
     };
-    let owners = packages::owners(&usages.values().flat_map(code).collect());
+    let owners = packages::owners(&usages.values().flat_map(code_paths).collect());
     let versions = packages::versions(&owners.values().cloned().collect()).unwrap_or_default();
     for usage in usages.values_mut() {
-        let names = code(usage).into_iter().filter_map(|path| owners.get(packages::without_usr(&path)));
+        let names = code_paths(usage).into_iter().filter_map(|path| owners.get(packages::without_usr(&path)));
         usage.packages = names.filter_map(|name| Some((name.clone(), versions.get(name)?.clone()))).collect();
     }
     usages
@@ -82,8 +84,9 @@ pub fn mounts() -> BTreeMap<String, String> {
 
 /// The unit file and the drop-ins of each resource that is a unit.
 fn unit_files(candidates: &[&Candidate]) -> BTreeMap<String, Vec<String>> {
-    let units: Vec<&&Candidate> = candidates.iter().filter(|it| it.agent.class != "ocf").collect();
-    let names: Vec<String> = units.iter().map(|it| unit_name(it)).collect();
+    let units: Vec<&&Candidate> =
+        candidates.iter().filter(|candidate| candidate.agent.class != "ocf").collect();
+    let names: Vec<String> = units.iter().map(|candidate| unit_name(candidate)).collect();
     let shown = packages::output("systemctl", &["show", "--property=Id,FragmentPath,DropInPaths"], &names);
     let blocks: Vec<&str> = shown.as_deref().unwrap_or_default().trim().split("\n\n").collect();
     let paths = |block: &str| -> Vec<String> {
@@ -93,6 +96,7 @@ fn unit_files(candidates: &[&Candidate]) -> BTreeMap<String, Vec<String>> {
     pairs.map(|(unit, block)| (unit.id.clone(), paths(block))).collect()
 }
 
+/// Describes one service, from its unit, its parameters, its processes and its agent.
 pub fn of_service(
     host: &Host,
     candidate: &Candidate,
@@ -105,8 +109,8 @@ pub fn of_service(
     let mut collector = Collector { host, mounts, skipped, usage };
     collector.add_unit(unit_files);
     collector.add_parameters(candidate);
-    match host.services.get(&candidate.id).filter(|found| !found.all.is_empty()) {
-        Some(found) => collector.add_processes(found),
+    match host.services.get(&candidate.id).filter(|service| !service.all.is_empty()) {
+        Some(service) => collector.add_processes(service),
         None => {
             let is_oneshot = unit_files.iter().any(|path| files::text(path).contains("Type=oneshot"));
             collector.usage.is_partial |= processes::has_processes(candidate) && !is_oneshot;
@@ -132,9 +136,9 @@ struct Collector<'a> {
 
 impl Collector<'_> {
     fn add_unit(&mut self, unit_files: &[String]) {
-        let made = [("StateDirectory=", "/var/lib"), ("LogsDirectory=", "/var/log")];
+        let created_by_systemd = [("StateDirectory=", "/var/lib"), ("LogsDirectory=", "/var/log")];
         for line in unit_files.iter().map(files::text).collect::<Vec<_>>().join("\n").lines() {
-            for (key, root) in made {
+            for (key, root) in created_by_systemd {
                 let names = line.strip_prefix(key).unwrap_or_default().split_whitespace();
                 self.skipped.extend(names.map(|name| format!("{root}/{name}")));
             }
@@ -162,11 +166,13 @@ impl Collector<'_> {
     }
 
     fn add_mount_source(&mut self, source: &str) {
-        let by = |kind: &str, prefixes: [&str; 2]| {
+        let link_by = |kind: &str, prefixes: [&str; 2]| {
             let name = prefixes.iter().find_map(|prefix| source.strip_prefix(prefix))?;
             Some(format!("/dev/disk/by-{kind}/{}", name.trim().trim_matches('"')))
         };
-        let path = by("uuid", ["UUID=", "-U"]).or(by("label", ["LABEL=", "-L"])).unwrap_or(source.to_owned());
+        let path = link_by("uuid", ["UUID=", "-U"])
+            .or(link_by("label", ["LABEL=", "-L"]))
+            .unwrap_or(source.to_owned());
         match std::fs::metadata(&path).ok().filter(|_| path.starts_with('/')) {
             Some(_) if self.is_skipped(&path) => {}
             Some(metadata) => {
@@ -178,16 +184,17 @@ impl Collector<'_> {
         }
     }
 
-    fn add_processes(&mut self, found: &processes::Found) {
+    fn add_processes(&mut self, service: &processes::ServiceProcesses) {
         let host = self.host;
-        let pids = || found.topmost.iter().chain(&found.all).copied().take(PROCESSES_MAX);
+        let pids = || service.topmost.iter().chain(&service.all).copied().take(PROCESSES_MAX);
         let sockets: BTreeMap<u32, BTreeSet<u64>> =
             pids().map(|pid| (pid, processes::sockets(pid))).collect();
         self.add_sockets(&sockets.values().flatten().copied().collect());
         // Inspect only the topmost processes and listeners. The others are workers, or jobs that happen to be running.
-        let listens =
-            |pid: &u32| host.sockets.iter().any(|it| it.peer.is_none() && sockets[pid].contains(&it.inode));
-        for pid in sockets.keys().copied().filter(|pid| found.topmost.contains(pid) || listens(pid)) {
+        let listens = |pid: &u32| {
+            host.sockets.iter().any(|socket| socket.peer.is_none() && sockets[pid].contains(&socket.inode))
+        };
+        for pid in sockets.keys().copied().filter(|pid| service.topmost.contains(pid) || listens(pid)) {
             if processes::shares_root(pid) {
                 self.add_process(pid);
             } else {
@@ -207,7 +214,8 @@ impl Collector<'_> {
         let arguments = processes::arguments(pid);
         // Prefer the name by which the program was called, such as `python3`, because it stays the same across
         // versions.
-        let called = arguments.first().filter(|it| it.starts_with('/') && Path::new(it).is_file()).cloned();
+        let called =
+            arguments.first().filter(|name| name.starts_with('/') && Path::new(name).is_file()).cloned();
         let Some(program) = called.or_else(|| processes::link(pid, "exe")) else { return };
         self.add(&program, Need::Loss, None);
         for (path, _) in files::named_in(&arguments.join(" "), None) {
@@ -215,7 +223,7 @@ impl Collector<'_> {
         }
         let name = program.rsplit('/').next().unwrap_or_default();
         let has_configuration =
-            |it: &PathUse| is_below(&it.path, &CONFIGURATION) && !it.path.starts_with("/etc/systemd");
+            |used: &PathUse| is_below(&used.path, &CONFIGURATION) && !used.path.starts_with("/etc/systemd");
         if !self.usage.paths.iter().any(has_configuration) {
             self.add(&format!("/etc/{name}/{name}.conf"), Need::Warning, None);
             self.add(&format!("/etc/{name}.conf"), Need::Warning, None);
@@ -229,7 +237,7 @@ impl Collector<'_> {
             let short = path.split_once(".so.").map(|(name, version)| {
                 format!("{name}.so.{}", version.split('.').next().unwrap_or_default())
             });
-            let path = short.filter(|it| Path::new(it).exists()).unwrap_or(path);
+            let path = short.filter(|soname| Path::new(soname).exists()).unwrap_or(path);
             if !self.is_skipped(&path) && !is_below(&path, &VOLATILE) {
                 self.record(&path, Kind::Library, Need::Loss, None);
             }
@@ -238,26 +246,35 @@ impl Collector<'_> {
 
     fn add_sockets(&mut self, inodes: &BTreeSet<u64>) {
         let host = self.host;
-        let listeners = || host.sockets.iter().filter(|it| it.peer.is_none());
+        let listeners = || host.sockets.iter().filter(|socket| socket.peer.is_none());
         let foreign = |is_tcp: bool, port: u16| {
-            listeners().filter(move |it| {
-                (it.is_tcp, it.local.port()) == (is_tcp, port) && !inodes.contains(&it.inode)
+            listeners().filter(move |socket| {
+                (socket.is_tcp, socket.local.port()) == (is_tcp, port) && !inodes.contains(&socket.inode)
             })
         };
-        for own in listeners().filter(|it| inodes.contains(&it.inode) && it.local.port() < EPHEMERAL_PORTS) {
-            let beside = foreign(own.is_tcp, own.local.port()).map(|it| it.local.ip()).collect();
-            let (is_tcp, address, number) = (own.is_tcp, own.local.ip(), own.local.port());
+        for listener in listeners()
+            .filter(|socket| inodes.contains(&socket.inode) && socket.local.port() < EPHEMERAL_PORTS)
+        {
+            let beside =
+                foreign(listener.is_tcp, listener.local.port()).map(|other| other.local.ip()).collect();
+            let (is_tcp, address, number) = (listener.is_tcp, listener.local.ip(), listener.local.port());
             let port =
                 Port { is_tcp, address, number, beside, is_closed: host.firewall().closes(is_tcp, number) };
             if !self.usage.ports.contains(&port) {
                 self.usage.ports.push(port);
             }
         }
-        let peers = host.sockets.iter().filter(|it| inodes.contains(&it.inode)).filter_map(|it| it.peer);
+        let peers = host
+            .sockets
+            .iter()
+            .filter(|socket| inodes.contains(&socket.inode))
+            .filter_map(|socket| socket.peer);
         let ports: BTreeSet<u16> =
             peers.filter(|peer| peer.ip().is_loopback()).map(|peer| peer.port()).collect();
         for port in ports {
-            if let Some(name) = foreign(true, port).next().and_then(|it| self.outside_server(it.inode)) {
+            if let Some(name) =
+                foreign(true, port).next().and_then(|socket| self.outside_server(socket.inode))
+            {
                 self.usage.servers.insert(port, name);
             }
         }
@@ -286,7 +303,7 @@ impl Collector<'_> {
         let is_installed = is_below(path, &CONFIGURATION)
             || is_below(path, &PACKAGED)
             || (!path.starts_with("/var/")
-                && (is_program || INSTALLED_ENDINGS.split(' ').any(|it| it == ending)));
+                && (is_program || INSTALLED_ENDINGS.split(' ').any(|installed| installed == ending)));
         if kind.is_socket() {
             if network::bound_to(path).first().is_some_and(|&inode| self.outside_server(inode).is_some()) {
                 self.record(path, Kind::Socket, Need::Warning, named_by);

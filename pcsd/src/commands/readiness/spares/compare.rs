@@ -13,6 +13,7 @@ use std::os::unix::fs::MetadataExt;
 
 const PACKAGES_NAMED_MAX: usize = 3;
 
+/// The result of comparing one service on one spare.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Comparison {
@@ -26,6 +27,7 @@ pub struct Comparison {
     pub compared_files: BTreeSet<String>,
 }
 
+/// Compares this node with the active node of each service that has the same parameters on both.
 pub fn all(host: &Host, usages: &Usages) -> BTreeMap<String, Comparison> {
     let foreign = || usages.values().filter(|usage| usage.node != host.name);
     let versions = packages::versions(&foreign().flat_map(|usage| usage.packages.keys().cloned()).collect());
@@ -44,52 +46,53 @@ fn of_service(
     versions: Option<&BTreeMap<String, String>>,
 ) -> Comparison {
     let id = candidate.id.as_str();
-    let mut moving = host.layout.moving_addresses.iter().filter_map(|it| it.parse::<IpAddr>().ok());
-    let binds_moving_address = moving.any(|it| usage.ports.iter().any(|port| port.address == it));
-    let found = Comparison { has_doubt: usage.is_partial, binds_moving_address, ..Comparison::default() };
-    let mut spare = Spare { host, id, usage, is_active: host.layout.runs_on(id, &host.name), found };
-    let has_other_version = spare.packages(versions);
+    let mut moving = host.layout.moving_addresses.iter().filter_map(|text| text.parse::<IpAddr>().ok());
+    let binds_moving_address = moving.any(|address| usage.ports.iter().any(|port| port.address == address));
+    let result = Comparison { has_doubt: usage.is_partial, binds_moving_address, ..Comparison::default() };
+    let mut spare = Spare { host, id, usage, is_active: host.layout.runs_on(id, &host.name), result };
+    let has_other_version = spare.compare_packages(versions);
     // Skip the paths named by a file that differs on this node, because its copy here may name others.
-    let mut same: BTreeSet<&String> = BTreeSet::new();
+    let mut same_files: BTreeSet<&String> = BTreeSet::new();
     for used in &usage.paths {
-        if used.named_by.as_ref().is_some_and(|file| !same.contains(file)) {
+        if used.named_by.as_ref().is_some_and(|file| !same_files.contains(file)) {
             continue;
         }
         // Another version of a program may need other libraries.
         let need = if used.kind == Kind::Library && has_other_version { Need::Doubt } else { used.need };
-        spare.condition(used, has_other_version);
-        if spare.path(used, need) {
-            same.insert(&used.path);
+        spare.check_path_condition(used, has_other_version);
+        if spare.compare_path(used, need) {
+            same_files.insert(&used.path);
         }
     }
-    spare.firewall();
+    spare.check_firewall();
     if !spare.is_active {
-        spare.link(candidate);
-        spare.users();
-        spare.ports();
-        spare.surroundings();
-        spare.address(candidate);
+        spare.check_link(candidate);
+        spare.compare_users();
+        spare.check_ports();
+        spare.check_servers_and_mounts();
+        spare.check_address(candidate);
     }
-    spare.found
+    spare.result
 }
 
 fn parameter<'a>(candidate: &'a Candidate, name: &str) -> Option<&'a str> {
     candidate.parameters.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
 }
 
+/// The comparison of one service on this node, while it is computed.
 struct Spare<'a> {
     host: &'a Host,
     id: &'a str,
     usage: &'a Usage,
     /// True if an instance of the clone runs here, so that nothing missing can prevent its start.
     is_active: bool,
-    found: Comparison,
+    result: Comparison,
 }
 
 impl Spare<'_> {
     fn warn(&mut self, code: &str, subject: &str, text: String) {
         let here = &self.host.name;
-        self.found.warnings.push(warning(
+        self.result.warnings.push(warning(
             format!("{code}@{subject}@{here}"),
             text,
             format!("correct that on {here}"),
@@ -97,28 +100,29 @@ impl Spare<'_> {
     }
 
     /// Compares the packages. Returns whether any has another version here.
-    fn packages(&mut self, versions: Option<&BTreeMap<String, String>>) -> bool {
+    fn compare_packages(&mut self, versions: Option<&BTreeMap<String, String>>) -> bool {
         let (host, usage, id) = (self.host, self.usage, self.id);
         let Some(versions) = versions else {
-            self.found.has_doubt |= !usage.packages.is_empty();
+            self.result.has_doubt |= !usage.packages.is_empty();
             return !usage.packages.is_empty();
         };
-        let others: Vec<_> =
-            usage.packages.iter().filter(|(name, it)| versions.get(*name) != Some(*it)).collect();
-        if !others.is_empty() {
-            let named = others.iter().take(PACKAGES_NAMED_MAX).map(|(name, theirs)| {
-                let own = versions.get(*name).map_or("not installed", String::as_str);
-                format!("{name} is {theirs} on {} and {own} on {}", usage.node, host.name)
+        let differing: Vec<_> =
+            usage.packages.iter().filter(|(name, version)| versions.get(*name) != Some(*version)).collect();
+        if !differing.is_empty() {
+            let named = differing.iter().take(PACKAGES_NAMED_MAX).map(|(name, active_version)| {
+                let local_version = versions.get(*name).map_or("not installed", String::as_str);
+                format!("{name} is {active_version} on {} and {local_version} on {}", usage.node, host.name)
             });
-            let (count, named) = (others.len(), named.collect::<Vec<_>>().join("; "));
+            let (count, named) = (differing.len(), named.collect::<Vec<_>>().join("; "));
             self.warn("package-differs", id, format!("Packages of {id} differ ({count}): {named}"));
         }
-        others.iter().any(|(name, _)| versions.contains_key(*name))
+        differing.iter().any(|(name, _)| versions.contains_key(*name))
     }
 
     /// Compares one path. Returns whether it is a file with the same settings here.
-    fn path(&mut self, used: &PathUse, need: Need) -> bool {
-        let (host, id, path, there) = (self.host, self.id, used.path.as_str(), self.usage.node.as_str());
+    fn compare_path(&mut self, used: &PathUse, need: Need) -> bool {
+        let (host, id, path, active_node) =
+            (self.host, self.id, used.path.as_str(), self.usage.node.as_str());
         let here = host.name.as_str();
         if self.is_active && used.digests.is_empty() && used.entries.is_none() {
             return false;
@@ -129,17 +133,18 @@ impl Spare<'_> {
                 let is_missing = matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory);
                 let may_appear = host.layout.after_unknown.contains(id) && !is_below(path, &["/etc", "/usr"]);
                 match need {
-                    _ if !is_missing || may_appear || need == Need::Doubt => self.found.has_doubt = true,
-                    Need::Loss if !self.is_active => {
-                        self.found.losses.push(format!("{path} is missing, which {id} uses on {there}"))
-                    }
+                    _ if !is_missing || may_appear || need == Need::Doubt => self.result.has_doubt = true,
+                    Need::Loss if !self.is_active => self
+                        .result
+                        .losses
+                        .push(format!("{path} is missing, which {id} uses on {active_node}")),
                     _ => self.warn(
                         "path-missing",
                         path,
-                        format!("{path} is missing on {here}, and {id} uses it on {there}"),
+                        format!("{path} is missing on {here}, and {id} uses it on {active_node}"),
                     ),
                 }
-                self.found.compared_files.insert(path.to_owned());
+                self.result.compared_files.insert(path.to_owned());
                 return false;
             }
         };
@@ -151,12 +156,12 @@ impl Spare<'_> {
             && !self.is_active
             && !is_below(path, &["/etc"])
         {
-            self.found.losses.push(format!("{path} is not executable"));
+            self.result.losses.push(format!("{path} is not executable"));
         } else if matches!(used.kind, Kind::File | Kind::Program | Kind::Directory)
             && need != Need::Doubt
             && (owner != used.owner || used.mode & !mode != 0)
         {
-            let theirs = format!("{} and {:o} on {there}", used.owner, used.mode);
+            let theirs = format!("{} and {:o} on {active_node}", used.owner, used.mode);
             self.warn(
                 "path-access",
                 path,
@@ -170,7 +175,9 @@ impl Spare<'_> {
                     self.warn(
                         "path-extra",
                         &extra,
-                        format!("{extra} is on {here} and not on {there}, where {id} reads that directory"),
+                        format!(
+                            "{extra} is on {here} and not on {active_node}, where {id} reads that directory"
+                        ),
                     );
                 }
             }
@@ -178,11 +185,11 @@ impl Spare<'_> {
         if used.digests.is_empty() {
             return false;
         }
-        self.found.compared_files.insert(path.to_owned());
+        self.result.compared_files.insert(path.to_owned());
         let digests = files::comparable(path).map(|text| host.masks.digests(&text)).unwrap_or_default();
-        if !digests.iter().zip(&used.digests).any(|(own, theirs)| own == theirs) {
-            let text = format!("{path} differs between {there} and {here}");
-            self.found.warnings.push(warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX));
+        if !digests.iter().zip(&used.digests).any(|(local, theirs)| local == theirs) {
+            let text = format!("{path} differs between {active_node} and {here}");
+            self.result.warnings.push(warning(format!("file-differs@{path}"), text, FILE_DIFFERS_FIX));
             return false;
         }
         // Paths that contain a node's name were left out, so this copy of the file names all the remaining ones too.
@@ -190,33 +197,35 @@ impl Spare<'_> {
     }
 
     /// Warns if a path exists here but is a damaged program or library, or a directory that cannot be written.
-    fn condition(&mut self, used: &PathUse, has_other_version: bool) {
-        let (path, here, there) = (&used.path, &self.host.name, &self.usage.node);
+    fn check_path_condition(&mut self, used: &PathUse, has_other_version: bool) {
+        let (path, here, active_node) = (&used.path, &self.host.name, &self.usage.node);
         let is_binary = matches!(used.kind, Kind::Program | Kind::Library) && used.digests.is_empty();
         if is_binary
             && !has_other_version
             && let Some(bytes) =
-                std::fs::metadata(path).ok().map(|it| it.len()).filter(|it| *it != used.bytes)
+                std::fs::metadata(path).ok().map(|metadata| metadata.len()).filter(|bytes| *it != used.bytes)
         {
-            let text = format!("{path} has {bytes} bytes on {here}, but {} on {there}", used.bytes);
+            let text = format!("{path} has {bytes} bytes on {here}, but {} on {active_node}", used.bytes);
             self.warn("program-differs", path, text);
         }
         if used.is_writable
             && let Some(state) = files::unwritable(path)
         {
-            let text =
-                format!("The file system of {path} is {state} on {here}, and {} uses it on {there}", self.id);
+            let text = format!(
+                "The file system of {path} is {state} on {here}, and {} uses it on {active_node}",
+                self.id
+            );
             self.warn("path-unwritable", path, text);
         }
     }
 
-    fn firewall(&mut self) {
+    fn check_firewall(&mut self) {
         let (host, usage, id) = (self.host, self.usage, self.id);
         for port in usage.ports.iter().filter(|port| !port.is_closed && !port.address.is_loopback()) {
             if host.firewall().closes(port.is_tcp, port.number) {
-                let (here, there) = (&host.name, &usage.node);
+                let (here, active_node) = (&host.name, &usage.node);
                 let text = format!(
-                    "The firewall of {here} seems to close the {port} of {id}, unlike that of {there}"
+                    "The firewall of {here} seems to close the {port} of {id}, unlike that of {active_node}"
                 );
                 self.warn("port-closed", &format!("{id}:{}", port.number), text);
             }
@@ -225,7 +234,7 @@ impl Spare<'_> {
 
     /// Checks that a symlink resource can create its link. Without `backup_suffix`, the agent replaces no existing
     /// file.
-    fn link(&mut self, candidate: &Candidate) {
+    fn check_link(&mut self, candidate: &Candidate) {
         let layout = &self.host.layout;
         let Some(link) = parameter(candidate, "link").filter(|_| candidate.agent.name == "symlink") else {
             return;
@@ -236,54 +245,56 @@ impl Spare<'_> {
         }
         let real = |path: &str| std::fs::canonicalize(path).ok();
         if real(&format!("{directory}/")).is_none() {
-            self.found.losses.push(format!("{directory} is missing, where {} makes its link", self.id));
-        } else if real(link).is_some_and(|it| Some(it) != parameter(candidate, "target").and_then(real))
+            self.result.losses.push(format!("{directory} is missing, where {} makes its link", self.id));
+        } else if real(link)
+            .is_some_and(|existing| Some(existing) != parameter(candidate, "target").and_then(real))
             && parameter(candidate, "backup_suffix").is_none_or(str::is_empty)
         {
-            self.found.losses.push(format!("{link} exists, and is not the link of {}", self.id));
+            self.result.losses.push(format!("{link} exists, and is not the link of {}", self.id));
         }
     }
 
     /// Compares the service's accounts. Their numeric ids matter only for files on storage that moves between nodes.
-    fn users(&mut self) {
+    fn compare_users(&mut self) {
         let (usage, here) = (self.usage, self.host.name.as_str());
         let has_storage = self.host.layout.after_mount.contains(self.id) || !usage.mounts.is_empty();
         for user in &usage.users {
-            let (name, there) = (&user.name, &usage.node);
+            let (name, active_node) = (&user.name, &usage.node);
             let Some((uid, gid)) = accounts::user_ids(name) else {
-                self.found.losses.push(format!("the user {name} does not exist"));
+                self.result.losses.push(format!("the user {name} does not exist"));
                 continue;
             };
             let groups = accounts::groups_of(name);
             if has_storage && uid != user.uid {
                 let theirs = user.uid;
-                self.found.losses.push(format!(
-                    "{name} has the uid {uid}, but {theirs} on {there}, where it writes the data"
+                self.result.losses.push(format!(
+                    "{name} has the uid {uid}, but {theirs} on {active_node}, where it writes the data"
                 ));
             } else if has_storage && gid != user.gid {
                 self.warn(
                     "user-differs",
                     name,
-                    format!("{name} has the gid {gid} on {here}, but {} on {there}", user.gid),
+                    format!("{name} has the gid {gid} on {here}, but {} on {active_node}", user.gid),
                 );
             } else if let Some(group) = user.groups.iter().find(|group| !groups.contains(group)) {
                 self.warn(
                     "user-differs",
                     name,
-                    format!("{name} is in the group {group} on {there}, but not on {here}"),
+                    format!("{name} is in the group {group} on {active_node}, but not on {here}"),
                 );
             }
         }
     }
 
-    fn ports(&mut self) {
+    /// Checks that no other program listens on the service's ports here.
+    fn check_ports(&mut self) {
         let (host, usage, id) = (self.host, self.usage, self.id);
         let mut reported = BTreeSet::new();
         for port in &usage.ports {
-            let conflicting = host.sockets.iter().find(|it| {
-                (it.peer, it.is_tcp, it.local.port()) == (None, port.is_tcp, port.number)
-                    && network::overlap(it.local.ip(), port.address)
-                    && !port.beside.contains(&it.local.ip())
+            let conflicting = host.sockets.iter().find(|socket| {
+                (socket.peer, socket.is_tcp, socket.local.port()) == (None, port.is_tcp, port.number)
+                    && network::overlap(socket.local.ip(), port.address)
+                    && !port.beside.contains(&socket.local.ip())
             });
             let Some(conflicting) = conflicting.filter(|_| reported.insert((port.is_tcp, port.number)))
             else {
@@ -295,7 +306,7 @@ impl Spare<'_> {
                 .map(|(pid, program)| (pid, host.service_of(pid), program))
             {
                 // systemd may listen in order to pass the socket on.
-                None | Some((1, ..)) => self.found.has_doubt = true,
+                None | Some((1, ..)) => self.result.has_doubt = true,
                 // A constraint may move the other resource away.
                 Some((_, Some(other), _)) => self.warn(
                     "port-shared",
@@ -303,20 +314,24 @@ impl Spare<'_> {
                     format!("{id} needs the {port}, which {other} has on {}", host.name),
                 ),
                 Some((_, None, program)) => {
-                    self.found.losses.push(format!("its {port} is taken by {program}"))
+                    self.result.losses.push(format!("its {port} is taken by {program}"))
                 }
             }
         }
     }
 
     /// Checks the local servers and mounts that the service uses and the cluster does not manage.
-    fn surroundings(&mut self) {
+    fn check_servers_and_mounts(&mut self) {
         let (host, usage, id) = (self.host, self.usage, self.id);
-        let (here, there) = (&host.name, &usage.node);
+        let (here, active_node) = (&host.name, &usage.node);
         for (&port, server) in &usage.servers {
-            if !host.sockets.iter().any(|it| it.is_tcp && it.peer.is_none() && it.local.port() == port) {
+            if !host
+                .sockets
+                .iter()
+                .any(|socket| socket.is_tcp && socket.peer.is_none() && socket.local.port() == port)
+            {
                 let text = format!(
-                    "{id} is connected to {server} at port {port} of {there}, and nothing listens there on {here}"
+                    "{id} is connected to {server} at port {port} of {active_node}, and nothing listens there on {here}"
                 );
                 self.warn("local-server", &format!("{id}:{port}"), text);
             }
@@ -326,22 +341,23 @@ impl Spare<'_> {
             self.warn(
                 "not-mounted",
                 point,
-                format!("{id} uses the mount {point} on {there}, and {here} lacks it"),
+                format!("{id} uses the mount {point} on {active_node}, and {here} lacks it"),
             );
         }
     }
 
-    fn address(&mut self, candidate: &Candidate) {
+    /// Checks that this node has an interface for the address of an IP resource.
+    fn check_address(&mut self, candidate: &Candidate) {
         let (host, id) = (self.host, self.id);
         let parameter = |name| parameter(candidate, name);
-        let own =
+        let configured =
             parameter("ip").or(parameter("ipv6addr")).filter(|_| candidate.agent.name.starts_with("IP"));
-        let Some(address) = own.and_then(|it| it.parse::<IpAddr>().ok()) else { return };
+        let Some(address) = configured.and_then(|text| text.parse::<IpAddr>().ok()) else { return };
         let interface = parameter("nic").and_then(|name| name.split(':').next());
         let may_appear = host.layout.after_unknown.contains(id);
         match interface {
             Some(name) if !network::has_interface(name) && !may_appear => {
-                self.found.losses.push(format!("the interface {name} does not exist"))
+                self.result.losses.push(format!("the interface {name} does not exist"))
             }
             _ if network::is_on_link(address) => {}
             None if !may_appear && !address.is_loopback() => self.warn(
@@ -349,7 +365,7 @@ impl Spare<'_> {
                 id,
                 format!("No interface of {} is up in the network of {address}", host.name),
             ),
-            _ => self.found.has_doubt = true,
+            _ => self.result.has_doubt = true,
         }
     }
 }

@@ -24,10 +24,10 @@ const BACKUPS: [&str; 7] = ["~", ".bak", ".orig", ".old", ".rpmnew", ".rpmsave",
 /// Reads the beginning of a regular file. It checks the type, because a service's user could put a FIFO or a link to a
 /// device in its place.
 pub fn head(path: impl AsRef<Path>, bytes_max: u64) -> Option<Vec<u8>> {
-    std::fs::metadata(&path).ok().filter(|it| it.is_file())?;
+    std::fs::metadata(&path).ok().filter(|metadata| metadata.is_file())?;
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
     let file = std::fs::File::from(rustix::fs::open(path.as_ref(), flags, Mode::empty()).ok()?);
-    file.metadata().ok().filter(|it| it.is_file())?;
+    file.metadata().ok().filter(|metadata| metadata.is_file())?;
     let mut bytes = Vec::new();
     file.take(bytes_max).read_to_end(&mut bytes).ok()?;
     Some(bytes)
@@ -47,13 +47,13 @@ pub fn comparable(path: &str) -> Option<String> {
 
 /// Lists a directory without hidden files and backups. Returns `None` if it has too many entries.
 pub fn entries(directory: &str) -> Option<Vec<String>> {
-    let all = std::fs::read_dir(directory).ok()?.flatten().take(ENTRIES_MAX + 1);
-    let mut names: Vec<String> = all.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+    let listing = std::fs::read_dir(directory).ok()?.flatten().take(ENTRIES_MAX + 1);
+    let mut names: Vec<String> = listing.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     if names.len() > ENTRIES_MAX {
         return None;
     }
-    names.retain(|it| {
-        !it.starts_with('.') && !it.contains(".dpkg-") && !BACKUPS.iter().any(|end| it.ends_with(end))
+    names.retain(|name| {
+        !name.starts_with('.') && !name.contains(".dpkg-") && !BACKUPS.iter().any(|end| name.ends_with(end))
     });
     names.sort();
     Some(names)
@@ -77,6 +77,7 @@ pub fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(parent, _)| parent)
 }
 
+/// The lines of a configuration without comments and blank lines.
 fn settings(text: &str) -> impl Iterator<Item = &str> {
     let lines = text.lines().map(|line| line.split(" #").next().unwrap_or(line).trim());
     lines.filter(|line| !line.is_empty() && !line.starts_with(['#', ';']) && !line.starts_with("//"))
@@ -85,28 +86,28 @@ fn settings(text: &str) -> impl Iterator<Item = &str> {
 /// Finds the paths in a command line or a configuration, each with whether it is optional. A pattern yields its
 /// directory. Relative includes are resolved against `directory`.
 pub fn named_in(text: &str, directory: Option<&str>) -> Vec<(String, bool)> {
-    let mut found = Vec::new();
+    let mut paths = Vec::new();
     for line in settings(text) {
         let words = line.split(|c: char| c.is_whitespace() || "\0=\"';,()<>{}[]".contains(c));
         let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
         let key = words.first().map(|key| key.to_lowercase()).unwrap_or_default();
         let is_optional = ["optional", "if_exists", "condition"].iter().any(|word| key.contains(word));
-        for (at, word) in words.iter().enumerate() {
+        for (index, word) in words.iter().enumerate() {
             let bare = word.trim_start_matches("unix:").trim_start_matches('-');
             let path = match directory {
                 _ if bare.starts_with('/') => bare.to_owned(),
-                Some(directory) if at == 1 && key.trim_start_matches('!').starts_with("include") => {
+                Some(directory) if index == 1 && key.trim_start_matches('!').starts_with("include") => {
                     format!("{directory}/{bare}")
                 }
                 _ => continue,
             };
             let fixed = path.split_once(['*', '?']).map_or(path.as_str(), |(before, _)| parent(before));
             let is_optional = is_optional || word.starts_with('-') || fixed.len() < path.len();
-            found.push((fixed.trim_end_matches('/').to_owned(), is_optional));
+            paths.push((fixed.trim_end_matches('/').to_owned(), is_optional));
         }
     }
-    found.retain(|(path, _)| !path.is_empty());
-    found
+    paths.retain(|(path, _)| !path.is_empty());
+    paths
 }
 
 /// The node-specific strings that are masked before files are compared.
@@ -115,19 +116,19 @@ pub struct Masks {
     /// The names of all nodes, the longest first.
     names: Vec<String>,
     /// This node's addresses and host name.
-    own: Vec<String>,
+    local: Vec<String>,
 }
 
 impl Masks {
     pub fn new(nodes: Vec<String>, moving_addresses: &[String]) -> Masks {
-        let short = nodes.iter().filter(|it| it.parse::<std::net::IpAddr>().is_err());
+        let short = nodes.iter().filter(|node| node.parse::<std::net::IpAddr>().is_err());
         let short = short.filter_map(|name| Some(name.split_once('.')?.0.to_owned()));
         let mut names: Vec<String> = short.chain(nodes.clone()).filter(|name| !name.is_empty()).collect();
         names.sort_by_key(|name| std::cmp::Reverse(name.len()));
-        let mut own: Vec<String> = network::own_addresses().iter().map(ToString::to_string).collect();
-        own.retain(|address| !moving_addresses.contains(address));
-        own.push(text("/proc/sys/kernel/hostname").trim().to_owned());
-        Masks { names, own }
+        let mut local: Vec<String> = network::own_addresses().iter().map(ToString::to_string).collect();
+        local.retain(|address| !moving_addresses.contains(address));
+        local.push(text("/proc/sys/kernel/hostname").trim().to_owned());
+        Masks { names, local }
     }
 
     /// Whether a part of the path, between its punctuation, is the name of a node.
@@ -150,16 +151,16 @@ impl Masks {
             |text: &str| self.names.iter().fold(text.to_owned(), |text, name| text.replace(name, "\0"));
         let plain = settings(text).collect::<Vec<_>>().join("\n");
         let common = settings(text).filter(|line| !is_identity(line)).collect::<Vec<_>>().join("\n");
-        let mut foreign = common.clone();
-        for own in self.own.iter().filter(|own| !own.is_empty()) {
-            let mut pieces = foreign.split(own.as_str());
+        let mut without_local = common.clone();
+        for local in self.local.iter().filter(|local| !local.is_empty()) {
+            let mut pieces = without_local.split(local.as_str());
             let first = pieces.next().unwrap_or_default().to_owned();
-            foreign = pieces.fold(first, |done, piece| {
+            without_local = pieces.fold(first, |done, piece| {
                 let is_longer = piece.starts_with(char::is_alphanumeric);
-                done + if is_longer { own.as_str() } else { "\0" } + piece
+                done + if is_longer { local.as_str() } else { "\0" } + piece
             });
         }
-        [plain, nameless(&common), nameless(&foreign)].iter().map(|text| digest(text)).collect()
+        [plain, nameless(&common), nameless(&without_local)].iter().map(|text| digest(text)).collect()
     }
 }
 
@@ -174,7 +175,7 @@ mod tests {
     #[test]
     fn node_specific_values_do_not_affect_the_comparison() {
         let on = |address: &str, text: &str| {
-            Masks { names: vec!["n1".into(), "n2".into()], own: vec![address.into()] }.digests(text)
+            Masks { names: vec!["n1".into(), "n2".into()], local: vec![address.into()] }.digests(text)
         };
         let alike = |one, other| on("10.0.0.1", one).iter().zip(on("10.0.0.2", other)).any(|(a, b)| *a == b);
         assert!(alike("server_id = 1\nport = 1", "# note\nserver-id=2\nport = 1"));

@@ -19,7 +19,7 @@ impl Firewall {
         let key = if is_tcp { "tcp dport " } else { "udp dport " };
         let (mut is_opened, mut closes_the_rest, mut is_incoming) = (false, false, true);
         for rule in self.0.lines().map(str::trim) {
-            let has = |word: &str| rule.split([' ', ';']).any(|it| it.eq_ignore_ascii_case(word));
+            let has = |word: &str| rule.split([' ', ';']).any(|token| token.eq_ignore_ascii_case(word));
             let refuses = has("drop") || has("reject");
             if has("chain") {
                 is_incoming = true;

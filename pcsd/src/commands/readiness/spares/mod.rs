@@ -32,8 +32,8 @@ use tokio::sync::Semaphore;
 use usage::Usage;
 
 /// The timeout for each of the two steps on a node.
-const STEP_TIME: Duration = Duration::from_secs(15);
-const PEER_TIME: Duration = Duration::from_secs(20);
+const STEP_TIMEOUT: Duration = Duration::from_secs(15);
+const PEER_TIMEOUT: Duration = Duration::from_secs(20);
 const LOSSES_NAMED_MAX: usize = 3;
 
 /// Limits the reading threads. One that reads from a dead file server never returns, and further rounds must not add
@@ -47,7 +47,7 @@ type Usages = BTreeMap<String, Usage>;
 
 pub struct Comparisons {
     /// The results, by node and service.
-    found: BTreeMap<String, BTreeMap<String, Comparison>>,
+    by_node: BTreeMap<String, BTreeMap<String, Comparison>>,
     /// The nodes that did not respond in one of the steps.
     silent: BTreeSet<String>,
 }
@@ -62,7 +62,7 @@ struct Host {
     masks: files::Masks,
     processes: Processes,
     /// The processes of each service that runs here.
-    services: BTreeMap<String, processes::Found>,
+    services: BTreeMap<String, processes::ServiceProcesses>,
     sockets: Vec<network::Socket>,
     firewall: OnceCell<Firewall>,
 }
@@ -73,31 +73,35 @@ impl Host {
     }
 
     fn service_of(&self, pid: u32) -> Option<&String> {
-        self.services.iter().find(|(_, found)| found.all.contains(&pid)).map(|(id, _)| id)
+        self.services.iter().find(|(_, service)| service.all.contains(&pid)).map(|(id, _)| id)
     }
 }
 
+/// Reads the facts about this node and runs `work` on them, on a blocking thread and within [`STEP_TIMEOUT`].
 async fn on_host<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + Send + 'static) -> Done<T> {
     let (cib, app) = (cib::whole(ctx).await?, ctx.app.clone());
     let read = move || {
         let (name, now) = (cluster_files::own_name(&app), rhapsody_host::unix_seconds() as i64);
         let (layout, candidates) = (Layout::new(&cib, now), rhapsody_readiness::candidates(&cib, &name, now));
-        let program = |it: &Candidate| {
+        let program = |candidate: &Candidate| {
             let agent = rhapsody_agents_catalog::AgentName::new(
-                &it.agent.class,
-                it.agent.provider.as_deref(),
-                &it.agent.name,
+                &candidate.agent.class,
+                candidate.agent.provider.as_deref(),
+                &candidate.agent.name,
             );
             let (path, arguments) = app.agents.program(&agent)?;
-            arguments.is_empty().then(|| (it.id.clone(), path))
+            arguments.is_empty().then(|| (candidate.id.clone(), path))
         };
         let agents = candidates.iter().filter_map(program).collect();
         let daemons: Vec<&Candidate> = candidates
             .iter()
-            .filter(|it| layout.runs_on(&it.id, &name) && processes::has_processes(it))
+            .filter(|candidate| layout.runs_on(&candidate.id, &name) && processes::has_processes(candidate))
             .collect();
         let processes = Processes::read();
-        let services = daemons.into_iter().map(|it| (it.id.clone(), processes.of(it))).collect();
+        let services = daemons
+            .into_iter()
+            .map(|candidate| (candidate.id.clone(), processes.of_service(candidate)))
+            .collect();
         let masks = files::Masks::new(cluster_files::node_names(&app), &layout.moving_addresses);
         let (sockets, firewall) = (network::sockets(), OnceCell::new());
         Host { name, layout, candidates, agents, masks, processes, services, sockets, firewall }
@@ -110,7 +114,7 @@ async fn on_host<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + S
         })
         .await
     };
-    match tokio::time::timeout(STEP_TIME, bounded).await {
+    match tokio::time::timeout(STEP_TIMEOUT, bounded).await {
         Ok(result) => result.map_err(|error| cluster::refused(ctx, &error)),
         Err(_) => {
             Err(ctx.stop(messages::request_refused("reading the files of the services takes too long")))
@@ -118,10 +122,12 @@ async fn on_host<T: Send + 'static>(ctx: &Ctx, work: impl FnOnce(&Host) -> T + S
     }
 }
 
+/// The first step: describes the services that are active on this node.
 pub async fn usage(ctx: &Ctx, _: Nothing) -> Done<Document> {
     Ok(Document::new(json!(on_host(ctx, collect::all).await?)))
 }
 
+/// The second step: compares this node with the descriptions.
 pub async fn compare(ctx: &Ctx, request: Document) -> Done<Document> {
     let usages: Usages = read(ctx, request)?;
     Ok(Document::new(json!(on_host(ctx, move |host| compare::all(host, &usages)).await?)))
@@ -135,46 +141,53 @@ pub fn read<T: DeserializeOwned>(ctx: &Ctx, document: Document) -> Done<T> {
 /// Runs both steps on this node and on `others`.
 pub async fn run(ctx: &Ctx, here: &str, others: &[String]) -> Comparisons {
     let mut silent = BTreeSet::new();
-    let (own, theirs) = tokio::join!(
+    let (local, of_peers) = tokio::join!(
         usage(ctx, Nothing {}),
-        peers::call_all(&ctx.app, others, CLUSTER_CHECK_USAGE, &Nothing {}, &ctx.user, PEER_TIME)
+        peers::call_all(&ctx.app, others, CLUSTER_CHECK_USAGE, &Nothing {}, &ctx.user, PEER_TIMEOUT)
     );
-    let usages = answers::<Usages, _>((here, own), theirs, &mut silent);
+    let usages = parse_responses::<Usages, _>((here, local), of_peers, &mut silent);
     let usages: Usages = usages.into_values().flatten().collect();
     if usages.is_empty() {
-        return Comparisons { found: BTreeMap::new(), silent };
+        return Comparisons { by_node: BTreeMap::new(), silent };
     }
     let request = Document::new(json!(usages));
-    let (own, theirs) = tokio::join!(
+    let (local, of_peers) = tokio::join!(
         compare(ctx, request.clone()),
-        peers::call_all(&ctx.app, others, CLUSTER_CHECK_COMPARE, &request, &ctx.user, PEER_TIME)
+        peers::call_all(&ctx.app, others, CLUSTER_CHECK_COMPARE, &request, &ctx.user, PEER_TIMEOUT)
     );
-    Comparisons { found: answers((here, own), theirs, &mut silent), silent }
+    Comparisons { by_node: parse_responses((here, local), of_peers, &mut silent), silent }
 }
 
 /// Parses the responses, by node. Nodes without a readable response are added to `silent`.
-fn answers<T: DeserializeOwned, E>(
-    (here, own): (&str, Done<Document>),
-    theirs: impl IntoIterator<Item = (String, Result<Document, E>)>,
+fn parse_responses<T: DeserializeOwned, E>(
+    (here, local): (&str, Done<Document>),
+    of_peers: impl IntoIterator<Item = (String, Result<Document, E>)>,
     silent: &mut BTreeSet<String>,
 ) -> BTreeMap<String, T> {
-    let mut found = BTreeMap::new();
-    for (node, answer) in
-        theirs.into_iter().map(|(node, it)| (node, it.ok())).chain([(here.to_owned(), own.ok())])
+    let mut parsed = BTreeMap::new();
+    for (node, response) in of_peers
+        .into_iter()
+        .map(|(node, response)| (node, response.ok()))
+        .chain([(here.to_owned(), local.ok())])
     {
-        match answer.and_then(|document| serde_json::from_value(document.json).ok()) {
-            Some(answer) => drop(found.insert(node, answer)),
+        match response.and_then(|document| serde_json::from_value(document.json).ok()) {
+            Some(response) => drop(parsed.insert(node, response)),
             None => drop(silent.insert(node)),
         }
     }
-    found
+    parsed
 }
 
-/// Marks a spare as unknown if `why` gives a reason for it and the service's active node, and nothing worse is known.
-pub fn not_compared(layout: &Layout, evidence: &mut Evidence, why: impl Fn(&str, &str) -> Option<String>) {
+/// Marks a spare as unknown if `reason_for` gives a reason for it and the service's active node, and nothing worse is
+/// known.
+pub fn not_compared(
+    layout: &Layout,
+    evidence: &mut Evidence,
+    reason_for: impl Fn(&str, &str) -> Option<String>,
+) {
     for (node, probed) in &mut evidence.nodes {
         for (id, nodes) in layout.active.iter().filter(|(id, _)| !layout.runs_on(id, node)) {
-            if let Some(text) = nodes.first().and_then(|active| why(node, active)) {
+            if let Some(text) = nodes.first().and_then(|active| reason_for(node, active)) {
                 probed.resources.entry(id.clone()).or_insert(ResourceProblem::Unknown { text });
             }
         }
@@ -190,10 +203,10 @@ impl Comparisons {
             let node = [spare, active].into_iter().find(|node| silent.contains(*node))?;
             Some(format!("the nodes are not compared, because the pcsd on {node} is older or did not answer"))
         });
-        for (node, comparisons) in self.found {
+        for (node, comparisons) in self.by_node {
             let Some(probed) = evidence.nodes.get_mut(&node) else { continue };
-            for (id, found) in comparisons {
-                if found.binds_moving_address
+            for (id, comparison) in comparisons {
+                if comparison.binds_moving_address
                     && let Some(ResourceProblem::Invalid { text, .. }) = probed.resources.get(&id)
                 {
                     let text =
@@ -201,16 +214,16 @@ impl Comparisons {
                     probed.resources.insert(id.clone(), ResourceProblem::Unknown { text });
                 }
                 let is_missing = matches!(probed.resources.get(&id), Some(ResourceProblem::Missing { .. }));
-                if found.losses.is_empty() && found.warnings.is_empty() && !found.has_doubt {
+                if comparison.losses.is_empty() && comparison.warnings.is_empty() && !comparison.has_doubt {
                     alike.insert((id, node.clone()));
-                } else if !found.losses.is_empty() && !is_missing {
-                    let text = found.losses[..found.losses.len().min(LOSSES_NAMED_MAX)].join("; ");
+                } else if !comparison.losses.is_empty() && !is_missing {
+                    let text = comparison.losses[..comparison.losses.len().min(LOSSES_NAMED_MAX)].join("; ");
                     let fix = format!("correct that on {node}; 'rhapsody cluster check' compares it again");
                     probed.resources.insert(id, ResourceProblem::Missing { text, fix });
                 }
-                probed.findings.extend(found.warnings);
+                probed.findings.extend(comparison.warnings);
                 // Drop the plain digests of these files, which would also report node-specific settings as differences.
-                probed.files.retain(|path, _| !found.compared_files.contains(path));
+                probed.files.retain(|path, _| !comparison.compared_files.contains(path));
             }
         }
         alike
@@ -227,7 +240,7 @@ mod tests {
             let (mut layout, mut evidence) = (Layout::default(), Evidence::default());
             layout.active.insert("svc".to_owned(), vec!["n1".to_owned()]);
             evidence.nodes.extend(["n1", "n2", "n3"].map(|node| (node.to_owned(), Default::default())));
-            Comparisons { found: BTreeMap::new(), silent: [silent.to_owned()].into() }
+            Comparisons { by_node: BTreeMap::new(), silent: [silent.to_owned()].into() }
                 .add_to(&layout, &mut evidence);
             evidence.nodes.retain(|_, probed| probed.resources.contains_key("svc"));
             evidence.nodes.into_keys().collect::<Vec<_>>()

@@ -16,15 +16,16 @@ pub struct Socket {
 }
 
 pub fn sockets() -> Vec<Socket> {
-    let mut found = Vec::new();
+    let mut parsed = Vec::new();
     for table in ["tcp", "tcp6", "udp", "udp6"] {
         let is_tcp = table.starts_with("tcp");
-        found.extend(text(format!("/proc/net/{table}")).lines().filter_map(|line| socket(line, is_tcp)));
+        parsed.extend(text(format!("/proc/net/{table}")).lines().filter_map(|line| socket(line, is_tcp)));
     }
-    found
+    parsed
 }
 
 fn socket(line: &str, is_tcp: bool) -> Option<Socket> {
+    // The columns that matter: 1 is the local address, 2 the remote one, 3 the state and 9 the inode.
     let fields: Vec<&str> = line.split_whitespace().collect();
     let peer = match (*fields.get(3)?, is_tcp) {
         (TCP_LISTEN, true) | (UDP_UNCONNECTED, false) => None,
@@ -40,48 +41,53 @@ fn endpoint(field: &str) -> Option<SocketAddr> {
     let word = |at: usize| Some(u32::from_str_radix(hex.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
     let bytes: Vec<u8> = (0..hex.len()).step_by(8).map(word).collect::<Option<Vec<_>>>()?.concat();
     let address = match <[u8; 4]>::try_from(bytes.as_slice()) {
-        Ok(four) => IpAddr::from(four),
+        Ok(v4) => IpAddr::from(v4),
         Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes.as_slice()).ok()?).to_canonical(),
     };
     Some(SocketAddr::new(address, u16::from_str_radix(port, 16).ok()?))
 }
 
 /// Whether binding one port on both addresses would conflict. `::` usually includes IPv4.
-pub fn overlap(one: IpAddr, other: IpAddr) -> bool {
+pub fn overlap(a: IpAddr, b: IpAddr) -> bool {
     let covers = |wide: IpAddr, narrow: IpAddr| wide.is_unspecified() && (wide.is_ipv6() || narrow.is_ipv4());
-    one == other || covers(one, other) || covers(other, one)
+    a == b || covers(a, b) || covers(b, a)
 }
 
 /// The inodes of the sockets that are bound to a path. `/var/run` is a link to `/run`.
 pub fn bound_to(path: &str) -> Vec<u64> {
     let inode = |line: &str| {
         let fields: Vec<&str> = line.split_whitespace().collect();
-        fields.get(7).filter(|it| it.trim_start_matches("/var") == path.trim_start_matches("/var"))?;
+        fields.get(7).filter(|bound| bound.trim_start_matches("/var") == path.trim_start_matches("/var"))?;
         fields[6].parse().ok()
     };
     text("/proc/net/unix").lines().filter_map(inode).collect()
 }
 
+/// This host's addresses, without loopback.
 pub fn own_addresses() -> Vec<IpAddr> {
-    let (trie, six) = (text("/proc/net/fib_trie"), text("/proc/net/if_inet6"));
+    let (trie, v6) = (text("/proc/net/fib_trie"), text("/proc/net/if_inet6"));
     let pairs = trie.lines().zip(trie.lines().skip(1)).filter(|(_, next)| next.contains("/32 host LOCAL"));
-    let four = pairs.filter_map(|(line, _)| line.split_whitespace().last()?.parse::<IpAddr>().ok());
-    let six = six.lines().filter_map(|line| u128::from_str_radix(line.get(..32)?, 16).ok());
-    four.chain(six.map(|bits| IpAddr::from(Ipv6Addr::from(bits)))).filter(|it| !it.is_loopback()).collect()
+    let v4 = pairs.filter_map(|(line, _)| line.split_whitespace().last()?.parse::<IpAddr>().ok());
+    let v6 = v6.lines().filter_map(|line| u128::from_str_radix(line.get(..32)?, 16).ok());
+    v4.chain(v6.map(|bits| IpAddr::from(Ipv6Addr::from(bits))))
+        .filter(|address| !address.is_loopback())
+        .collect()
 }
 
 pub fn has_interface(name: &str) -> bool {
-    text("/proc/net/dev").lines().any(|line| line.split_once(':').is_some_and(|(own, _)| own.trim() == name))
+    text("/proc/net/dev")
+        .lines()
+        .any(|line| line.split_once(':').is_some_and(|(interface, _)| interface.trim() == name))
 }
 
 /// Whether an interface that is up has a network with this address.
 pub fn is_on_link(address: IpAddr) -> bool {
-    let has_four = |line: &str, address: Ipv4Addr| {
+    let routes_v4 = |line: &str, address: Ipv4Addr| {
         let field = |at| u32::from_str_radix(line.split_whitespace().nth(at)?, 16).ok();
         let (network, gateway, mask) = (field(1)?, field(2)?, field(7)?);
         Some(gateway == 0 && mask != 0 && (u32::from_ne_bytes(address.octets()) & mask) == network)
     };
-    let has_six = |line: &str, address: Ipv6Addr| {
+    let routes_v6 = |line: &str, address: Ipv6Addr| {
         let field = |at| u128::from_str_radix(line.split_whitespace().nth(at)?, 16).ok();
         let (network, length, gateway) = (field(0)?, field(1)?, field(4)?);
         Some(
@@ -91,8 +97,8 @@ pub fn is_on_link(address: IpAddr) -> bool {
         )
     };
     match address {
-        IpAddr::V4(four) => text("/proc/net/route").lines().any(|line| has_four(line, four) == Some(true)),
-        IpAddr::V6(six) => text("/proc/net/ipv6_route").lines().any(|line| has_six(line, six) == Some(true)),
+        IpAddr::V4(v4) => text("/proc/net/route").lines().any(|line| routes_v4(line, v4) == Some(true)),
+        IpAddr::V6(v6) => text("/proc/net/ipv6_route").lines().any(|line| routes_v6(line, v6) == Some(true)),
     }
 }
 
@@ -104,7 +110,9 @@ mod tests {
     fn a_listener_is_found_with_its_address() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let local = listener.local_addr().unwrap();
-        assert!(sockets().iter().any(|it| it.is_tcp && it.peer.is_none() && it.local == local));
+        assert!(
+            sockets().iter().any(|socket| socket.is_tcp && socket.peer.is_none() && socket.local == local)
+        );
         let meets = |one: &str, other: &str| overlap(one.parse().unwrap(), other.parse().unwrap());
         assert!(meets("::", "0.0.0.0") && meets("127.0.0.1", "0.0.0.0"));
         assert!(!meets("127.0.0.1", "127.0.0.2") && !meets("0.0.0.0", "::1"));

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-const QUERY_TIME: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Runs a program and returns its output. Call it only on a blocking thread. The exit status is ignored: these programs
 /// fail if one argument is unknown, but still print the results for the others.
@@ -18,7 +18,7 @@ pub fn output<'a>(
     let runtime = tokio::runtime::Handle::try_current().ok().filter(|_| !arguments.is_empty())?;
     let mut command = tokio::process::Command::new(program);
     command.env("LC_ALL", "C").args(options).arg("--").args(arguments);
-    Some(runtime.block_on(tool::run(&mut command, "", QUERY_TIME)).ok()?.stdout)
+    Some(runtime.block_on(tool::run(&mut command, "", QUERY_TIMEOUT)).ok()?.stdout)
 }
 
 fn has_dpkg() -> bool {
@@ -38,7 +38,7 @@ pub fn owners(paths: &BTreeSet<String>) -> BTreeMap<String, String> {
         return listed.lines().filter_map(|line| line.split_once('\t')).map(entry).collect();
     }
     let both: BTreeSet<String> =
-        paths.iter().flat_map(|it| [it.clone(), without_usr(it).to_owned()]).collect();
+        paths.iter().flat_map(|path| [path.clone(), without_usr(path).to_owned()]).collect();
     let listed = output("dpkg-query", &["-S"], &both).unwrap_or_default();
     let pairs =
         listed.lines().filter_map(|line| line.split_once(": ")).filter(|(package, _)| !package.contains(' '));

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 
 const DESCRIPTORS_MAX: usize = 4096;
+/// Bounds the search for a process's ancestors. `/proc` is not read atomically, so the parents could form a cycle.
+const ANCESTORS_MAX: usize = 32;
 /// Agents whose resources have no process.
 const WITHOUT_PROCESS: [&str; 9] =
     ["IPaddr", "IPaddr2", "IPv6addr", "Filesystem", "symlink", "Dummy", "Stateful", "ping", "MailTo"];
@@ -48,8 +50,9 @@ impl Process {
     }
 }
 
+/// The processes of one service.
 #[derive(Default)]
-pub struct Found {
+pub struct ServiceProcesses {
     /// The processes whose parent does not belong to the service.
     pub topmost: Vec<u32>,
     pub all: BTreeSet<u32>,
@@ -67,13 +70,14 @@ impl Processes {
 
     /// Returns the processes that match `fits` while their parent does not.
     fn topmost(&self, fits: impl Fn(&Process) -> bool) -> Vec<u32> {
-        let is_topmost = |it: &Process| fits(it) && !self.0.get(&it.parent).is_some_and(&fits);
+        let is_topmost = |process: &Process| fits(process) && !self.0.get(&process.parent).is_some_and(&fits);
         self.0.iter().filter(|(_, process)| is_topmost(process)).map(|(pid, _)| *pid).collect()
     }
 
-    pub fn of(&self, candidate: &Candidate) -> Found {
+    /// Finds the processes of a service.
+    pub fn of_service(&self, candidate: &Candidate) -> ServiceProcesses {
         let mut topmost = if candidate.agent.class == "ocf" {
-            let mut marked = self.topmost(|it| it.resource.as_ref() == Some(&candidate.id));
+            let mut marked = self.topmost(|process| process.resource.as_ref() == Some(&candidate.id));
             marked.retain(|&pid| !arguments(pid).last().is_some_and(|last| ACTIONS.contains(&last.as_str())));
             marked.extend(
                 in_pid_files(candidate).into_iter().filter(|pid| *pid > 1 && self.0.contains_key(pid)),
@@ -81,16 +85,16 @@ impl Processes {
             if marked.is_empty() { Vec::from_iter(self.by_name(candidate)) } else { marked }
         } else {
             let unit = unit_name(candidate);
-            self.topmost(|it| it.unit() == Some(unit.as_str()))
+            self.topmost(|process| process.unit() == Some(unit.as_str()))
         };
         topmost.sort_unstable();
         topmost.dedup();
         let belongs = |pid: &u32| {
             let lineage = std::iter::successors(Some(*pid), |pid| Some(self.0.get(pid)?.parent));
-            lineage.take(32).any(|pid| topmost.contains(&pid))
+            lineage.take(ANCESTORS_MAX).any(|pid| topmost.contains(&pid))
         };
         let all = self.0.keys().copied().filter(belongs).collect();
-        Found { topmost, all }
+        ServiceProcesses { topmost, all }
     }
 
     /// Finds the process by the agent's name, but only if the match is unique. Another instance of the program may run
@@ -101,11 +105,13 @@ impl Processes {
         let is_ours = |unit: &str| {
             unit.starts_with("rhapsody") || unit.starts_with("pacemaker") || Some(unit) == own_unit
         };
-        let mut found = self.topmost(|it| {
-            it.resource.is_none() && it.name.starts_with(&agent) && it.unit().is_none_or(is_ours)
+        let mut matching = self.topmost(|process| {
+            process.resource.is_none()
+                && process.name.starts_with(&agent)
+                && process.unit().is_none_or(is_ours)
         });
-        if found.len() > 1 {
-            found.retain(|&pid| {
+        if matching.len() > 1 {
+            matching.retain(|&pid| {
                 let line = arguments(pid).join(" ");
                 candidate
                     .parameters
@@ -113,7 +119,7 @@ impl Processes {
                     .any(|(_, value)| value.starts_with('/') && line.contains(value.as_str()))
             });
         }
-        found.first().copied().filter(|_| found.len() == 1)
+        matching.first().copied().filter(|_| matching.len() == 1)
     }
 
     /// Returns the process that has a socket open, and its display name.
@@ -132,7 +138,9 @@ fn in_pid_files(candidate: &Candidate) -> Vec<u32> {
             paths.push(value.clone());
         } else if name.contains("data") {
             let entries = files::entries(value).unwrap_or_default().into_iter();
-            paths.extend(entries.filter(|it| it.ends_with(".pid")).map(|it| format!("{value}/{it}")));
+            paths.extend(
+                entries.filter(|entry| entry.ends_with(".pid")).map(|entry| format!("{value}/{entry}")),
+            );
         }
     }
     let pid = |path: &String| {
@@ -142,7 +150,11 @@ fn in_pid_files(candidate: &Candidate) -> Vec<u32> {
 }
 
 pub fn arguments(pid: u32) -> Vec<String> {
-    text(format!("/proc/{pid}/cmdline")).split('\0').filter(|it| !it.is_empty()).map(str::to_owned).collect()
+    text(format!("/proc/{pid}/cmdline"))
+        .split('\0')
+        .filter(|argument| !argument.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Resolves a link of the process, such as `exe` or `cwd`.
@@ -153,7 +165,7 @@ pub fn link(pid: u32, name: &str) -> Option<String> {
 
 /// Whether the process has this host's root directory. Paths in a container or a chroot cannot be compared.
 pub fn shares_root(pid: u32) -> bool {
-    let identity = |path: &str| std::fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
+    let identity = |path: &str| std::fs::metadata(path).ok().map(|metadata| (metadata.dev(), metadata.ino()));
     identity(&format!("/proc/{pid}/root")) == identity("/")
 }
 
@@ -169,7 +181,7 @@ pub fn descriptors(pid: u32) -> Vec<String> {
 pub fn sockets(pid: u32) -> BTreeSet<u64> {
     descriptors(pid)
         .iter()
-        .filter_map(|it| it.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok())
+        .filter_map(|target| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok())
         .collect()
 }
 
@@ -179,6 +191,7 @@ pub fn libraries(pid: u32) -> BTreeSet<String> {
     paths.filter(|path| path.ends_with(".so") || path.contains(".so.")).map(str::to_owned).collect()
 }
 
+/// The effective user id of the process.
 pub fn uid(pid: u32) -> Option<u32> {
     let status = text(format!("/proc/{pid}/status"));
     status.lines().find_map(|line| line.strip_prefix("Uid:"))?.split_whitespace().nth(1)?.parse().ok()

@@ -39,10 +39,13 @@ pub enum Kind {
 pub enum Need {
     /// The service may create the path at its start.
     Doubt,
+    /// The start may fail without the path.
     Warning,
+    /// The start fails without the path.
     Loss,
 }
 
+/// A path that the service uses, as it is on the active node.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct PathUse {
     pub path: String,

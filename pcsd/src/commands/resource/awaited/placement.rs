@@ -15,6 +15,7 @@ pub type Nodes = BTreeSet<String>;
 /// A promotion score is expected within this many monitor intervals.
 const PROMOTION_MONITORS: u32 = 2;
 
+/// The status of one CIB, indexed by resource id.
 pub struct Placement<'a> {
     cib: &'a Cib,
     status: Status,
@@ -62,9 +63,9 @@ impl<'a> Placement<'a> {
     fn instances(&self, id: &str) -> Vec<&Resource> {
         let Some(entry) = self.entry(id) else { return Vec::new() };
         let ids = self.primitives(id);
-        let is_part =
+        let belongs =
             |instance: &&Resource| ids.iter().any(|id| id == entry.id() || id == base_name(&instance.id));
-        entry.primitives().into_iter().filter(is_part).collect()
+        entry.primitives().into_iter().filter(belongs).collect()
     }
 
     fn nodes(&self, id: &str, counts: impl Fn(&Resource) -> bool) -> Nodes {
@@ -72,6 +73,7 @@ impl<'a> Placement<'a> {
         active.flat_map(|instance| &instance.nodes).map(|node| node.name.clone()).collect()
     }
 
+    /// The nodes where the resource is active, or with `promoted` only those where it is promoted.
     pub fn active(&self, id: &str, promoted: bool) -> Nodes {
         self.nodes(id, |instance| !promoted || instance.role == "Promoted")
     }
@@ -116,9 +118,10 @@ impl<'a> Placement<'a> {
         let (Some(Entry::Clone(clone)), element) = (self.entry(id), self.element(id)) else { return false };
         let mut constraints = self.cib.constraints().into_iter().flat_map(|all| self.cib.children(all));
         let needs_ticket = |constraint| {
-            let names_it = |part| ["rsc", "id"].iter().any(|key| self.cib.attr(part, key) == Some(&clone.id));
+            let names_clone =
+                |child| ["rsc", "id"].iter().any(|key| self.cib.attr(child, key) == Some(&clone.id));
             self.cib.name(constraint) == "rsc_ticket"
-                && (names_it(constraint) || self.cib.descendants(constraint).any(names_it))
+                && (names_clone(constraint) || self.cib.descendants(constraint).any(names_clone))
         };
         clone.promotable
             && !self.has_target_role(element, Role::Unpromoted)
@@ -140,14 +143,14 @@ impl<'a> Placement<'a> {
     /// The resource's failures from which it has not recovered on that node. After a failed promotion, only a promotion
     /// counts as a recovery.
     fn failures(&self, id: &str) -> Vec<&Failure> {
-        let is_its = |failure: &&Failure| {
+        let is_of_resource = |failure: &&Failure| {
             let key = failure.op_key.as_deref().unwrap_or(&failure.id);
             key.rsplit_once(&format!("_{}_", failure.task))
                 .is_some_and(|(instance, _)| base_name(instance) == id)
         };
-        let is_open =
+        let is_unrecovered =
             |failure: &&Failure| !self.healthy(id, failure.task == "promote").contains(&failure.node);
-        self.status.failures.iter().filter(is_its).filter(is_open).collect()
+        self.status.failures.iter().filter(is_of_resource).filter(is_unrecovered).collect()
     }
 
     pub fn has_failed(&self, id: &str) -> bool {
@@ -171,11 +174,11 @@ impl<'a> Placement<'a> {
         };
         let of_role =
             |role| (role, self.nodes(id, |instance| !is_blocked(instance) && role_of(instance) == role));
-        let all = ["Promoted", "Unpromoted", "Started"].map(of_role);
-        let places: Vec<_> = all.into_iter().filter(|(_, nodes)| !nodes.is_empty()).collect();
-        match places.is_empty() {
+        let roles = ["Promoted", "Unpromoted", "Started"].map(of_role);
+        let active_roles: Vec<_> = roles.into_iter().filter(|(_, nodes)| !nodes.is_empty()).collect();
+        match active_roles.is_empty() {
             true => messages::resource_does_not_run(id),
-            false => messages::resource_running_on_nodes(id, &places),
+            false => messages::resource_running_on_nodes(id, &active_roles),
         }
     }
 
@@ -204,11 +207,12 @@ impl<'a> Placement<'a> {
         causes.join("; ")
     }
 
+    /// The cluster's and the scheduler's reasons for a shortfall.
     fn obstacles(&self, id: &str, shortfall: &Shortfall) -> Vec<String> {
         let summary = &self.status.summary;
-        let mut found: Vec<String> =
+        let mut causes: Vec<String> =
             (!summary.quorate).then(|| "the cluster has no quorum".to_owned()).into_iter().collect();
-        found.extend(
+        causes.extend(
             self.status
                 .nodes
                 .iter()
@@ -216,17 +220,17 @@ impl<'a> Placement<'a> {
                 .map(|node| format!("{} is not fenced yet", node.name)),
         );
         let no_device = self.status.warnings.iter().filter(|warning| warning.code == "NO_STONITH");
-        found.extend(no_device.map(|_| "fencing is enabled, and there is no fence device".to_owned()));
+        causes.extend(no_device.map(|_| "fencing is enabled, and there is no fence device".to_owned()));
         let Some(reasons) = explain(self.cib, summary.last_update, id).unwrap_or_default().pop() else {
-            return found;
+            return causes;
         };
-        found.extend(reasons.conditions);
+        causes.extend(reasons.conditions);
         for node in reasons.nodes.iter().filter(|_| matches!(shortfall, Shortfall::Stopped(_))) {
             let bans = node.parts.iter().filter(|part| Score(part.score) == Score::MINUS_INFINITY);
             let first = node.obstacles.iter().copied().chain(bans.map(|part| part.text.as_str())).next();
-            found.extend(first.map(|text| format!("on {}: {text}", node.node)));
+            causes.extend(first.map(|text| format!("on {}: {text}", node.node)));
         }
-        found
+        causes
     }
 }
 

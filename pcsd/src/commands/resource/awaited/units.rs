@@ -9,40 +9,48 @@ use rhapsody_cib::Cib;
 use rhapsody_ops::awaited::{Awaited, Wish};
 use rhapsody_ops::resource::tree;
 
+/// A systemd unit that the cluster reports as running on one node.
 pub struct RunningUnit {
-    /// The index of the awaited resource that it belongs to.
-    awaited: usize,
-    id: String,
-    /// The node, and the name of the unit.
-    place: (String, String),
+    /// The index of the awaited resource that the unit belongs to, which is also that of its finding.
+    finding_index: usize,
+    primitive_id: String,
+    node: String,
+    unit: String,
 }
 
+/// Lists the running units of the managed primitives of those awaited resources that should run.
 pub fn running(awaited: &[Awaited], cib: &Cib) -> Vec<RunningUnit> {
     if tree::primitives(cib).into_iter().all(|primitive| unit_of(cib, primitive).is_none()) {
         return Vec::new();
     }
-    let (now, mut found) = (Placement::new(cib), Vec::new());
-    for (index, one) in awaited.iter().enumerate().filter(|(_, one)| one.wish != Wish::Stopped) {
-        for id in now.primitives(&one.resource).into_iter().filter(|id| now.is_managed(id)) {
+    let (placement, mut units) = (Placement::new(cib), Vec::new());
+    for (index, expected) in awaited.iter().enumerate().filter(|(_, expected)| expected.wish != Wish::Stopped)
+    {
+        for id in placement.primitives(&expected.resource).into_iter().filter(|id| placement.is_managed(id)) {
             let Some(unit) = tree::find(cib, &id).and_then(|primitive| unit_of(cib, primitive)) else {
                 continue;
             };
-            let on = |node| RunningUnit { awaited: index, id: id.clone(), place: (node, unit.to_owned()) };
-            found.extend(now.healthy(&id, false).into_iter().map(on));
+            let on_node = |node| RunningUnit {
+                finding_index: index,
+                primitive_id: id.clone(),
+                node,
+                unit: unit.to_owned(),
+            };
+            units.extend(placement.healthy(&id, false).into_iter().map(on_node));
         }
     }
-    found
+    units
 }
 
 /// Watches the units, and turns a resource's finding into a failure if its unit ends.
 pub async fn watch(ctx: &Ctx, mut running: Vec<RunningUnit>, findings: &mut [Finding]) {
-    running.retain(|unit| findings[unit.awaited].reason.is_none());
-    let ended = stay_up::ended(ctx, running.iter().map(|unit| unit.place.clone()).collect()).await;
-    for RunningUnit { awaited, id, place } in running {
-        let Some(how) = ended.get(&place) else { continue };
-        let (node, unit) = place;
-        findings[awaited] = Finding {
-            place: messages::resource_does_not_run_after_start(&id),
+    running.retain(|unit| findings[unit.finding_index].reason.is_none());
+    let watched = running.iter().map(|RunningUnit { node, unit, .. }| (node.clone(), unit.clone())).collect();
+    let ended = stay_up::ended(ctx, watched).await;
+    for RunningUnit { finding_index, primitive_id: id, node, unit } in running {
+        let Some(how) = ended.get(&(node.clone(), unit.clone())) else { continue };
+        findings[finding_index] = Finding {
+            location: messages::resource_does_not_run_after_start(&id),
             reason: Some(format!("the unit {unit} {how} on {node}; see 'rhapsody resource why {id}'")),
         };
     }

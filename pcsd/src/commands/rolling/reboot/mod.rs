@@ -20,7 +20,7 @@ use rhapsody_rest::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep
 use rhapsody_rest::{CLUSTER_REBOOT_OBSTACLE, Nothing};
 use std::time::Duration;
 
-const ANSWER_TIME: Duration = Duration::from_secs(20);
+const NODE_TIMEOUT: Duration = Duration::from_secs(20);
 const ERROR_CHARS_MAX: usize = 500;
 
 fn refuse(ctx: &Ctx, reason: impl std::fmt::Display) -> Stop {
@@ -30,15 +30,15 @@ fn refuse(ctx: &Ctx, reason: impl std::fmt::Display) -> Stop {
 pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     planned::authorize(ctx).await?;
     let (view, force) = (View::read(ctx).await?, request.force_flags.force());
-    require_none(ctx, &view.cib)?;
+    require_no_reboot(ctx, &view.cib)?;
     request.nodes.iter().try_for_each(|node| view.require_member(ctx, node))?;
-    let is_wanted = |node: &&str| request.nodes.is_empty() || request.nodes.iter().any(|it| it == node);
+    let is_wanted = |node: &&str| request.nodes.is_empty() || request.nodes.iter().any(|name| name == node);
     let nodes: Vec<String> = view.members().filter(is_wanted).map(str::to_owned).collect();
     if view.members().count() < 2 {
         return Err(refuse(ctx, "a rolling reboot needs at least two nodes"));
     }
     // Refuse a node that is already out, because its return would end a standby that an administrator has set.
-    let is_out = |node: &&String| !view.is_online(node) || view.node(node).is_some_and(|it| it.standby);
+    let is_out = |node: &&String| !view.is_online(node) || view.node(node).is_some_and(|state| state.standby);
     let out = nodes.iter().find(is_out).map(|node| format!("{node} is out"));
     if let Some(reason) = view.other_node_out("", force).or(out) {
         return Err(refuse(
@@ -46,7 +46,7 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
             format!("{reason}; return it first, or name the other nodes and use --force"),
         ));
     }
-    require_able(ctx, &nodes).await?;
+    require_nodes_can_reboot(ctx, &nodes).await?;
     let (site, last) = (planned::site(ctx).await, request.last);
     let plan = simulate(ctx, move || Ok(order::plan(&view, &site, nodes, last.as_deref(), force))).await?;
     let plan = plan.map_err(|(node, refusal)| refusal.report(ctx, &node))?;
@@ -55,13 +55,13 @@ pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     }
     let mut run = RollingReboot::default();
     (run.by, run.since, run.force) = (ctx.user.name.clone(), now(), force);
-    run.nodes = plan.iter().map(|it| it.node.clone()).collect();
+    run.nodes = plan.iter().map(|step| step.node.clone()).collect();
     (run.runs_command, run.timeout_s) = (request.runs_command, timeout(request.wait_timeout).as_secs());
-    View::update(ctx, |cib| require_none(ctx, cib).map(|()| store(cib, run.clone()))).await?;
+    View::update(ctx, |cib| require_no_reboot(ctx, cib).map(|()| store(cib, run.clone()))).await?;
     Ok(plan)
 }
 
-fn require_none(ctx: &Ctx, cib: &Cib) -> Done {
+fn require_no_reboot(ctx: &Ctx, cib: &Cib) -> Done {
     let Some(run) = records::reboot(cib).filter(|run| run.node().is_some()) else { return Ok(()) };
     Err(refuse(
         ctx,
@@ -69,16 +69,16 @@ fn require_none(ctx: &Ctx, cib: &Cib) -> Done {
     ))
 }
 
-async fn require_able(ctx: &Ctx, nodes: &[String]) -> Done {
+async fn require_nodes_can_reboot(ctx: &Ctx, nodes: &[String]) -> Done {
     let here = own_name(&ctx.app).await;
-    let (own, others): (Vec<String>, Vec<String>) = nodes.iter().cloned().partition(|node| *node == here);
+    let (local, others): (Vec<String>, Vec<String>) = nodes.iter().cloned().partition(|node| *node == here);
     let (call, user) = (CLUSTER_REBOOT_OBSTACLE, User::superuser());
-    let theirs = peers::call_all(&ctx.app, &others, call, &Nothing {}, &user, ANSWER_TIME).await;
-    let own = own.into_iter().map(|node| (node, Ok(machine::obstacle(&ctx.app))));
-    for (node, answer) in own.chain(theirs) {
-        let unanswered =
+    let of_peers = peers::call_all(&ctx.app, &others, call, &Nothing {}, &user, NODE_TIMEOUT).await;
+    let local = local.into_iter().map(|node| (node, Ok(machine::obstacle(&ctx.app))));
+    for (node, response) in local.chain(of_peers) {
+        let no_response =
             |error| Some(format!("its rhapsody-pcsd is stopped or older than this one ({error})"));
-        if let Some(reason) = answer.unwrap_or_else(unanswered) {
+        if let Some(reason) = response.unwrap_or_else(no_response) {
             return Err(refuse(ctx, format!("{node} cannot reboot itself: {reason}")));
         }
     }
@@ -88,9 +88,9 @@ async fn require_able(ctx: &Ctx, nodes: &[String]) -> Done {
 /// Replaces the state, which is stored on the first node of the rolling reboot.
 fn store(cib: &mut Cib, mut run: RollingReboot) {
     (run.step_since, run.epoch) = (now(), cib.version().epoch + 1);
-    let all: Vec<String> = records::nodes(cib).map(|(node, _)| node.to_owned()).collect();
-    let holder = run.nodes.iter().find(|node| all.contains(node));
-    all.iter().filter(|node| Some(*node) != holder).for_each(|node| records::set(cib, node, REBOOT, ""));
+    let nodes: Vec<String> = records::nodes(cib).map(|(node, _)| node.to_owned()).collect();
+    let holder = run.nodes.iter().find(|node| nodes.contains(node));
+    nodes.iter().filter(|node| Some(*node) != holder).for_each(|node| records::set(cib, node, REBOOT, ""));
     holder.into_iter().for_each(|node| records::write(cib, node, REBOOT, &run));
 }
 

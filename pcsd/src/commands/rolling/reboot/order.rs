@@ -12,7 +12,7 @@ use rhapsody_rest::rolling::NodeReboot;
 pub fn plan(
     view: &View,
     site: &Site,
-    mut left: Vec<String>,
+    mut remaining: Vec<String>,
     last: Option<&str>,
     force: bool,
 ) -> Result<Vec<NodeReboot>, (String, Refusal)> {
@@ -20,13 +20,13 @@ pub fn plan(
     loop {
         let places = view.places();
         let mut candidates: Vec<&String> =
-            left.iter().filter(|node| left.len() == 1 || Some(node.as_str()) != last).collect();
+            remaining.iter().filter(|node| remaining.len() == 1 || Some(node.as_str()) != last).collect();
         candidates.sort_by_key(|node| places.iter().filter(|place| place.node == **node).count());
         let mut best: Option<(usize, String, View)> = None;
         for node in candidates {
             let drained = with_standby(view.cib.clone(), site, node, "on");
             let cost =
-                drained.places().difference(&places).filter(|place| left.contains(&place.node)).count();
+                drained.places().difference(&places).filter(|place| remaining.contains(&place.node)).count();
             if best.as_ref().is_none_or(|(lowest, ..)| cost < *lowest) {
                 best = Some((cost, node.clone(), drained));
             }
@@ -40,15 +40,16 @@ pub fn plan(
         let mut step = NodeReboot::default();
         step.moves.extend(drained.places().difference(&places).map(describe));
         step.moves.extend(
-            returned.places().difference(&drained.places()).map(|it| format!("then {}", describe(it))),
+            returned.places().difference(&drained.places()).map(|place| format!("then {}", describe(place))),
         );
-        left.retain(|other| *other != node);
+        remaining.retain(|other| *other != node);
         step.node = node;
         plan.push(step);
         view = returned;
     }
 }
 
+/// Predicts the state after the cluster has carried out all pending actions.
 fn settled(cib: &Cib, site: &Site) -> View {
     View::new(outlook(cib, site).cib)
 }
@@ -61,8 +62,11 @@ fn with_standby(mut cib: Cib, site: &Site, node: &str, value: &str) -> View {
 /// Swaps the promotion scores of the old and the new primary, as agents do after a switchover.
 fn with_new_scores(before: &View, drained: &View, node: &str) -> Cib {
     let mut cib = drained.cib.clone();
-    for old in before.instances().filter(|it| it.promoted && it.node == node) {
-        let Some(new) = drained.instances().find(|it| it.promoted && it.id == old.id) else { continue };
+    for old in before.instances().filter(|instance| instance.promoted && instance.node == node) {
+        let Some(new) = drained.instances().find(|instance| instance.promoted && instance.id == old.id)
+        else {
+            continue;
+        };
         for (node, score) in [(old.node, new.score), (new.node, old.score)] {
             let Some(state) = cib.node_state(node) else { continue };
             let owner = cib

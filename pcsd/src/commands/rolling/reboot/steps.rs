@@ -3,9 +3,9 @@
 use super::super::follow::Pace;
 use super::super::records::{self, Reason};
 use super::super::view::View;
-use super::super::{drain, errors, list, now, returning, timeout};
+use super::super::{comma_list, drain, errors, now, returning, timeout};
 use super::{machine, release, store};
-use crate::commands::fence_test::probe::boot;
+use crate::commands::fence_test::probe::boot_id;
 use crate::commands::readiness::planned;
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done};
@@ -48,6 +48,7 @@ impl History {
         Ok(active)
     }
 
+    /// Returns the reason, if the rolling reboot must be stopped.
     pub fn failure(&self, run: &RollingReboot, view: &View, here: &str, now: i64) -> Option<String> {
         let node = run.node()?;
         let limit_s = timeout(run.timeout_s).as_secs() as i64;
@@ -103,7 +104,7 @@ pub async fn take_step(ctx: Ctx, run: RollingReboot) -> Done {
                 Err(_) => undo(ctx, run, errors(ctx)).await,
             }
         }
-        RebootStep::Reboot if run.boot.is_some() && run.boot != boot() => {
+        RebootStep::Reboot if run.boot.is_some() && run.boot != boot_id() => {
             replace(ctx, run, |run, _| (run.step, run.boot) = (RebootStep::Return, None)).await.map(drop)
         }
         RebootStep::Reboot => reboot(ctx, run, node).await,
@@ -118,6 +119,7 @@ pub async fn take_step(ctx: Ctx, run: RollingReboot) -> Done {
     }
 }
 
+/// Advances to the next node. With a `failure`, the rolling reboot stops before that node's drain.
 fn hand_over(run: &mut RollingReboot, failure: Option<String>) {
     run.done += 1;
     (run.step, run.stopped) = match run.done < run.nodes.len() {
@@ -126,10 +128,11 @@ fn hand_over(run: &mut RollingReboot, failure: Option<String>) {
     };
 }
 
+/// Describes a fencing since the rolling reboot began, if there was one.
 async fn fenced(ctx: &Ctx, since: i64) -> Option<String> {
     let history = ctx.app.engine().fence_history().await.ok()?;
-    let is_done = |it: &&FenceEvent| it.state == FenceState::Success && it.action != "on";
-    let event = history.iter().filter(is_done).find(|it| it.completed.is_some_and(|at| at >= since))?;
+    let is_done = |event: &&FenceEvent| event.state == FenceState::Success && event.action != "on";
+    let event = history.iter().filter(is_done).find(|event| event.completed.is_some_and(|at| at >= since))?;
     Some(format!("{} was fenced", event.target))
 }
 
@@ -149,7 +152,7 @@ async fn reboot(ctx: &Ctx, run: &RollingReboot, node: &str) -> Done {
     if let Some(reason) = simulate(ctx, move || Ok(unsafe_to_reboot(&view, &site, &name, force))).await? {
         return undo(ctx, run, reason).await;
     }
-    let boot = boot().unwrap_or_default();
+    let boot = boot_id().unwrap_or_default();
     let Some(run) = replace(ctx, run, |run, _| run.boot = Some(boot.clone())).await? else { return Ok(()) };
     let begun = machine::reboot(&ctx.app, &boot).await;
     // Wait for the shutdown to end this process. If it hangs, the other nodes report that.
@@ -157,7 +160,7 @@ async fn reboot(ctx: &Ctx, run: &RollingReboot, node: &str) -> Done {
     let Err(reason) = begun else { return Ok(()) };
     // This fails if the cluster on this node has stopped for the shutdown.
     undo(ctx, &run, format!("{node} cannot reboot: {reason}")).await?;
-    machine::forget(&ctx.app);
+    machine::cancel_start(&ctx.app);
     Ok(())
 }
 
@@ -169,7 +172,7 @@ fn unsafe_to_reboot(view: &View, site: &rhapsody_readiness::Site, node: &str, fo
         return Some(format!("{node} is no longer drained"));
     };
     let down = &view.down() - &record.down;
-    let down = (!down.is_empty()).then(|| format!("{} does not run", list(down)));
+    let down = (!down.is_empty()).then(|| format!("{} does not run", comma_list(down)));
     let refused = || drain::check(view, site, node, force).err().map(|refusal| refusal.reason);
     view.other_node_out(node, force).or(down).or_else(refused)
 }

@@ -24,7 +24,7 @@ pub async fn list(ctx: &Ctx, request: RehearsalRequest) -> Done<Vec<RehearsedMov
         recover(ctx).await?;
     }
     let view = View::read(ctx).await?;
-    require_calm(ctx, &view)?;
+    require_no_other_work(ctx, &view)?;
     let resources = request.resources.iter().map(|id| top(ctx, &view, id)).collect::<Done<Vec<_>>>()?;
     readiness::check(ctx, Check { probe: true, ..Check::default() }).await?;
     let site = planned::site(ctx).await;
@@ -42,23 +42,25 @@ pub async fn run(ctx: &Ctx, request: Rehearse) -> Done<Vec<RehearsedMove>> {
     moving::there_and_back(ctx, &resource, &request.node, timeout(request.wait_timeout)).await
 }
 
-fn require_calm(ctx: &Ctx, view: &View) -> Done {
-    let reboots = records::reboot(&view.cib).is_some_and(|run| run.node().is_some());
-    let reason = match () {
-        () if !view.cluster.observed.quorate => Some("this partition has no quorum".to_owned()),
-        () if view.cluster.config.settings.maintenance => {
-            Some("the cluster is in maintenance mode".to_owned())
-        }
-        () if reboots => Some("a rolling reboot is not finished".to_owned()),
-        () => view.work_in_progress(""),
+/// Refuses a rehearsal without quorum, in maintenance mode, or during other planned work.
+fn require_no_other_work(ctx: &Ctx, view: &View) -> Done {
+    let is_rebooting = records::reboot(&view.cib).is_some_and(|run| run.node().is_some());
+    let reason = if !view.cluster.observed.quorate {
+        Some("this partition has no quorum".to_owned())
+    } else if view.cluster.config.settings.maintenance {
+        Some("the cluster is in maintenance mode".to_owned())
+    } else if is_rebooting {
+        Some("a rolling reboot is not finished".to_owned())
+    } else {
+        view.work_in_progress("")
     };
     reason.map_or(Ok(()), |reason| Err(ctx.stop(messages::rehearsal_refused(reason))))
 }
 
 /// Returns the top-level resource of `id`. It must be running or promoted somewhere, so that it can be moved.
 fn top(ctx: &Ctx, view: &View, id: &str) -> Done<String> {
-    let found = view.cluster.config.resource_or_instance(id);
-    let top = view.top(found.ok_or_else(|| ctx.stop(messages::id_not_found_of_kind("resource", id)))?);
+    let resource = view.cluster.config.resource_or_instance(id);
+    let top = view.top(resource.ok_or_else(|| ctx.stop(messages::id_not_found_of_kind("resource", id)))?);
     if view.places().iter().any(|place| place.resource == top) {
         return Ok(top.to_owned());
     }

@@ -3,9 +3,9 @@
 use super::super::follow::{Outcome, Pace, Progress, follow};
 use super::super::records::{self, REHEARSAL, Reason, Rehearsal};
 use super::super::view::{Place, View};
-use super::super::{list, now, own_name};
+use super::super::{comma_list, now, own_name};
 use super::plan::{self, Planned};
-use super::{proofs, require_calm};
+use super::{proofs, require_no_other_work};
 use crate::commands::readiness::planned;
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done};
@@ -20,11 +20,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The polling interval, which is also the resolution of a measured outage.
-const POLL: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A service must stay up this long after its start to count as proved.
 const HOLD: Duration = Duration::from_secs(2);
 /// The timeout for restoring the placement after an interruption.
-const RECOVERY_TIME: Duration = Duration::from_secs(600);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(600);
 /// The time beyond the timeout of a step before another node takes over.
 const MARGIN_S: i64 = 30;
 
@@ -40,7 +40,9 @@ struct Mover<'a> {
 /// The outcome of one move.
 #[derive(Default)]
 struct Leg {
+    /// When the move began, in seconds since 1970.
     at: i64,
+    /// When all services were first seen running at their destination.
     arrived: Option<Instant>,
     failure: Option<String>,
 }
@@ -52,6 +54,8 @@ fn lock(ctx: &Ctx) -> Option<File> {
     flock(&file, FlockOperation::NonBlockingLockExclusive).is_ok().then_some(file)
 }
 
+/// Moves the service to the node and back, and records the proof. Returns the report of each direction, or one report
+/// if the move is skipped.
 pub async fn there_and_back(
     ctx: &Ctx,
     resource: &str,
@@ -62,10 +66,10 @@ pub async fn there_and_back(
     let (here, pace) = (own_name(&ctx.app).await, Pace::within(timeout));
     let lock = lock(ctx).ok_or_else(|| refuse("a rehearsal is under way"))?;
     let mut mover = Mover { ctx, here, record: Rehearsal::default(), timeout, _lock: lock };
-    let asked = Instant::now();
+    let requested_at = Instant::now();
     let (before, planned) = loop {
         let view = View::read(ctx).await?;
-        require_calm(ctx, &view)?;
+        require_no_other_work(ctx, &view)?;
         if Instant::now() >= pace.deadline || ctx.reports.is_abandoned() {
             return Err(refuse("the cluster is not idle"));
         }
@@ -73,13 +77,14 @@ pub async fn there_and_back(
             tokio::time::sleep(pace.poll).await;
             continue;
         }
-        let (site, seen, id, to) =
+        let (site, snapshot, id, to) =
             (planned::site(ctx).await, view.clone(), resource.to_owned(), node.to_owned());
-        let planned =
-            simulate(ctx, move || Ok(plan::one(&seen, &site, &findings(&seen.cib, &site), &id, &to)));
+        let planned = simulate(ctx, move || {
+            Ok(plan::single_move(&snapshot, &site, &findings(&snapshot.cib, &site), &id, &to))
+        });
         let planned = planned.await?.ok_or_else(|| refuse(&format!("{node} is no spare for {resource}")))?;
         if planned.report.result == MoveResult::Skipped {
-            if asked.elapsed() < reattach_time(&view).min(timeout / 2) {
+            if requested_at.elapsed() < reattach_time(&view).min(timeout / 2) {
                 tokio::time::sleep(pace.poll).await;
                 continue;
             }
@@ -94,10 +99,10 @@ pub async fn there_and_back(
     };
     let Planned { report, arrivals, .. } = planned;
     let began = Instant::now();
-    let there = mover.await_places(&before, &arrivals, true).await?;
-    let (left, back) = mover.restore(&before, there.failure.is_none()).await?;
+    let outward = mover.await_places(&before, &arrivals, true).await?;
+    let (return_began, back) = mover.restore(&before, outward.failure.is_none()).await?;
     let reported = |mut report: RehearsedMove, leg: &Leg, outage: Option<Duration>, success| {
-        (report.at, report.outage_ms) = (Some(leg.at), outage.map(|it| it.as_millis() as u64));
+        (report.at, report.outage_ms) = (Some(leg.at), outage.map(|outage| outage.as_millis() as u64));
         report.result = if leg.failure.is_some() { MoveResult::Failed } else { success };
         report.reason = leg.failure.clone();
         report
@@ -105,12 +110,13 @@ pub async fn there_and_back(
     let mut reverse = report.clone();
     std::mem::swap(&mut reverse.from, &mut reverse.to);
     // A service that never arrived was down until it was back.
-    let first_outage = there.arrived.or(back.arrived).map(|end| end - began);
-    let second_outage = there.arrived.and(back.arrived).map(|end| end.saturating_duration_since(left));
-    let mut first = reported(report, &there, first_outage, MoveResult::Proved);
-    if !ctx.reports.is_abandoned() || there.failure.is_none() {
+    let first_outage = outward.arrived.or(back.arrived).map(|end| end - began);
+    let second_outage =
+        outward.arrived.and(back.arrived).map(|end| end.saturating_duration_since(return_began));
+    let mut first = reported(report, &outward, first_outage, MoveResult::Proved);
+    if !ctx.reports.is_abandoned() || outward.failure.is_none() {
         let services = arrivals.into_iter().filter(|place| place.node == node).map(|place| place.resource);
-        let unrecorded = proofs::record(ctx, node, &services.collect(), there.failure.is_none()).await?;
+        let unrecorded = proofs::record(ctx, node, &services.collect(), outward.failure.is_none()).await?;
         first.reason = first.reason.or(unrecorded);
     }
     Ok(vec![first, reported(reverse, &back, second_outage, MoveResult::Returned)])
@@ -119,8 +125,8 @@ pub async fn there_and_back(
 /// How long to wait before skipping a move. After the previous switchover, a replica regains its promotion score only
 /// in a later monitor.
 fn reattach_time(view: &View) -> Duration {
-    let promotable = view.services().filter(|&unit| view.cluster.config.is_promotable(unit));
-    promotable.map(|unit| view.score_time(unit)).max().unwrap_or_default() * 4
+    let promotable = view.services().filter(|&primitive| view.cluster.config.is_promotable(primitive));
+    promotable.map(|primitive| view.score_time(primitive)).max().unwrap_or_default() * 4
 }
 
 /// Takes over a rehearsal whose process or node is gone, and restores the placement.
@@ -131,7 +137,7 @@ pub async fn recover(ctx: &Ctx) -> Done {
         return Ok(());
     }
     let Some(lock) = lock(ctx) else { return Ok(()) };
-    let mover = Mover { ctx, here, record, timeout: RECOVERY_TIME, _lock: lock };
+    let mover = Mover { ctx, here, record, timeout: RECOVERY_TIMEOUT, _lock: lock };
     if view.change(ctx, |cib| mover.store(cib, &[])).await? {
         let (_, back) = mover.restore(&view, false).await?;
         let result = back.failure.unwrap_or_else(|| "the placement is restored".to_owned());
@@ -145,7 +151,9 @@ fn clear(cib: &mut Cib) {
     for (node, record) in records::all::<Rehearsal>(cib, REHEARSAL) {
         records::set(cib, &node, REHEARSAL, "");
         for id in &record.constraints {
-            if let Some(constraint) = ids::find(cib, id).filter(|it| cib.name(*it) == "rsc_location") {
+            if let Some(constraint) =
+                ids::find(cib, id).filter(|element| cib.name(*element) == "rsc_location")
+            {
                 cib.remove(constraint);
             }
         }
@@ -182,14 +190,14 @@ impl Mover<'_> {
     }
 
     fn pace(&self) -> Pace {
-        Pace { poll: POLL, ..Pace::within(self.timeout) }
+        Pace { poll: POLL_INTERVAL, ..Pace::within(self.timeout) }
     }
 
     /// Waits until the services run and are monitored in these places. An outward move ends at the first failure.
     async fn await_places(&self, before: &View, places: &BTreeSet<Place>, is_outward: bool) -> Done<Leg> {
         let (down, failures) = (before.down(), before.failures());
         let mut leg = Leg { at: now(), ..Leg::default() };
-        let judge = |view: &View| {
+        let evaluate = |view: &View| {
             let new_failure = view.failures().difference(&failures).next().cloned();
             let new_failure = new_failure.map(|(id, node, _)| view.describe_failure(&id, &node));
             let lost = before.members().find(|node| before.is_online(node) && !view.is_online(node));
@@ -208,16 +216,23 @@ impl Mover<'_> {
             }
             let missing = &view.down() - &down;
             if !missing.is_empty() {
-                return Progress::Stuck(format!("{} does not run", list(missing)));
+                return Progress::Stuck(format!("{} does not run", comma_list(missing)));
             }
             leg.arrived = arrived.or_else(|| Some(Instant::now()));
-            match places.iter().flat_map(|place| view.instances_at(place)).find(|it| !view.is_monitored(it)) {
-                Some(it) => Progress::Waiting(format!("the monitor of {} has not run on {}", it.id, it.node)),
+            match places
+                .iter()
+                .flat_map(|place| view.instances_at(place))
+                .find(|instance| !view.is_monitored(instance))
+            {
+                Some(instance) => Progress::Waiting(format!(
+                    "the monitor of {} has not run on {}",
+                    instance.id, instance.node
+                )),
                 None => Progress::Reached(if is_outward { HOLD } else { Duration::ZERO }),
             }
         };
         if let Outcome::Failed(reason) | Outcome::TimedOut(reason) =
-            follow(self.ctx, self.pace(), judge).await?
+            follow(self.ctx, self.pace(), evaluate).await?
         {
             leg.failure = Some(reason);
         }
@@ -252,7 +267,7 @@ impl Mover<'_> {
         let demoted = |view: &View| -> Vec<Place> {
             self.record.homes.difference(&view.places()).filter(|home| home.promoted).cloned().collect()
         };
-        let judge = |view: &View| {
+        let evaluate = |view: &View| {
             let mut hold = Duration::ZERO;
             for home in &demoted(view) {
                 let offline = (!view.is_online(&home.node)).then(|| format!("{} is offline", home.node));
@@ -262,23 +277,28 @@ impl Mover<'_> {
                 if let Some(reason) = plan::unfit(view, &[], home) {
                     return Progress::Waiting(reason);
                 }
-                hold = view.instances_at(home).map(|it| view.score_time(it.unit)).fold(hold, Duration::max);
+                hold = view
+                    .instances_at(home)
+                    .map(|instance| view.score_time(instance.primitive))
+                    .fold(hold, Duration::max);
             }
             Progress::Reached(hold)
         };
         let pace = Pace::within(self.timeout);
         loop {
-            if let Outcome::Failed(reason) | Outcome::TimedOut(reason) = follow(self.ctx, pace, judge).await?
+            if let Outcome::Failed(reason) | Outcome::TimedOut(reason) =
+                follow(self.ctx, pace, evaluate).await?
             {
                 return Ok(Some(reason));
             }
             let (view, site) = (View::read(self.ctx).await?, planned::site(self.ctx).await);
-            let seen = view.clone();
-            let mut found = simulate(self.ctx, move || Ok(findings(&seen.cib, &site))).await?;
+            let snapshot = view.clone();
+            let mut lagging = simulate(self.ctx, move || Ok(findings(&snapshot.cib, &site))).await?;
             // Only replication findings count. The others did not keep it from being the primary a moment ago.
-            found
-                .retain(|it| it.id.starts_with("replica-behind@") || it.id.starts_with("monitor-complains@"));
-            let reason = demoted(&view).iter().find_map(|home| plan::unfit(&view, &found, home));
+            lagging.retain(|finding| {
+                finding.id.starts_with("replica-behind@") || finding.id.starts_with("monitor-complains@")
+            });
+            let reason = demoted(&view).iter().find_map(|home| plan::unfit(&view, &lagging, home));
             if reason.is_none() || Instant::now() >= pace.deadline {
                 return Ok(reason);
             }

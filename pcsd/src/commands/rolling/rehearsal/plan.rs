@@ -1,7 +1,7 @@
 //! Plans the moves of a rehearsal, and builds the constraints for them.
 
 use super::super::view::{Place, View};
-use super::super::{list, records};
+use super::super::{comma_list, records};
 use rhapsody_cib::{Cib, Element, ids, time};
 use rhapsody_ops::values::role_for_schema;
 use rhapsody_readiness::{Finding, Site, findings, outlook};
@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 /// score.
 const FALLBACK_SCORE: &str = "100000";
 
+/// One planned move.
 pub struct Planned {
     pub report: RehearsedMove,
     /// The preferences that make the move, with their scores.
@@ -35,7 +36,7 @@ pub fn all(view: &View, site: &Site, resources: &[String]) -> Vec<RehearsedMove>
             if covered.contains(&Place { node: node.to_owned(), ..place.clone() }) {
                 continue;
             }
-            let Some(planned) = one(&view, site, &findings, &place.resource, node) else { continue };
+            let Some(planned) = single_move(&view, site, &findings, &place.resource, node) else { continue };
             covered.extend(planned.arrivals.into_iter().filter(|place| place.node == node));
             moves.push(planned.report);
         }
@@ -44,7 +45,13 @@ pub fn all(view: &View, site: &Site, resources: &[String]) -> Vec<RehearsedMove>
 }
 
 /// Plans one move. Returns `None` if the node could not take the resource over.
-pub fn one(view: &View, site: &Site, findings: &[Finding], resource: &str, node: &str) -> Option<Planned> {
+pub fn single_move(
+    view: &View,
+    site: &Site,
+    findings: &[Finding],
+    resource: &str,
+    node: &str,
+) -> Option<Planned> {
     let places = view.places();
     let home = places.iter().find(|place| place.resource == resource)?;
     let target = Place { node: node.to_owned(), ..home.clone() };
@@ -60,8 +67,11 @@ pub fn one(view: &View, site: &Site, findings: &[Finding], resource: &str, node:
     let after = View::new(predicted.cib);
     let (homes, arrivals) = (&places - &after.places(), &after.places() - &places);
     let lost = &after.down() - &view.down();
-    let refused =
-        arrivals.iter().chain([&target]).filter(|it| it.promoted).find_map(|it| unfit(view, findings, it));
+    let refused = arrivals
+        .iter()
+        .chain([&target])
+        .filter(|place| place.promoted)
+        .find_map(|place| unfit(view, findings, place));
     let is_replica = view.instances_at(&target).next().is_some();
     let reason = if let Some(sentence) = predicted.failed_starts.first() {
         Some(sentence.clone())
@@ -73,14 +83,16 @@ pub fn one(view: &View, site: &Site, findings: &[Finding], resource: &str, node:
     } else if !arrivals.contains(&target) {
         Some(why_it_stays(view, site, cib, home, &target)?)
     } else {
-        (!lost.is_empty()).then(|| format!("the move would stop {}", list(lost)))
+        (!lost.is_empty()).then(|| format!("the move would stop {}", comma_list(lost)))
     };
     let config = &after.cluster.config;
-    let restarted = predicted.recoveries.iter().filter_map(|it| config.resource_or_instance(&it.resource));
-    let with: BTreeSet<&str> = restarted.map(|unit| after.top(unit)).filter(|id| *id != resource).collect();
+    let restarted =
+        predicted.recoveries.iter().filter_map(|recovery| config.resource_or_instance(&recovery.resource));
+    let companions: BTreeSet<&str> =
+        restarted.map(|primitive| after.top(primitive)).filter(|id| *id != resource).collect();
     let mut report = RehearsedMove::default();
     (report.resource, report.from, report.to) = (resource.to_owned(), home.node.clone(), node.to_owned());
-    report.with = with.into_iter().map(str::to_owned).collect();
+    report.with = companions.into_iter().map(str::to_owned).collect();
     report.result = if reason.is_some() { MoveResult::Skipped } else { MoveResult::Planned };
     report.reason = reason;
     Some(Planned { report, preferences, homes, arrivals })
@@ -90,7 +102,7 @@ pub fn one(view: &View, site: &Site, findings: &[Finding], resource: &str, node:
 /// too.
 fn why_it_stays(view: &View, site: &Site, mut cib: Cib, home: &Place, target: &Place) -> Option<String> {
     let Cluster { config, observed, .. } = &view.cluster;
-    if view.instances_at(home).any(|it| !observed[it.unit].managed) {
+    if view.instances_at(home).any(|instance| !observed[instance.primitive].managed) {
         return Some(format!("the cluster does not manage {}", home.resource));
     }
     if observed[config.node(&target.node)?].maintenance {
@@ -103,40 +115,42 @@ fn why_it_stays(view: &View, site: &Site, mut cib: Cib, home: &Place, target: &P
     })
 }
 
+/// Describes a failure of the resource on that node which has not been cleaned up.
 pub fn earlier_failure(view: &View, place: &Place) -> Option<String> {
-    let is_its = |id: &str| {
-        view.cluster.config.resource_or_instance(id).is_some_and(|it| view.top(it) == place.resource)
+    let is_of_resource = |id: &str| {
+        view.cluster.config.resource_or_instance(id).is_some_and(|index| view.top(index) == place.resource)
     };
     let (id, node, _) =
-        view.failures().into_iter().find(|(id, node, _)| *node == place.node && is_its(id))?;
+        view.failures().into_iter().find(|(id, node, _)| *node == place.node && is_of_resource(id))?;
     Some(format!("{}; see 'rhapsody resource cleanup'", view.describe_failure(&id, &node)))
 }
 
 /// Returns the reason, if the replica at this place must not be promoted.
 pub fn unfit(view: &View, findings: &[Finding], place: &Place) -> Option<String> {
     let Place { resource, node, .. } = place;
-    let ids: Vec<&str> = view.instances_at(place).map(|it| it.id).collect();
+    let ids: Vec<&str> = view.instances_at(place).map(|instance| instance.id).collect();
     let finding = findings.iter().find(|finding| match finding.id.split('@').collect::<Vec<_>>()[..] {
         // Replication findings count even if acknowledged: accepting data loss in a failure is no consent to it in a
         // rehearsal.
-        [code, id, at] if ids.contains(&id) && at == node => {
+        [code, id, finding_node] if ids.contains(&id) && finding_node == node => {
             finding.acknowledged.is_none() || ["replica-behind", "monitor-complains"].contains(&code)
         }
         _ => false,
     });
-    let has_score = view.instances_at(place).any(|it| it.score > 0);
+    let has_score = view.instances_at(place).any(|instance| instance.score > 0);
     earlier_failure(view, place)
         .or_else(|| finding.map(|finding| finding.text.clone()))
         .or_else(|| (!has_score).then(|| format!("{resource} has no positive promotion score on {node}")))
 }
 
-/// Adds the location constraints and returns their ids. The embedded engine removes them if the node `by` is lost.
-pub fn prefer(cib: &mut Cib, preferences: &[(Place, &str)], by: &str, until: i64) -> Vec<String> {
+/// Adds the location constraints and returns their ids. The embedded engine removes them if the node `owner` is lost.
+pub fn prefer(cib: &mut Cib, preferences: &[(Place, &str)], owner: &str, until: i64) -> Vec<String> {
     let (epoch, role) = (cib.version().epoch, role_for_schema("Promoted", cib.schema()));
     let section = cib.constraints_mut();
-    let mut made = Vec::new();
+    let mut created = Vec::new();
     for (Place { resource, node, promoted }, score) in preferences {
-        let id = ids::for_now(&format!("rehearsal-{resource}-on-{}", ids::sanitized_part(node)), epoch, by);
+        let id =
+            ids::for_now(&format!("rehearsal-{resource}-on-{}", ids::sanitized_part(node)), epoch, owner);
         let mut append = |parent: Element, name: &str, id: &str, values: &[(&str, &str)]| {
             let element = cib.append(parent, name);
             [("id", id)].iter().chain(values).for_each(|(name, value)| cib.set_attr(element, name, value));
@@ -163,9 +177,9 @@ pub fn prefer(cib: &mut Cib, preferences: &[(Place, &str)], by: &str, until: i64
             ];
             values.into_iter().for_each(|(name, value)| cib.set_attr(has_score, name, value));
         }
-        made.push(id);
+        created.push(id);
     }
-    made
+    created
 }
 
 /// The attribute with the promotion score of a clone of one primitive. A cloned group has none, since its scores are

@@ -4,7 +4,7 @@ use super::super::view::View;
 use super::super::{now, own_name, records};
 use crate::app::App;
 use crate::auth::User;
-use crate::commands::fence_test::probe::boot;
+use crate::commands::fence_test::probe::boot_id;
 use crate::commands::readiness::planned;
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, cib};
@@ -19,7 +19,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const ANSWER_TIME: Duration = Duration::from_secs(15);
+const NODE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The package databases. A package manager writes one of them with each change.
 const PACKAGE_DATABASES: [&str; 4] = [
     "/var/lib/dpkg/status",
@@ -38,16 +38,19 @@ pub(super) async fn record(
     ctx: &Ctx,
     node: &str,
     resources: &BTreeSet<String>,
-    holds: bool,
+    is_proved: bool,
 ) -> Done<Option<String>> {
     let view = View::read(ctx).await?;
     let config = &view.cluster.config;
-    let units = view.services().filter(|&unit| resources.contains(view.top(unit)));
-    let primitives: BTreeSet<&str> = units.map(|unit| config[unit].name.as_str()).collect();
-    let fingerprints = if holds { ask(ctx, node).await } else { None };
+    let services = view.services().filter(|&primitive| resources.contains(view.top(primitive)));
+    let primitives: BTreeSet<&str> = services.map(|primitive| config[primitive].name.as_str()).collect();
+    let fingerprints = if is_proved { fingerprints_of(ctx, node).await } else { None };
     let edit = |cib: &mut Cib| {
         for id in &primitives {
-            let proof = fingerprints.as_ref().and_then(|all| all.get(*id)).map(|it| proofs::value(now(), it));
+            let proof = fingerprints
+                .as_ref()
+                .and_then(|by_id| by_id.get(*id))
+                .map(|fingerprint| proofs::value(now(), fingerprint));
             records::set(cib, node, &format!("{}{id}", proofs::ATTRIBUTE_PREFIX), &proof.unwrap_or_default());
         }
         Ok(())
@@ -56,7 +59,7 @@ pub(super) async fn record(
     let reason = format!(
         "not recorded for 'cluster check': rhapsody-pcsd on {node} is stopped or older than this one"
     );
-    Ok((holds && fingerprints.is_none()).then_some(reason))
+    Ok((is_proved && fingerprints.is_none()).then_some(reason))
 }
 
 /// Adds the current fingerprints to the evidence, from the nodes that have proofs and responded to the other probes.
@@ -68,22 +71,22 @@ pub async fn add_to(ctx: &Ctx, evidence: &mut Evidence) {
         evidence.nodes.contains_key(*node) && cib.descendants(*element).any(is_proof)
     };
     let nodes: Vec<&str> = records::nodes(&cib).filter(has_proofs).map(|(node, _)| node).collect();
-    let answers = futures_util::future::join_all(nodes.iter().map(|node| ask(ctx, node))).await;
-    for (node, answer) in nodes.into_iter().zip(answers) {
-        evidence
-            .definitions
-            .extend(answer.into_iter().flatten().map(|(id, it)| (proofs::key(&id, node), it)));
+    let responses = futures_util::future::join_all(nodes.iter().map(|node| fingerprints_of(ctx, node))).await;
+    for (node, response) in nodes.into_iter().zip(responses) {
+        evidence.definitions.extend(
+            response.into_iter().flatten().map(|(id, fingerprint)| (proofs::key(&id, node), fingerprint)),
+        );
     }
 }
 
-async fn ask(ctx: &Ctx, node: &str) -> Option<Fingerprints> {
+async fn fingerprints_of(ctx: &Ctx, node: &str) -> Option<Fingerprints> {
     if node == own_name(&ctx.app).await {
         return fingerprints(&super::super::background(&ctx.app), Nothing {}).await.ok();
     }
     let (nodes, user) = ([node.to_owned()], User::superuser());
-    let mut answers =
-        peers::call_all(&ctx.app, &nodes, CLUSTER_FINGERPRINTS, &Nothing {}, &user, ANSWER_TIME).await;
-    answers.pop()?.1.ok()
+    let mut responses =
+        peers::call_all(&ctx.app, &nodes, CLUSTER_FINGERPRINTS, &Nothing {}, &user, NODE_TIMEOUT).await;
+    responses.pop()?.1.ok()
 }
 
 /// Computes the fingerprint of each service that may run on this node.
@@ -92,20 +95,21 @@ pub async fn fingerprints(ctx: &Ctx, _: Nothing) -> Done<Fingerprints> {
     simulate(ctx, move || {
         let packages = PACKAGE_DATABASES.map(|path| stamp(&app.paths.at(path)));
         let definitions = rhapsody_readiness::definitions(&cib);
-        let of = |candidate: Candidate| {
+        let fingerprint_of = |candidate: Candidate| {
             let operations =
                 ids::find(&cib, &candidate.id).and_then(|primitive| cib.child(primitive, "operations"));
-            let definition = (definitions.get(&candidate.id), operations.map(|it| cib.compact(it)));
+            let definition = (definitions.get(&candidate.id), operations.map(|element| cib.compact(element)));
             let files: Vec<_> =
                 files(&app, &candidate).into_iter().map(|path| (stamp(&path), path)).collect();
-            let all = serde_json::json!([boot(), packages, definition, format!("{files:?}")]);
-            (candidate.id, rhapsody_cib::digest::md5_hex(all.to_string().as_bytes()))
+            let inputs = serde_json::json!([boot_id(), packages, definition, format!("{files:?}")]);
+            (candidate.id, rhapsody_cib::digest::md5_hex(inputs.to_string().as_bytes()))
         };
-        Ok(rhapsody_readiness::candidates(&cib, &here, now()).into_iter().map(of).collect())
+        Ok(rhapsody_readiness::candidates(&cib, &here, now()).into_iter().map(fingerprint_of).collect())
     })
     .await
 }
 
+/// The size and change time of a regular file.
 fn stamp(path: &Path) -> Option<(u64, i64, i64)> {
     // Use ctime, which unlike mtime also changes with the owner and the permissions.
     let file = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
@@ -117,22 +121,22 @@ fn stamp(path: &Path) -> Option<(u64, i64, i64)> {
 fn files(app: &App, candidate: &Candidate) -> BTreeSet<PathBuf> {
     let agent = &candidate.agent;
     let name = AgentName::new(&agent.class, agent.provider.as_deref(), &agent.name);
-    let mut left = Vec::from_iter(app.agents.program(&name).map(|(path, _)| path));
+    let mut pending = Vec::from_iter(app.agents.program(&name).map(|(path, _)| path));
     if agent.class == "systemd" {
         let unit = Path::new(system::ADMIN_UNITS).join(planned::unit_name(candidate));
-        left.extend([PathBuf::from(format!("{}.d", unit.display())), unit]);
+        pending.extend([PathBuf::from(format!("{}.d", unit.display())), unit]);
     }
     let named = candidate.parameters.iter().map(|(_, value)| Path::new(value));
-    left.extend(
+    pending.extend(
         named.filter(|path| path.starts_with("/etc") || path.starts_with("/usr")).map(Path::to_owned),
     );
-    let mut found = BTreeSet::new();
-    while let Some(path) = left.pop().filter(|_| found.len() < FILES_MAX) {
+    let mut paths = BTreeSet::new();
+    while let Some(path) = pending.pop().filter(|_| paths.len() < FILES_MAX) {
         if path.starts_with("/etc") && !path.is_symlink() {
             let entries = path.read_dir().into_iter().flatten().flatten();
-            left.extend(entries.map(|entry| entry.path()).collect::<BTreeSet<_>>());
+            pending.extend(entries.map(|entry| entry.path()).collect::<BTreeSet<_>>());
         }
-        found.insert(path);
+        paths.insert(path);
     }
-    found
+    paths
 }

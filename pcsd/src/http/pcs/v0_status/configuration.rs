@@ -6,7 +6,7 @@ use rhapsody_ops::dto;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-pub fn of(cib: &Cib) -> Value {
+pub fn describe(cib: &Cib) -> Value {
     let text = |element, name| cib.attr(element, name).unwrap_or_default();
     let setting = |pair| (text(pair, "name"), cib.property(text(pair, "name")));
     let level = |level| {

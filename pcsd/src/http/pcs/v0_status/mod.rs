@@ -24,7 +24,10 @@ pub async fn status(call: Call) -> Reply {
     if form.get("brief").is_some() {
         return Reply::v0(&json!({"node": services(&call.app)}));
     }
-    describe(&call, form.get("operations") == Some("1")).await.map(|(answer, _)| Reply::v0(&answer)).into()
+    describe(&call, form.get("operations") == Some("1"))
+        .await
+        .map(|(response, _)| Reply::v0(&response))
+        .into()
 }
 
 fn services(app: &App) -> Value {
@@ -35,6 +38,7 @@ fn services(app: &App) -> Value {
     })
 }
 
+/// Builds the response, and also returns the status that it is based on.
 async fn describe(call: &Call, with_operations: bool) -> Result<(Value, Status), Reply> {
     let app = &call.app;
     let (mut node, running) = (services(app), app.engine().is_running());
@@ -42,20 +46,20 @@ async fn describe(call: &Call, with_operations: bool) -> Result<(Value, Status),
     let cib = cib::current(&context(call)).await.unwrap_or_else(|_| Cib::empty());
     let built = tokio::task::spawn_blocking(move || {
         let status = Status::new(&cib, rhapsody_host::unix_seconds() as i64);
-        let mut answer = configuration::of(&cib);
-        answer["resource_list"] = resources::list(&cib, &status, with_operations);
-        (answer, status)
+        let mut response = configuration::describe(&cib);
+        response["resource_list"] = resources::list(&cib, &status, with_operations);
+        (response, status)
     });
-    let Ok((mut answer, status)) = built.await else {
+    let Ok((mut response, status)) = built.await else {
         return Err(Reply::refused(rhapsody_api::messages::internal_error().message));
     };
 
-    let own = cluster_files::own_name(app);
-    let own = status.nodes.iter().find(|node| node.name == own);
+    let local = cluster_files::own_name(app);
+    let local = status.nodes.iter().find(|node| node.name == local);
     let details = json!({
-        "id": own.map(|node| &node.id),
+        "id": local.map(|node| &node.id),
         "name": null,
-        "status": own.map_or(if running { "unknown" } else { "offline" }, state),
+        "status": local.map_or(if running { "unknown" } else { "offline" }, state),
         "quorum": status.summary.quorate,
         "uptime": uptime(rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec),
         "services": host_info::check_host(app, "").await["services"],
@@ -64,15 +68,15 @@ async fn describe(call: &Call, with_operations: bool) -> Result<(Value, Status),
     });
     merge(&mut node, details);
 
-    let known = cluster_files::node_names(app);
+    let node_names = cluster_files::node_names(app);
     let members = app.engine().quorum().await.map(|quorum| quorum.members).unwrap_or_default();
     let (online, offline): (Vec<_>, Vec<_>) =
-        known.iter().partition(|name| members.iter().any(|member| member.name == **name));
-    let nodes_in = |wanted: &str| -> Vec<&String> {
+        node_names.iter().partition(|name| members.iter().any(|member| member.name == **name));
+    let nodes_in = |node_state: &str| -> Vec<&String> {
         status
             .nodes
             .iter()
-            .filter(|node| !node.is_remote() && state(node) == wanted)
+            .filter(|node| !node.is_remote() && state(node) == node_state)
             .map(|node| &node.name)
             .collect()
     };
@@ -83,15 +87,15 @@ async fn describe(call: &Call, with_operations: bool) -> Result<(Value, Status),
         "cluster_uuid": conf.get("totem", "cluster_uuid").unwrap_or_default(),
         "username": call.user.name,
         "pcsd_capabilities": host_info::CAPABILITIES,
-        "known_nodes": known,
+        "known_nodes": node_names,
         "corosync_online": online, "corosync_offline": offline,
         "pacemaker_online": nodes_in("online"),
         "pacemaker_offline": nodes_in("offline"),
         "pacemaker_standby": nodes_in("standby"),
         "node": node,
     });
-    merge(&mut answer, cluster);
-    Ok((answer, status))
+    merge(&mut response, cluster);
+    Ok((response, status))
 }
 
 fn state(node: &Node) -> &'static str {
@@ -112,8 +116,8 @@ fn uptime(seconds: i64) -> String {
     )
 }
 
-fn merge(object: &mut Value, more: Value) {
-    if let (Value::Object(object), Value::Object(more)) = (object, more) {
-        object.extend(more);
+fn merge(object: &mut Value, fields: Value) {
+    if let (Value::Object(object), Value::Object(fields)) = (object, fields) {
+        object.extend(fields);
     }
 }

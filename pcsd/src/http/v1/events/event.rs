@@ -33,7 +33,7 @@ impl EventKind {
         EventKind::deserialize(json!(name)).map_err(|error| error.to_string())
     }
 
-    fn of(topic: Topic) -> EventKind {
+    fn from_topic(topic: Topic) -> EventKind {
         match topic {
             Topic::Resource => EventKind::Resource,
             Topic::Node => EventKind::Node,
@@ -87,7 +87,7 @@ impl From<Event> for ClusterEvent {
         let mut take = |name: &str| Some(fields.as_object_mut()?.shift_remove(name)?.as_str()?.to_owned());
         ClusterEvent {
             id: format!("{wall_ms}-{number}"),
-            kind: EventKind::of(data.topic()),
+            kind: EventKind::from_topic(data.topic()),
             code,
             time_ms: wall_ms,
             text,
@@ -128,7 +128,7 @@ impl ClusterEvent {
         ClusterEvent { id, kind: EventKind::Gap, code: "gap".to_owned(), time_ms, text, ..Default::default() }
     }
 
-    pub(super) fn without(&self, hidden: &BTreeSet<String>) -> ClusterEvent {
+    pub(super) fn without_secrets(&self, hidden: &BTreeSet<String>) -> ClusterEvent {
         let mut event = self.clone();
         let details = event.fields.as_object_mut().into_iter().flat_map(|fields| fields.values_mut());
         let texts =

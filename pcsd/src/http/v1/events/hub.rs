@@ -17,7 +17,7 @@ const TICK: Duration = Duration::from_secs(1);
 const FAILOVERS_MAX: usize = 100;
 
 /// The time and number of an event. Numbers alone do not order events across restarts.
-type Mark = (u64, u64);
+type Position = (u64, u64);
 
 pub struct Hub {
     pub(super) log: Mutex<Log>,
@@ -46,7 +46,8 @@ impl Default for Hub {
 }
 
 impl Hub {
-    pub async fn of(app: &Arc<App>) -> &Hub {
+    /// Returns the hub once it has read the journal. The first call starts it.
+    pub async fn get(app: &Arc<App>) -> &Hub {
         let hub = &app.v1.events;
         hub.start.call_once(|| drop(tokio::spawn(feed(app.clone()))));
         let _ = hub.published.subscribe().wait_for(|ready| *ready).await;
@@ -95,8 +96,8 @@ impl Hub {
         failovers.into_iter().for_each(|event| self.push(event));
     }
 
-    /// Publishes until the subscription ends, and returns the mark of its last event.
-    async fn follow(&self, mut subscription: Subscription, mut last: Mark) -> Mark {
+    /// Publishes until the subscription ends, and returns the position of its last event.
+    async fn follow(&self, mut subscription: Subscription, mut last: Position) -> Position {
         let replayed = last;
         loop {
             match tokio::time::timeout(TICK, subscription.recv()).await {
@@ -116,8 +117,9 @@ fn now_ms() -> u64 {
     std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
 
+/// Feeds the hub from the journal and the engine, and subscribes again whenever the engine restarts.
 async fn feed(app: Arc<App>) {
-    let (hub, mut last) = (&app.v1.events, Mark::default());
+    let (hub, mut last) = (&app.v1.events, Position::default());
     loop {
         // Subscribing first leaves no hole between the journal and the subscription.
         let subscription = app.engine().subscribe(0).await;
@@ -135,7 +137,7 @@ async fn feed(app: Arc<App>) {
     }
 }
 
-fn replay_journal(app: &App, after: Mark) -> Mark {
+fn replay_journal(app: &App, after: Position) -> Position {
     let last = Cell::new(after);
     // The filter consumes the events, so that the journal is never in memory as a list.
     app.engine().journal(&(after.0 / 1000..=u64::MAX), &|event| {

@@ -23,7 +23,7 @@ struct Cursor {
     position: usize,
     user: String,
     /// Closes the listener's connection.
-    cut: Arc<Notify>,
+    close: Arc<Notify>,
 }
 
 impl Log {
@@ -32,7 +32,7 @@ impl Log {
             self.events.drain(..BATCH_MAX);
             self.first += BATCH_MAX;
             let overtaken = self.cursors.extract_if(|_, cursor| cursor.position < self.first);
-            overtaken.for_each(|(_, cursor)| cursor.cut.notify_one());
+            overtaken.for_each(|(_, cursor)| cursor.close.notify_one());
         }
         self.events.push_back(Arc::new(event));
     }
@@ -44,22 +44,23 @@ impl Log {
         if id == "0" {
             return (self.first, None);
         }
-        if let Some(at) = self.events.iter().rposition(|event| event.id == id) {
-            return (self.first + at + 1, None);
+        if let Some(index) = self.events.iter().rposition(|event| event.id == id) {
+            return (self.first + index + 1, None);
         }
         let time_ms = id.split('-').next().and_then(|time| time.parse().ok()).unwrap_or(0);
-        let at = self.events.iter().position(|event| event.time_ms >= time_ms).unwrap_or(self.events.len());
-        (self.first + at, Some(ClusterEvent::gap(time_ms, "this node does not have the last event")))
+        let index =
+            self.events.iter().position(|event| event.time_ms >= time_ms).unwrap_or(self.events.len());
+        (self.first + index, Some(ClusterEvent::gap(time_ms, "this node does not have the last event")))
     }
 
     /// Registers a listener and returns its id, or `None` if there are too many.
-    pub fn register(&mut self, position: usize, user: &str, cut: Arc<Notify>) -> Option<u64> {
+    pub fn register(&mut self, position: usize, user: &str, close: Arc<Notify>) -> Option<u64> {
         let of_user = self.cursors.values().filter(|cursor| cursor.user == user).count();
         if self.cursors.len() >= LISTENERS_MAX || of_user >= LISTENERS_OF_USER_MAX {
             return None;
         }
         self.last_listener += 1;
-        self.cursors.insert(self.last_listener, Cursor { position, user: user.to_owned(), cut });
+        self.cursors.insert(self.last_listener, Cursor { position, user: user.to_owned(), close });
         Some(self.last_listener)
     }
 
@@ -92,14 +93,14 @@ mod tests {
 
     #[test]
     fn a_listener_that_does_not_read_is_cut_off_and_others_miss_nothing() {
-        let (mut log, cut) = (Log::default(), Arc::<Notify>::default());
-        let stalled = log.register(0, "a", cut.clone()).unwrap();
+        let (mut log, close) = (Log::default(), Arc::<Notify>::default());
+        let stalled = log.register(0, "a", close.clone()).unwrap();
         let reading = log.register(0, "a", Arc::default()).unwrap();
         for time_ms in 0..2 * EVENTS_MAX as u64 {
             log.push(event(time_ms));
             assert_eq!(log.read(reading).unwrap()[0].time_ms, time_ms);
         }
-        assert!(log.read(stalled).is_none() && cut.notified().now_or_never().is_some());
+        assert!(log.read(stalled).is_none() && close.notified().now_or_never().is_some());
         assert!(log.events.len() <= EVENTS_MAX);
     }
 

@@ -8,7 +8,7 @@ pub use event::{ClusterEvent, EventKind};
 pub use hub::Hub;
 pub use log::LISTENERS_MAX;
 
-use super::dispatch::{Answer, Call};
+use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
 use super::{lock, view};
 use crate::admission::{self, header_text};
@@ -32,9 +32,9 @@ pub const CONTENT_TYPE: &str = "text/event-stream";
 /// Proxies close idle connections, and only a write reveals a dead one.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 /// A change of permissions, ACLs or secrets applies to an open stream after this long.
-const RECHECK: Duration = Duration::from_secs(1);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The time that a client has to read the end of its stream.
-const CLOSE_TIME: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The secrets to hide from a user who may see events. Events cover the whole cluster, as the log does.
 async fn authorize(app: &Arc<App>, user: &User) -> Result<Arc<BTreeSet<String>>, Problem> {
@@ -55,7 +55,7 @@ async fn authorize(app: &Arc<App>, user: &User) -> Result<Arc<BTreeSet<String>>,
 /// Returns the recent failovers, the newest first.
 pub async fn failovers(app: &Arc<App>, user: &User) -> Result<Vec<Failover>, Problem> {
     authorize(app, user).await?;
-    Ok(Hub::of(app).await.failovers())
+    Ok(Hub::get(app).await.failovers())
 }
 
 pub struct Listener {
@@ -66,7 +66,7 @@ pub struct Listener {
     published: watch::Receiver<bool>,
     hidden: Arc<BTreeSet<String>>,
     authorized: Instant,
-    cut: Arc<Notify>,
+    close: Arc<Notify>,
 }
 
 impl Listener {
@@ -79,10 +79,10 @@ impl Listener {
         last_event_id: Option<&str>,
     ) -> Result<Listener, Problem> {
         let hidden = authorize(app, user).await?;
-        let hub = Hub::of(app).await;
-        let (mut log, cut) = (lock(&hub.log), peer.slot.cut.clone());
+        let hub = Hub::get(app).await;
+        let (mut log, close) = (lock(&hub.log), peer.slot.close.clone());
         let (position, gap) = log.position_after(last_event_id);
-        let id = log.register(position, &user.name, cut.clone());
+        let id = log.register(position, &user.name, close.clone());
         let id = id.ok_or_else(|| Problem::refused(429, "there are too many event listeners"))?;
         peer.slot.release();
         let (gap, published) = (gap.map(Arc::new), hub.published.subscribe());
@@ -94,7 +94,7 @@ impl Listener {
             published,
             hidden,
             authorized: Instant::now(),
-            cut,
+            close,
         })
     }
 
@@ -111,7 +111,7 @@ impl Listener {
                 break batch;
             }
         };
-        if !batch.is_empty() && self.authorized.elapsed() > RECHECK {
+        if !batch.is_empty() && self.authorized.elapsed() > RECHECK_INTERVAL {
             match Box::pin(authorize(&self.app, &self.user)).await {
                 Ok(hidden) => self.hidden = hidden,
                 Err(problem) if problem.status == 403 => return None,
@@ -123,7 +123,7 @@ impl Listener {
         Some(if self.hidden.is_empty() {
             batch
         } else {
-            batch.iter().map(|event| Arc::new(event.without(&self.hidden))).collect()
+            batch.iter().map(|event| Arc::new(event.without_secrets(&self.hidden))).collect()
         })
     }
 }
@@ -131,11 +131,11 @@ impl Listener {
 impl Drop for Listener {
     fn drop(&mut self) {
         lock(&self.app.v1.events.log).unregister(self.id);
-        let cut = self.cut.clone();
+        let close = self.close.clone();
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             runtime.spawn(async move {
-                tokio::time::sleep(CLOSE_TIME).await;
-                cut.notify_one();
+                tokio::time::sleep(CLOSE_TIMEOUT).await;
+                close.notify_one();
             });
         }
     }
@@ -171,7 +171,7 @@ impl Stream {
     }
 }
 
-pub(super) async fn stream(call: Call) -> Answer {
+pub(super) async fn stream(call: Call) -> HandlerResult {
     let last =
         header_text(&call.headers, HeaderName::from_static("last-event-id")).filter(|id| !id.is_empty());
     let listener = Listener::new(&call.app, &call.user, &call.peer, last).await?;

@@ -28,13 +28,13 @@ async fn clean(ctx: &Ctx, node: Option<String>) -> Done {
 }
 
 /// The events of this node's journal that ended a fencing operation which is still in the history.
-pub async fn part(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
+pub async fn journal_events(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
     let history = show(ctx, nothing).await?;
     let ended: Vec<(String, u64)> = history
         .into_iter()
         .filter_map(|entry| Some((entry.target, u64::try_from(entry.completed?).ok()?)))
         .collect();
-    let Some(first) = ended.iter().map(|(_, at)| at.saturating_sub(SKEW_S)).min() else {
+    let Some(earliest_s) = ended.iter().map(|(_, ended_s)| ended_s.saturating_sub(SKEW_S)).min() else {
         return Ok(Vec::new());
     };
     let is_listed = move |event: &Event| {
@@ -47,22 +47,23 @@ pub async fn part(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
                 | EventData::FenceConfirmed { .. }
                 | EventData::FencedWhileRunning { .. }
         );
-        let matches = |(target, at): &(String, u64)| {
-            event.node() == Some(target) && at.abs_diff(event.wall_ms / 1000) <= SKEW_S
+        let is_same_operation = |(target, ended_s): &(String, u64)| {
+            event.node() == Some(target) && ended_s.abs_diff(event.wall_ms / 1000) <= SKEW_S
         };
-        is_end && ended.iter().any(matches)
+        is_end && ended.iter().any(is_same_operation)
     };
     let _reading = super::log::READING.acquire().await;
     let app = ctx.app.clone();
-    let read = move || app.engine().journal(&(first..=u64::MAX), &is_listed);
+    let read = move || app.engine().journal(&(earliest_s..=u64::MAX), &is_listed);
     Ok(tokio::task::spawn_blocking(read).await.unwrap_or_default())
 }
 
-/// Hides the history up to a time on this node. The core can only remove all entries of a target, so it is asked
-/// for the targets that have no later entry.
+/// Hides the history up to a time on this node. The time is stored in [`FenceMarks`], and the engine leaves earlier
+/// entries out of the history. The core can only remove all entries of a target, so this cleans up the targets that
+/// have no later entry.
 pub async fn forget(ctx: &Ctx, params: ForgetHistory) -> Done {
     cluster::check_acls(ctx).await?;
-    // Ignore errors from the engine, because the mark can also be set while the core is stopped.
+    // Ignore errors from the engine, because the time can also be stored while the core is stopped.
     let targets = |history: Vec<FenceEvent>| history.into_iter().map(|entry| entry.target).collect();
     let visible = async || ctx.app.engine().fence_history().await.ok().map(targets);
     let before: Option<BTreeSet<String>> = visible().await;
