@@ -15,6 +15,7 @@ pub struct AgentStderr {
     pub resource: String,
     pub node: String,
     pub operation: String,
+    /// The `call-id` of the operation.
     pub call: String,
     pub lines: Vec<String>,
     /// The result of a probe that found the agent unusable. Such a probe is listed even without stderr.
@@ -23,12 +24,13 @@ pub struct AgentStderr {
 }
 
 impl AgentStderr {
+    /// Reads every last-failure entry that has stderr, or that is a probe which found the agent unusable.
     pub fn all(cib: &Cib) -> Vec<AgentStderr> {
         let read = |op: Element| {
             let text = |name| cib.attr(op, name).unwrap_or_default().to_owned();
             // Only the last-failure entry is read; the entry of the last operation repeats the same result.
             cib.attr(op, "id").filter(|id| id.ends_with("_last_failure_0"))?;
-            let found = AgentStderr {
+            let stderr = AgentStderr {
                 resource: cib.attr(cib.parent(op)?, "id")?.to_owned(),
                 node: text("on_node"),
                 operation: text("operation"),
@@ -36,18 +38,18 @@ impl AgentStderr {
                 lines: text("rhapsody-stderr").lines().map(printable).collect(),
                 probe_result: probe_result(cib, op),
             };
-            (!found.lines.is_empty() || found.probe_result.is_some()).then_some(found)
+            (!stderr.lines.is_empty() || stderr.probe_result.is_some()).then_some(stderr)
         };
         cib.status().into_iter().flat_map(|status| cib.descendants(status)).filter_map(read).collect()
     }
 
     /// A section of `status --full` for the probes that "Failed Resource Actions" leaves out; empty without any.
-    pub fn failed_probes(all: &[AgentStderr]) -> String {
+    pub fn failed_probes(entries: &[AgentStderr]) -> String {
         let mut lines = Vec::new();
-        for it in all {
-            let Some(result) = &it.probe_result else { continue };
-            lines.push(printable(&format!("  * {} on {}: {result}", it.resource, it.node)));
-            lines.extend(it.lines.iter().map(|line| format!("    * stderr: {line}")));
+        for entry in entries {
+            let Some(result) = &entry.probe_result else { continue };
+            lines.push(printable(&format!("  * {} on {}: {result}", entry.resource, entry.node)));
+            lines.extend(entry.lines.iter().map(|line| format!("    * stderr: {line}")));
         }
         if lines.is_empty() { String::new() } else { format!("\nFailed Probes:\n{}\n", lines.join("\n")) }
     }
@@ -64,10 +66,11 @@ fn probe_result(cib: &Cib, op: Element) -> Option<String> {
 }
 
 /// The lines that follow a failure in "Failed Resource Actions".
-pub(crate) fn below(failure: &Failure, all: &[AgentStderr]) -> Option<Line> {
-    let found =
-        all.iter().find(|it| it.node == failure.node && it.call == failure.call && !it.lines.is_empty())?;
-    let lines = found.lines.iter().map(|line| Line::new(format!("stderr: {line}")));
+pub(crate) fn lines_for_failure(failure: &Failure, entries: &[AgentStderr]) -> Option<Line> {
+    let stderr = entries
+        .iter()
+        .find(|entry| entry.node == failure.node && entry.call == failure.call && !entry.lines.is_empty())?;
+    let lines = stderr.lines.iter().map(|line| Line::new(format!("stderr: {line}")));
     Some(Line::heading("", lines.collect()))
 }
 

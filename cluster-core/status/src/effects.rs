@@ -26,6 +26,7 @@ impl Touch {
     }
 }
 
+/// The predicted result of the transition for a CIB.
 #[derive(Debug, Clone)]
 pub struct Effects {
     /// Keyed by the resource's id, without an instance number.
@@ -41,16 +42,17 @@ pub fn of(cib: &Document, now: i64) -> Result<Effects, String> {
     let outcome = schedule_document(cib, &Options { now, ..Options::default() });
     let request = Request { now, plan: true, simulate: true, ..Request::default() };
     let mut text = Text::default();
-    let answer = simulate(cib, &request, &mut text)?;
-    let after = answer.document.ok_or("the simulation gave no CIB")?;
+    let simulated = simulate(cib, &request, &mut text)?;
+    let after = simulated.document.ok_or("the simulation gave no CIB")?;
     Ok(Effects { touched: touched(&outcome.transition), text: text.text, after })
 }
 
+/// Counts the actions by resource. Resources with only monitors or notifications are left out.
 fn touched(transition: &Transition) -> BTreeMap<String, Touch> {
-    let mut all: BTreeMap<String, Touch> = BTreeMap::new();
+    let mut by_resource: BTreeMap<String, Touch> = BTreeMap::new();
     for action in transition.actions.iter().filter(|action| action.kind == ActionKind::Resource) {
         let Some(resource) = &action.resource else { continue };
-        let touch = all.entry(resource.id.clone()).or_default();
+        let touch = by_resource.entry(resource.id.clone()).or_default();
         match action.task.as_str() {
             "start" => touch.starts += 1,
             "stop" => touch.stops += 1,
@@ -60,8 +62,8 @@ fn touched(transition: &Transition) -> BTreeMap<String, Touch> {
             _ => {}
         }
     }
-    all.retain(|_, touch| *touch != Touch::default());
-    all
+    by_resource.retain(|_, touch| *touch != Touch::default());
+    by_resource
 }
 
 /// A copy of the CIB in which every `resource-stickiness` is 0.

@@ -21,6 +21,7 @@ pub struct Surroundings {
     pub agent_stderr: Vec<crate::AgentStderr>,
 }
 
+/// A line of "Daemon Status": whether a service is running, and whether it starts at boot.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Daemon {
     pub name: String,
@@ -28,6 +29,7 @@ pub struct Daemon {
     pub enabled: bool,
 }
 
+/// The flags `--full` and `--hide-inactive` of `pcs status`.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct PcsOptions {
     pub full: bool,
@@ -47,13 +49,13 @@ impl Status {
         if !warnings.is_empty() {
             let _ = writeln!(text, "\nWARNINGS:\n{}\n", warnings.join("\n"));
         }
-        let more = Sections::of(Section::Attributes).with(Sections::of(Section::Failcounts));
+        let full_sections = Sections::of(Section::Attributes).with(Sections::of(Section::Failcounts));
         text.push_str(&self.text(&Show {
-            sections: if options.full { Sections::DEFAULT.with(more) } else { Sections::DEFAULT },
+            sections: if options.full { Sections::DEFAULT.with(full_sections) } else { Sections::DEFAULT },
             inactive: !options.hide_inactive,
             detail: options.full,
             agent_stderr: if options.full { surroundings.agent_stderr.clone() } else { Vec::new() },
-            ..self.live_show()
+            ..self.pcs_show()
         }));
         if options.full {
             text.push_str(&crate::AgentStderr::failed_probes(&surroundings.agent_stderr));
@@ -79,15 +81,17 @@ impl Status {
         text
     }
 
-    pub(crate) fn is_ours(&self) -> bool {
+    /// Whether the DC runs Rhapsody's engine rather than Pacemaker.
+    pub(crate) fn is_embedded_engine(&self) -> bool {
         let version = self.summary.dc.as_ref().and_then(|dc| dc.version.as_deref());
         version.is_some_and(|version| version.ends_with("-rhapsody"))
     }
 
-    fn live_show(&self) -> Show {
+    /// The display options that all forms of `pcs status` share.
+    fn pcs_show(&self) -> Show {
         let fencing = self.warnings.iter().find(|w| w.code == "FENCING_OFF");
         Show {
-            stack: self.is_ours().then(|| STACK.to_owned()),
+            stack: self.is_embedded_engine().then(|| STACK.to_owned()),
             note: fencing.map(|w| w.text.clone()),
             ..Show::default()
         }
@@ -95,10 +99,10 @@ impl Status {
 
     /// `pcs status cluster`: without resources.
     pub fn pcs_cluster_text(&self, surroundings: &Surroundings) -> String {
-        let mon = self.text(&Show { inactive: true, ..self.live_show() });
+        let crm_mon_text = self.text(&Show { inactive: true, ..self.pcs_show() });
         let mut text = String::from("Cluster Status:\n");
         // Take the first two sections: the summary, and the node list if there is one.
-        for line in mon.split("\n\n").take(2).flat_map(str::lines).filter(|line| !line.is_empty()) {
+        for line in crm_mon_text.split("\n\n").take(2).flat_map(str::lines).filter(|line| !line.is_empty()) {
             let _ = writeln!(text, " {line}");
         }
         if !surroundings.pcsd.is_empty() {
@@ -134,20 +138,22 @@ impl Status {
         for (title, remote) in [("Pacemaker Nodes", false), ("Pacemaker Remote Nodes", true)] {
             let _ = writeln!(text, "{title}:");
             let nodes: Vec<&Node> = self.nodes.iter().filter(|n| n.is_remote() == remote).collect();
-            let line = |text: &mut String, label: &str, fits: &dyn Fn(&Node) -> bool| {
+            let write_line = |text: &mut String, label: &str, is_listed: &dyn Fn(&Node) -> bool| {
                 let mut names: Vec<&str> =
-                    nodes.iter().filter(|n| fits(n)).map(|n| n.name.as_str()).collect();
+                    nodes.iter().filter(|n| is_listed(n)).map(|n| n.name.as_str()).collect();
                 names.sort_unstable();
                 let names: String = names.iter().map(|name| format!(" {name}")).collect();
                 let _ = writeln!(text, " {label}:{}", printable::line(&names));
             };
-            let plain = |n: &Node| n.online && !n.standby && !n.standby_onfail && !n.maintenance;
+            let is_plainly_online = |n: &Node| n.online && !n.standby && !n.standby_onfail && !n.maintenance;
             let standby = |n: &Node| n.online && (n.standby || n.standby_onfail);
-            line(&mut text, "Online", &plain);
-            line(&mut text, "Standby", &|n| standby(n) && n.resources.is_empty());
-            line(&mut text, "Standby with resource(s) running", &|n| standby(n) && !n.resources.is_empty());
-            line(&mut text, "Maintenance", &|n| n.online && n.maintenance && !standby(n));
-            line(&mut text, "Offline", &|n| !n.online);
+            write_line(&mut text, "Online", &is_plainly_online);
+            write_line(&mut text, "Standby", &|n| standby(n) && n.resources.is_empty());
+            write_line(&mut text, "Standby with resource(s) running", &|n| {
+                standby(n) && !n.resources.is_empty()
+            });
+            write_line(&mut text, "Maintenance", &|n| n.online && n.maintenance && !standby(n));
+            write_line(&mut text, "Offline", &|n| !n.online);
         }
         text
     }

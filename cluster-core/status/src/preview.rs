@@ -5,9 +5,8 @@ use crate::simulation::Text;
 use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_scheduler::simulate::{Request, simulate};
 
-/// A copy in which these resources must stop; `None` if none of them runs.
-///
-/// A resource that is removed is first stopped in this way, together with its dependents.
+/// A copy of the CIB in which the active ones of `resources` have `target-role=Stopped`; `None` if none is active. This
+/// predicts the effect of a removal, which first stops a resource and its dependents in the same way.
 pub fn with_stopped(cib: &Cib, mut resources: Vec<Element>, now: i64) -> Option<Cib> {
     let status = Status::new(cib, now);
     let id = |resource: Element| cib.attr(resource, "id").unwrap_or_default();

@@ -6,7 +6,7 @@ use std::fmt::Write;
 
 /// Quorum information, votequorum information and the members.
 pub fn quorumtool_text(quorum: &Quorum, now: i64) -> String {
-    let mut text = head(quorum, now);
+    let mut text = summary_text(quorum, now);
     text.push_str(&membership_text(quorum));
     text
 }
@@ -14,16 +14,16 @@ pub fn quorumtool_text(quorum: &Quorum, now: i64) -> String {
 /// The same as `corosync-quorumtool -p -s`: with the column of the quorum device, which pcs shows
 /// and reads (`quorum status`, `get_quorum_info`).
 pub fn quorumtool_device_text(quorum: &Quorum, now: i64) -> String {
-    let mut text = head(quorum, now);
-    text.push_str(&members(quorum, true));
+    let mut text = summary_text(quorum, now);
+    text.push_str(&member_table(quorum, true));
     text
 }
 
-fn head(quorum: &Quorum, now: i64) -> String {
+fn summary_text(quorum: &Quorum, now: i64) -> String {
     let local = quorum.members.iter().find(|m| m.local).map_or(0, |m| m.id);
     let lowest = quorum.members.iter().map(|m| m.id).min().unwrap_or(local);
     let mut text = String::new();
-    let yes = if quorum.quorate { "Yes" } else { "No" };
+    let quorate = if quorum.quorate { "Yes" } else { "No" };
     let blocked = if quorum.quorate { "" } else { " Activity blocked" };
     let _ = writeln!(text, "Quorum information\n------------------");
     let _ = writeln!(text, "Date:             {}", words::date(now));
@@ -31,7 +31,7 @@ fn head(quorum: &Quorum, now: i64) -> String {
     let _ = writeln!(text, "Nodes:            {}", quorum.members.len());
     let _ = writeln!(text, "Node ID:          {local}");
     let _ = writeln!(text, "Ring ID:          {lowest:x}.{:x}", quorum.view);
-    let _ = writeln!(text, "Quorate:          {yes}\n");
+    let _ = writeln!(text, "Quorate:          {quorate}\n");
     let _ = writeln!(text, "Votequorum information\n----------------------");
     let _ = writeln!(text, "Expected votes:   {}", quorum.expected_votes);
     let _ = writeln!(text, "Highest expected: {}", quorum.highest_expected);
@@ -44,28 +44,30 @@ fn head(quorum: &Quorum, now: i64) -> String {
 
 /// The table of members alone (`status corosync`).
 pub fn membership_text(quorum: &Quorum) -> String {
-    members(quorum, false)
+    member_table(quorum, false)
 }
 
 /// The same with the column of the quorum device (`corosync-quorumtool -p -l`).
 pub fn membership_device_text(quorum: &Quorum) -> String {
-    members(quorum, true)
+    member_table(quorum, true)
 }
 
-fn members(quorum: &Quorum, device: bool) -> String {
-    let of_members = quorum.members.iter().map(|member| member.votes).sum();
+/// The table of members. It has the "Qdevice" column if there is a quorum device, or with `force_device_column`.
+fn member_table(quorum: &Quorum, force_device_column: bool) -> String {
+    let member_votes = quorum.members.iter().map(|member| member.votes).sum();
     let has_device = quorum.flags.iter().any(|flag| flag == "Qdevice");
-    let device_votes = has_device.then(|| quorum.total_votes.saturating_sub(of_members));
-    let device = device || has_device;
+    let device_votes = has_device.then(|| quorum.total_votes.saturating_sub(member_votes));
+    let has_device_column = force_device_column || has_device;
     let mut text = String::from("Membership information\n----------------------\n");
-    text.push_str(if device {
+    text.push_str(if has_device_column {
         "    Nodeid      Votes    Qdevice Name\n"
     } else {
         "    Nodeid      Votes Name\n"
     });
-    // NR: no quorum device is registered. NV: it does not vote for this partition. V: it does.
+    // corosync-quorumtool's flags: NR is "not registered", A "alive", V or NV "votes" or "does not vote" for this
+    // partition, and NMW "no master wins".
     let state = device_votes.map_or("NR", |votes| if votes == 0 { "A,NV,NMW" } else { "A,V,NMW" });
-    let column = if device { format!("{state:>11}") } else { String::new() };
+    let column = if has_device_column { format!("{state:>11}") } else { String::new() };
     let mut members: Vec<_> = quorum.members.iter().collect();
     members.sort_by_key(|m| m.id);
     for member in members {

@@ -7,12 +7,13 @@ use rhapsody_scheduler::config::{Config, ResourceIdx, Role};
 use rhapsody_scheduler::lower::{self, Affinity, AffinityIdx, Effect, Facts, Source};
 use rhapsody_scheduler::{Cluster, Input};
 use rhapsody_xml::{Document, Element};
+use std::collections::BTreeSet;
 
 /// The constraints of one resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Relations {
     resource: String,
-    places: Vec<Place>,
+    locations: Vec<Location>,
     /// The colocations in which this resource is the primary.
     dependents: Vec<Colocated>,
     /// The colocations in which this resource is the dependent.
@@ -20,7 +21,7 @@ pub struct Relations {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct Place {
+struct Location {
     constraint: String,
     node: String,
     score: String,
@@ -29,8 +30,11 @@ struct Place {
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Colocated {
     constraint: String,
+    /// The dependent resource.
     rsc: String,
+    /// The primary resource.
     with: String,
+    /// The roles of `rsc` and of `with`.
     roles: [Option<&'static str>; 2],
     attribute: String,
     score: String,
@@ -47,51 +51,52 @@ enum Direction {
 }
 
 impl Relations {
-    /// Returns `None` if there is no such resource. With `all`, colocations are followed recursively; otherwise only
+    /// Returns `None` if there is no such resource. With `recursive`, colocations are followed recursively; otherwise only
     /// the locations of the colocated resources are listed.
-    pub fn of(cib: &Cib, now: i64, id: &str, all: bool) -> Option<Relations> {
-        Self::from(cib, now, id, all, true)
+    pub fn of(cib: &Cib, now: i64, id: &str, recursive: bool) -> Option<Relations> {
+        Self::build(cib, now, id, recursive, true)
     }
 
     /// Lists only the constraints on the resource itself, and not those on the group or clone that contains it.
     pub fn of_itself(cib: &Cib, now: i64, id: &str) -> Option<Relations> {
-        Self::from(cib, now, id, true, false)
+        Self::build(cib, now, id, true, false)
     }
 
-    fn from(cib: &Cib, now: i64, id: &str, all: bool, as_whole: bool) -> Option<Relations> {
+    fn build(cib: &Cib, now: i64, id: &str, recursive: bool, of_outermost: bool) -> Option<Relations> {
         let cib = cib.upgraded();
         let input = Input::new(&cib, now);
         let cluster = Cluster::read(&input);
         let rsc = cluster.config.resource_or_instance(id)?;
         let facts = lower::placement_facts(&input, &cluster);
-        let top = if as_whole { cluster.config.outermost(rsc) } else { rsc };
-        Some(Listing { config: &cluster.config, facts: &facts, all }.relations(
+        let top = if of_outermost { cluster.config.outermost(rsc) } else { rsc };
+        Some(Listing { config: &cluster.config, facts: &facts, recursive }.relations(
             top,
             Direction::Both,
             &mut vec![top],
         ))
     }
 
+    /// Formats the constraints as an indented tree.
     pub fn text(&self) -> String {
         // Levels of titles and of resources alternate; only titles end with a colon.
-        fn put(text: &mut String, lines: &[Line], depth: usize) {
+        fn write_lines(text: &mut String, lines: &[Line], depth: usize) {
             for line in lines {
-                let (sign, colon) = match depth {
+                let (bullet, colon) = match depth {
                     0 => ("", ":"),
                     _ if depth.is_multiple_of(2) => ("* ", ":"),
                     _ => ("* ", ""),
                 };
-                *text += &format!("{}{sign}{}{colon}\n", "  ".repeat(depth), line.text);
-                put(text, line.below.as_deref().unwrap_or_default(), depth + 1);
+                *text += &format!("{}{bullet}{}{colon}\n", "  ".repeat(depth), line.text);
+                write_lines(text, line.below.as_deref().unwrap_or_default(), depth + 1);
             }
         }
         let mut text = String::new();
-        put(&mut text, &self.lines(), 0);
+        write_lines(&mut text, &self.lines(), 0);
         text
     }
 
     fn lines(&self) -> Vec<Line> {
-        let place = |p: &Place| {
+        let location = |p: &Location| {
             Line::new(format!(
                 "Node {} (score={}, id={}, rsc={})",
                 p.node, p.score, p.constraint, self.resource
@@ -108,7 +113,7 @@ impl Relations {
             }
         };
         let sections = [
-            ("Locations".to_owned(), self.places.iter().map(place).collect::<Vec<_>>()),
+            ("Locations".to_owned(), self.locations.iter().map(location).collect::<Vec<_>>()),
             (
                 format!("Resources colocated with {}", self.resource),
                 self.dependents.iter().map(|c| colocated(c, "needs")).collect(),
@@ -124,30 +129,25 @@ impl Relations {
 
     /// The ids of all direct and indirect dependents, each before its own dependents.
     pub fn dependents(&self) -> Vec<String> {
-        let mut all: Vec<String> = Vec::new();
+        let mut ids: Vec<String> = Vec::new();
         for colocated in &self.dependents {
             let Some(relations) = &colocated.relations else { continue };
-            all.push(colocated.other.clone());
-            all.extend(relations.dependents());
+            ids.push(colocated.other.clone());
+            ids.extend(relations.dependents());
         }
-        let mut seen = Vec::new();
-        all.retain(|id| {
-            !seen.contains(id) && {
-                seen.push(id.clone());
-                true
-            }
-        });
-        all
+        let mut seen = BTreeSet::new();
+        ids.retain(|id| seen.insert(id.clone()));
+        ids
     }
 
     /// Appends the constraints to `parent` as a flat list of elements.
     pub fn xml(&self, doc: &mut Document, parent: Element) {
-        for place in &self.places {
+        for location in &self.locations {
             let values = [
-                ("node", place.node.as_str()),
+                ("node", location.node.as_str()),
                 ("rsc", &self.resource),
-                ("id", &place.constraint),
-                ("score", &place.score),
+                ("id", &location.constraint),
+                ("score", &location.score),
             ];
             add(doc, parent, "rsc_location", &values);
         }
@@ -159,10 +159,10 @@ impl Relations {
                 ("score", &colocated.score),
                 ("node-attribute", &colocated.attribute),
             ];
-            let at = add(doc, parent, "rsc_colocation", &values);
+            let element = add(doc, parent, "rsc_colocation", &values);
             for (name, role) in ["rsc-role", "with-rsc-role"].iter().zip(colocated.roles) {
                 if let Some(role) = role {
-                    doc.set_attr(at, name, role);
+                    doc.set_attr(element, name, role);
                 }
             }
             if let Some(relations) = &colocated.relations {
@@ -175,29 +175,36 @@ impl Relations {
 struct Listing<'a> {
     config: &'a Config,
     facts: &'a Facts,
-    all: bool,
+    recursive: bool,
 }
 
 impl Listing<'_> {
-    fn relations(&self, rsc: ResourceIdx, direction: Direction, above: &mut Vec<ResourceIdx>) -> Relations {
-        let mut colocated = |of: &[AffinityIdx], next: Direction| {
-            let wanted = direction == Direction::Both || (self.all && direction == next);
-            let affinities = of.iter().map(|&index| self.facts.affinity(index));
-            let own = affinities.filter(|a| {
-                wanted && rsc == if next == Direction::Dependents { a.primary } else { a.dependent }
+    /// Collects the constraints of `rsc`. `ancestors` has the resources on the path from the first one, to detect
+    /// loops.
+    fn relations(
+        &self,
+        rsc: ResourceIdx,
+        direction: Direction,
+        ancestors: &mut Vec<ResourceIdx>,
+    ) -> Relations {
+        let mut colocated = |indices: &[AffinityIdx], next: Direction| {
+            let is_followed = direction == Direction::Both || (self.recursive && direction == next);
+            let affinities = indices.iter().map(|&index| self.facts.affinity(index));
+            let matching = affinities.filter(|a| {
+                is_followed && rsc == if next == Direction::Dependents { a.primary } else { a.dependent }
             });
-            own.filter_map(|affinity| self.colocation(affinity, next, above)).collect::<Vec<_>>()
+            matching.filter_map(|affinity| self.colocation(affinity, next, ancestors)).collect::<Vec<_>>()
         };
         Relations {
             resource: self.config[rsc].id.to_string(),
-            places: self.places(rsc),
+            locations: self.locations(rsc),
             dependents: colocated(&self.facts.item(rsc).dependents, Direction::Dependents),
             primaries: colocated(&self.facts.item(rsc).primaries, Direction::Primaries),
         }
     }
 
-    fn places(&self, rsc: ResourceIdx) -> Vec<Place> {
-        let mut places = Vec::new();
+    fn locations(&self, rsc: ResourceIdx) -> Vec<Location> {
+        let mut locations = Vec::new();
         for preference in self
             .facts
             .preferences
@@ -206,14 +213,14 @@ impl Listing<'_> {
             .filter(|p| p.stated_for == rsc && (p.resource == rsc || p.effect == Effect::Promote))
         {
             let Source::Location { id, rule } = &preference.source else { continue };
-            places.extend(preference.scores.iter().map(|&(node, score)| Place {
+            locations.extend(preference.scores.iter().map(|&(node, score)| Location {
                 // A score that comes from a rule is listed under the rule's id.
                 constraint: rule.as_ref().unwrap_or(id).to_string(),
                 node: self.config[node].name.to_string(),
                 score: Score(score).to_string(),
             }));
         }
-        places
+        locations
     }
 
     /// Returns `None` for an implicit affinity that no colocation constraint states.
@@ -221,15 +228,15 @@ impl Listing<'_> {
         &self,
         affinity: &Affinity,
         direction: Direction,
-        above: &mut Vec<ResourceIdx>,
+        ancestors: &mut Vec<ResourceIdx>,
     ) -> Option<Colocated> {
         let Source::Colocation(id) = &affinity.source else { return None };
         let other = if direction == Direction::Dependents { affinity.dependent } else { affinity.primary };
-        let relations = (!above.contains(&other)).then(|| {
-            above.push(other);
-            let found = self.relations(other, direction, above);
-            above.pop();
-            found
+        let relations = (!ancestors.contains(&other)).then(|| {
+            ancestors.push(other);
+            let relations = self.relations(other, direction, ancestors);
+            ancestors.pop();
+            relations
         });
         Some(Colocated {
             constraint: id.to_string(),

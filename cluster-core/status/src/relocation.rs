@@ -18,12 +18,12 @@ pub fn plan(cib: &Cib, now: i64, ids: &[String]) -> Result<Vec<Relocation>, Stri
     let after = effects::of(&effects::without_stickiness(cib.document()), now)?.after;
     let after = Cib::parse(&after.to_xml()).map_err(|error| error.to_string())?;
     let (before, after) = (Status::new(cib, now), Status::new(&after, now));
-    let asked = |entry: &Entry| {
+    let is_selected = |entry: &Entry| {
         ids.is_empty()
             || ids.iter().any(|id| entry.id() == id || entry.primitives().iter().any(|inner| inner.id == *id))
     };
     let mut plan = Vec::new();
-    for entry in before.resources.iter().filter(|entry| asked(entry)) {
+    for entry in before.resources.iter().filter(|entry| is_selected(entry)) {
         let from = nodes(entry);
         let to = after.resources.iter().find(|other| other.id() == entry.id()).map(nodes).unwrap_or_default();
         // A stopped resource needs no relocation: the cluster starts it on the best node when it can.
@@ -34,6 +34,7 @@ pub fn plan(cib: &Cib, now: i64, ids: &[String]) -> Result<Vec<Relocation>, Stri
     Ok(plan)
 }
 
+/// The nodes on which any primitive of the entry is active.
 fn nodes(entry: &Entry) -> BTreeSet<String> {
     let active = entry.primitives().into_iter().filter(|resource| resource.active);
     active.flat_map(|resource| &resource.nodes).map(|node| node.name.clone()).collect()

@@ -72,6 +72,7 @@ impl Sections {
         self.any(Self::of(section))
     }
 
+    /// Whether the two sets have a section in common.
     pub fn any(self, other: Sections) -> bool {
         self.0 & other.0 != 0
     }
@@ -111,13 +112,13 @@ pub struct Show {
     pub inactive: bool,
     /// `-R`: every instance, node ids, technical failure lines.
     pub detail: bool,
-    /// `--show-description`
+    /// `--show-description`: the descriptions of resources.
     pub description: bool,
     /// `-t`: operations with their times.
     pub timing: bool,
     /// `-m 3`: all fencing events, instead of only the newest of each kind.
     pub every_fencing: bool,
-    /// `-n`
+    /// `-n`: resources are listed under their nodes.
     pub by_node: bool,
     /// `-b`: counts of active resources by agent and node.
     pub brief: bool,
@@ -154,10 +155,12 @@ impl Default for Show {
 }
 
 impl Show {
+    /// The default options, with only these sections.
     pub fn only(sections: Sections) -> Show {
         Show { sections, ..Show::default() }
     }
 
+    /// Whether resource descriptions are shown.
     pub(crate) fn describes(&self) -> bool {
         self.detail || self.description
     }

@@ -118,7 +118,7 @@ impl Node {
     }
 }
 
-/// One place in the resource tree.
+/// A top-level resource.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "lowercase")]
 #[schemars(rename = "EntryStatus")]
@@ -129,6 +129,7 @@ pub enum Entry {
     Bundle(Bundle),
 }
 
+/// A node on which a resource is active.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Place {
     pub name: String,
@@ -152,6 +153,7 @@ pub struct Resource {
     pub role: &'static str,
     pub target_role: Option<String>,
     pub active: bool,
+    /// It has been removed from the configuration, but still has a history.
     pub orphaned: bool,
     pub blocked: bool,
     pub maintenance: bool,
@@ -160,10 +162,11 @@ pub struct Resource {
     pub failure_ignored: bool,
     /// Disabled by its own `target-role`.
     pub disabled: bool,
-    /// `target-role` Unpromoted holds a promotable instance back.
+    /// `target-role=Unpromoted` prevents its promotion.
     pub capped: bool,
     /// An operation in flight: `Starting`, `Stopping`, `Monitoring`, ...
     pub pending: Option<&'static str>,
+    /// The node to which `shutdown-lock` ties it.
     pub locked_to: Option<String>,
     /// It is active on a node that is offline and unclean.
     pub unclean: bool,
@@ -223,7 +226,6 @@ pub struct Group {
     pub members: Vec<Resource>,
     /// Members that are active nowhere.
     pub inactive: usize,
-    /// Every member is active / at least one is.
     pub all_active: bool,
     pub any_active: bool,
     /// How it is listed if it is an instance of a clone.
@@ -231,6 +233,7 @@ pub struct Group {
     pub told: Told,
 }
 
+/// A clone, which may be promotable.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(rename = "CloneStatus")]
 pub struct Clone_ {
@@ -248,10 +251,11 @@ pub struct Clone_ {
     pub failure_ignored: bool,
     pub target_role: Option<String>,
     pub instances: Vec<Instance>,
+    /// `clone-max`.
     pub max: i32,
     /// The nodes where an instance may run, each with the reason of a failed probe there.
     pub allowed: Vec<(String, Option<String>)>,
-    /// Where an instance might run and none does: the node, and what keeps it from there.
+    /// The nodes where an instance may run but none does, each with the reason if it is known.
     pub stopped_on: Vec<(String, Option<String>)>,
     pub all_active: bool,
     pub any_active: bool,
@@ -313,16 +317,19 @@ pub struct Replica {
 }
 
 impl Replica {
+    /// The replica's primitives: IP address, bundled resource, container and connection.
     pub fn parts(&self) -> impl Iterator<Item = &Resource> {
         [&self.ip, &self.child, &self.container, &self.connection].into_iter().flatten()
     }
 }
 
+/// A location constraint with a negative score, for one node.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Ban {
     pub id: String,
     pub resource: String,
     pub node: String,
+    /// The constraint's score.
     pub weight: i32,
     pub promoted_only: bool,
 }
@@ -373,6 +380,7 @@ pub struct OperationHistory {
     pub queue_time: Option<String>,
 }
 
+/// An entry of "Failed Resource Actions".
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Failure {
     pub op_key: Option<String>,
@@ -389,7 +397,9 @@ pub struct Failure {
     pub status: &'static str,
     pub status_code: i32,
     pub last_rc_change: Option<i64>,
+    /// The time in the executor's queue, in milliseconds.
     pub queued: String,
+    /// The execution time, in milliseconds.
     pub exec: String,
     pub interval_ms: u64,
     pub task: String,
@@ -424,6 +434,7 @@ pub struct Warning {
 }
 
 impl Instance {
+    /// How the instance appears in its clone's listing.
     pub fn told(&self) -> &Told {
         match self {
             Instance::Resource(rsc) => &rsc.told,
@@ -492,9 +503,10 @@ impl Status {
 impl Summary {
     /// The lines that describe the fencing, symmetry and quorum options.
     pub(crate) fn option_lines(&self) -> impl Iterator<Item = &'static str> + use<> {
-        let fencing = match self.stonith_enabled {
-            true => "Fencing of failed nodes enabled",
-            false => "Fencing of failed nodes disabled",
+        let fencing = if self.stonith_enabled {
+            "Fencing of failed nodes enabled"
+        } else {
+            "Fencing of failed nodes disabled"
         };
         let symmetry = if self.symmetric_cluster { "Cluster is symmetric" } else { "Cluster is asymmetric" };
         let quorum = match self.no_quorum_policy {

@@ -1,30 +1,43 @@
-//! Warnings about settings that have no effect, from the table in `rhapsody-options`.
+//! Warnings about settings that do not have their intended effect: unsupported or misread options, and a quorum device,
+//! authkey or sbd disk that some node cannot use.
 
 use crate::types::Warning;
 use rhapsody_cib::{Cib, Element, misread, nvpair, sbd, unsupported};
 use rhapsody_options::{AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, corosync_option};
 use std::collections::BTreeMap;
 
+/// The limit of misread settings that get a warning of their own.
 const MISREAD_MAX: usize = 10;
 
 pub fn warnings(cib: &Cib) -> Vec<Warning> {
+    [cib_warnings(cib), node_warnings(cib), crate::watchdog::warnings(cib)].concat()
+}
+
+/// The warnings about unsupported and misread settings in the CIB.
+fn cib_warnings(cib: &Cib) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let mut warn = |code, text: String| warnings.push(Warning { code, text });
-    for found in unsupported::all(cib) {
-        warn("SETTING_NOT_SUPPORTED", found.to_string());
+    for finding in unsupported::all(cib) {
+        warn("SETTING_NOT_SUPPORTED", finding.to_string());
     }
     let misread = misread::all(cib);
-    for found in misread.iter().take(MISREAD_MAX) {
-        warn("SETTING_MISREAD", found.to_string());
+    for finding in misread.iter().take(MISREAD_MAX) {
+        warn("SETTING_MISREAD", finding.to_string());
     }
     if misread.len() > MISREAD_MAX {
-        let more = misread.len() - MISREAD_MAX;
+        let remaining = misread.len() - MISREAD_MAX;
         warn(
             "SETTING_MISREAD",
-            format!("{more} more settings are misread; 'rhapsody cluster verify' lists all"),
+            format!("{remaining} more settings are misread; 'rhapsody cluster verify' lists all"),
         );
     }
+    warnings
+}
 
+/// The warnings about problems that online nodes report in their attributes.
+fn node_warnings(cib: &Cib) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    let mut warn = |code, text: String| warnings.push(Warning { code, text });
     let nodes = online_nodes(cib);
     let mut ignored: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (name, state) in &nodes {
@@ -55,17 +68,20 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
         );
     }
 
-    let names = |matches: &dyn Fn(Element) -> bool| {
+    // The online nodes that satisfy a condition, joined by commas; `None` if there are none.
+    let nodes_where = |matches: &dyn Fn(Element) -> bool| {
         let names: Vec<&str> =
             nodes.iter().filter(|(_, state)| matches(*state)).map(|(name, _)| *name).collect();
         (!names.is_empty()).then(|| names.join(", "))
     };
-    if names(&|state| attribute(cib, state, rhapsody_options::WITNESS_DISK_ATTRIBUTE).is_some()).is_some() {
+    if nodes_where(&|state| attribute(cib, state, rhapsody_options::WITNESS_DISK_ATTRIBUTE).is_some())
+        .is_some()
+    {
         let text = "The disk of the quorum device (the witness) is full, read-only or hung. Nodes that need its vote \
                     may be unable to change the configuration, and it may give no vote after a restart";
         warn("QDEVICE_DISK_FAILING", text.to_owned());
     }
-    if let Some(names) = names(&|state| attribute(cib, state, AUTHKEY_ATTRIBUTE).is_some()) {
+    if let Some(names) = nodes_where(&|state| attribute(cib, state, AUTHKEY_ATTRIBUTE).is_some()) {
         let text = format!(
             "The authkey in use on {names} is not the one that every node has on its disk, so a node that restarts may \
              not be able to join: 'rhapsody cluster authkey corosync' gives all nodes a new one"
@@ -78,7 +94,7 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
             attribute(cib, state, "#program").is_some()
                 && !device.is_read_by(attribute(cib, state, sbd::DISKS_ATTRIBUTE))
         };
-        if let Some(names) = names(&is_unread) {
+        if let Some(names) = nodes_where(&is_unread) {
             let id = device.id.escape_debug();
             warn(
                 "FENCE_DISK_NOT_READ",
@@ -86,7 +102,6 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
             );
         }
     }
-    warnings.extend(crate::watchdog::warnings(cib));
     warnings
 }
 
@@ -104,6 +119,7 @@ pub fn node_versions(cib: &Cib) -> BTreeMap<&str, &str> {
     online_nodes(cib).into_iter().filter_map(version).collect()
 }
 
+/// A transient node attribute from a `node_state` element.
 pub(crate) fn attribute<'a>(cib: &'a Cib, state: Element, name: &str) -> Option<&'a str> {
     nvpair::value(cib, cib.child(state, "transient_attributes")?, "instance_attributes", name)
 }
@@ -132,13 +148,13 @@ mod tests {
     fn ignored_settings_are_named_with_their_nodes() {
         let property = "<crm_config><cluster_property_set id='o'>\
             <nvpair id='w' name='shutdown-escalation' value='10s'/></cluster_property_set></crm_config>";
-        let found = texts(property, &[(IGNORED_OPTIONS_ATTRIBUTE, "nozzle.* totem.tocken")]);
+        let shown = texts(property, &[(IGNORED_OPTIONS_ATTRIBUTE, "nozzle.* totem.tocken")]);
         assert!(
-            found[0].starts_with("The cluster property shutdown-escalation=10s is not supported."),
-            "{found:?}"
+            shown[0].starts_with("The cluster property shutdown-escalation=10s is not supported."),
+            "{shown:?}"
         );
-        assert_eq!(found[1], "nozzle in corosync.conf is ignored on n1. The network device is not created");
-        assert!(found[2].starts_with("totem.tocken in corosync.conf is ignored on n1. No option"));
+        assert_eq!(shown[1], "nozzle in corosync.conf is ignored on n1. The network device is not created");
+        assert!(shown[2].starts_with("totem.tocken in corosync.conf is ignored on n1. No option"));
         assert!(texts("", &[(AUTHKEY_ATTRIBUTE, "true")])[0].contains("authkey in use on n1"));
     }
 

@@ -9,7 +9,7 @@ use rhapsody_watchdog::{ATTRIBUTE, Announcement, IGNORED_ATTRIBUTE, LOST_DISKS_A
 pub fn warnings(cib: &Cib) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let mut warn = |code, text: String| warnings.push(Warning { code, text });
-    let waits = !sbd::watchdog_waits(cib).is_empty();
+    let has_watchdog_timeout = !sbd::watchdog_waits(cib).is_empty();
     let (mut armed, mut not_covered) = (false, Vec::new());
     for (name, state) in online_nodes(cib) {
         let announced = attribute(cib, state, ATTRIBUTE).and_then(Announcement::parse);
@@ -29,16 +29,16 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
                 format!("{name} ignores this in sbd's file: {}", ignored.escape_debug()),
             );
         }
-        if let Some(misfit) = attribute(cib, state, sbd::MISFIT_ATTRIBUTE) {
-            warn("SBD_SETTINGS_UNSAFE", format!("On {name}, {}", misfit.replace(char::is_control, " ")));
+        if let Some(problem) = attribute(cib, state, sbd::MISFIT_ATTRIBUTE) {
+            warn("SBD_SETTINGS_UNSAFE", format!("On {name}, {}", problem.replace(char::is_control, " ")));
         }
     }
-    let has = |name, value| {
-        let mut all = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
-        all.any(|e| cib.attr(e, name) == Some(value))
+    let any_resource_has = |name, value| {
+        let mut elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
+        elements.any(|e| cib.attr(e, name) == Some(value))
     };
     // A fence_watchdog device may leave nodes out on purpose.
-    if waits && !not_covered.is_empty() && !has("type", sbd::WATCHDOG_AGENT) {
+    if has_watchdog_timeout && !not_covered.is_empty() && !any_resource_has("type", sbd::WATCHDOG_AGENT) {
         let names = not_covered.join(", ");
         warn(
             "WATCHDOG_DOES_NOT_FENCE",
@@ -47,7 +47,7 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
             ),
         );
     }
-    if armed && !waits && !has("class", "stonith") {
+    if armed && !has_watchdog_timeout && !any_resource_has("class", "stonith") {
         warn(
             "WATCHDOG_DOES_NOT_FENCE",
             "Watchdogs are armed, but a lost node is not fenced: run 'rhapsody property set \
@@ -60,29 +60,29 @@ pub fn warnings(cib: &Cib) -> Vec<Warning> {
 
 /// The online nodes that have armed a watchdog without a disk, each with its timeout in seconds.
 pub fn diskless_timeouts(cib: &Cib) -> Vec<(&str, u32)> {
-    let mut found = Vec::new();
+    let mut timeouts = Vec::new();
     for (name, state) in online_nodes(cib) {
         let armed = attribute(cib, state, ATTRIBUTE).and_then(Announcement::parse);
-        found.extend(armed.filter(Announcement::is_diskless).map(|armed| (name, armed.timeout_s)));
+        timeouts.extend(armed.filter(Announcement::is_diskless).map(|armed| (name, armed.timeout_s)));
     }
-    found
+    timeouts
 }
 
 /// The nodes whose watchdog would fire after a shutdown, each with an unmanaged resource that keeps it armed.
 pub fn reset_by_shutdown(cib: &Cib, now: i64) -> Vec<(String, String)> {
     let status = std::cell::LazyCell::new(|| Status::new(cib, now));
-    let mut found = Vec::new();
+    let mut at_risk = Vec::new();
     for (name, _) in diskless_timeouts(cib) {
-        let staying = status.resources.iter().flat_map(Entry::primitives).find(|resource| {
+        let unmanaged = status.resources.iter().flat_map(Entry::primitives).find(|resource| {
             let is_here = resource.nodes.iter().any(|node| node.name == name);
             is_here && !resource.managed && !resource.agent.starts_with("stonith:")
         });
-        found.extend(staying.map(|resource| (name.to_owned(), resource.id.clone())));
+        at_risk.extend(unmanaged.map(|resource| (name.to_owned(), resource.id.clone())));
     }
-    found
+    at_risk
 }
 
-/// The online nodes that read too few of their sbd disks, and run only because the cluster confirms them.
+/// The online nodes that can read too few of their sbd disks, so that only quorum keeps their watchdogs fed.
 pub fn without_disks(cib: &Cib) -> Vec<&str> {
     let lacks_disks = |state| {
         let armed = attribute(cib, state, ATTRIBUTE).and_then(Announcement::parse)?;
@@ -92,7 +92,7 @@ pub fn without_disks(cib: &Cib) -> Vec<&str> {
     online_nodes(cib)
         .into_iter()
         .filter(|(_, state)| lacks_disks(*state) == Some(true))
-        .map(|it| it.0)
+        .map(|(name, _)| name)
         .collect()
 }
 

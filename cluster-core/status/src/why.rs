@@ -83,8 +83,8 @@ struct OperationFailure {
     stderr: Vec<String>,
 }
 
-/// `node` limits `agent_stderr` to one node.
-pub fn explanations(all: &[Reasons], cib: &Cib, node: Option<&str>) -> Vec<Explanation> {
+/// Converts the reasons of each resource. `node` limits `agent_stderr` to one node.
+pub fn explanations(resources: &[Reasons], cib: &Cib, node: Option<&str>) -> Vec<Explanation> {
     let stderr = AgentStderr::all(cib);
     let explanation = |reasons: &Reasons| Explanation {
         id: reasons.id.to_string(),
@@ -106,7 +106,7 @@ pub fn explanations(all: &[Reasons], cib: &Cib, node: Option<&str>) -> Vec<Expla
         nodes: reasons.nodes.iter().map(node_explanation).collect(),
         agent_stderr: stderr_of(&stderr, &reasons.id, node),
     };
-    all.iter().map(explanation).collect()
+    resources.iter().map(explanation).collect()
 }
 
 fn score(score: i32) -> String {
@@ -124,18 +124,18 @@ fn node_explanation(reasons: &NodeReasons) -> NodeExplanation {
     }
 }
 
-fn contribution(part: &Part) -> Contribution {
-    let origins = part.origins.iter().map(|origin| ContributionOrigin {
+fn contribution(term: &Part) -> Contribution {
+    let origins = term.origins.iter().map(|origin| ContributionOrigin {
         resource: origin.resource.to_string(),
         contribution: contribution(&origin.part),
     });
     Contribution {
-        score: score(part.score),
-        kind: part.cause.kind(),
-        id: part.cause.id().map(str::to_owned),
-        text: part.text.clone(),
-        other_resource: part.other.as_deref().map(str::to_owned),
-        origins: part.other.is_some().then(|| origins.collect()),
+        score: score(term.score),
+        kind: term.cause.kind(),
+        id: term.cause.id().map(str::to_owned),
+        text: term.text.clone(),
+        other_resource: term.other.as_deref().map(str::to_owned),
+        origins: term.other.is_some().then(|| origins.collect()),
     }
 }
 
@@ -152,15 +152,15 @@ fn failure(failure: &FailedOperation) -> OperationFailure {
     }
 }
 
-fn stderr_of(all: &[AgentStderr], id: &str, node: Option<&str>) -> Vec<AgentStderr> {
+fn stderr_of(entries: &[AgentStderr], id: &str, node: Option<&str>) -> Vec<AgentStderr> {
     // Instances of an anonymous clone share one history, which has no number.
     let primitive = id.split_once(':').map_or(id, |(primitive, _)| primitive);
-    let is_wanted = |it: &&AgentStderr| {
-        !it.lines.is_empty()
-            && [id, primitive].contains(&it.resource.as_str())
-            && node.is_none_or(|node| node == it.node)
+    let is_wanted = |entry: &&AgentStderr| {
+        !entry.lines.is_empty()
+            && [id, primitive].contains(&entry.resource.as_str())
+            && node.is_none_or(|node| node == entry.node)
     };
-    all.iter().filter(is_wanted).cloned().collect()
+    entries.iter().filter(is_wanted).cloned().collect()
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn stderr_is_shown_for_its_resource_and_node() {
     ))
     .unwrap();
     let all = AgentStderr::all(&cib);
-    let lines: Vec<Vec<String>> = stderr_of(&all, "a:0", None).into_iter().map(|it| it.lines).collect();
+    let lines: Vec<Vec<String>> = stderr_of(&all, "a:0", None).into_iter().map(|entry| entry.lines).collect();
     assert_eq!(lines, [["one", "two"]]);
     assert!(stderr_of(&all, "a", Some("n2")).is_empty() && stderr_of(&all, "b", None).is_empty());
 }

@@ -76,19 +76,19 @@ pub fn execution(status: i32) -> &'static str {
     }
 }
 
-/// `Fri Nov 20 21:33:31 2026` in the local zone.
+/// Formats seconds since 1970 in the local time zone, as in `Fri Nov 20 21:33:31 2026`.
 pub fn date(epoch: i64) -> String {
     match Timestamp::from_second(epoch) {
-        Ok(at) => at.to_zoned(rhapsody_cib::time::zone()).strftime("%a %b %e %H:%M:%S %Y").to_string(),
+        Ok(time) => time.to_zoned(rhapsody_cib::time::zone()).strftime("%a %b %e %H:%M:%S %Y").to_string(),
         Err(_) => epoch.to_string(),
     }
 }
 
-/// `2026-11-20 21:33:31Z`; local time with its offset where that is not UTC.
+/// Formats seconds since 1970 as `2026-11-20 21:33:31Z`, or as local time with its offset if the zone is not UTC.
 pub fn iso_date(epoch: i64) -> String {
     match Timestamp::from_second(epoch) {
-        Ok(at) => {
-            let zoned = at.to_zoned(rhapsody_cib::time::zone());
+        Ok(time) => {
+            let zoned = time.to_zoned(rhapsody_cib::time::zone());
             if zoned.offset().seconds() == 0 {
                 zoned.strftime("%Y-%m-%d %H:%M:%SZ").to_string()
             } else {
@@ -99,18 +99,18 @@ pub fn iso_date(epoch: i64) -> String {
     }
 }
 
-/// `30.160s`, `1m40s`, `1h`
+/// Formats a duration as `crm_mon` does: `30.160s`, `1m40s`, `1h`.
 pub fn interval(ms: u64) -> String {
     const SECOND: u64 = 1000;
-    let mut left = ms;
+    let mut remaining = ms;
     let mut text = String::new();
     for (unit, letter) in [(86_400 * SECOND, 'd'), (3600 * SECOND, 'h'), (60 * SECOND, 'm')] {
-        if left >= unit {
-            text.push_str(&format!("{}{letter}", left / unit));
-            left %= unit;
+        if remaining >= unit {
+            text.push_str(&format!("{}{letter}", remaining / unit));
+            remaining %= unit;
         }
     }
-    match (left / SECOND, left % SECOND) {
+    match (remaining / SECOND, remaining % SECOND) {
         (0, 0) if !text.is_empty() => {}
         (0, 0) => text.push_str("0s"),
         (0, ms) => text.push_str(&format!("{ms}ms")),

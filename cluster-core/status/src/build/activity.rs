@@ -5,30 +5,33 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
 use rhapsody_scheduler::observe::{Verdict, rc};
 
-/// Whether all of the resource's primitives are active or, without `all`, at least one.
-pub fn is_active(cluster: &Cluster, rsc: ResourceIdx, all: bool) -> bool {
-    let Cluster { config, observed, .. } = cluster;
-    let runs = |unit: ResourceIdx| {
-        let state = &observed[unit];
-        // A managed resource is no longer active on a node that went down cleanly. An unmanaged one may still be.
-        state
-            .active
-            .iter()
-            .any(|&node| !state.managed || observed[node].online || observed[node].is_unclean())
-    };
-    let mut units = config.units_of(rsc);
-    if all { units.all(runs) } else { units.any(runs) }
+/// Whether all of the resource's primitives are active.
+pub fn is_fully_active(cluster: &Cluster, rsc: ResourceIdx) -> bool {
+    cluster.config.units_of(rsc).all(|primitive| is_primitive_active(cluster, primitive))
 }
 
+/// Whether at least one of the resource's primitives is active.
+pub fn is_partly_active(cluster: &Cluster, rsc: ResourceIdx) -> bool {
+    cluster.config.units_of(rsc).any(|primitive| is_primitive_active(cluster, primitive))
+}
+
+fn is_primitive_active(cluster: &Cluster, primitive: ResourceIdx) -> bool {
+    let observed = &cluster.observed;
+    let state = &observed[primitive];
+    // A managed resource is no longer active on a node that went down cleanly. An unmanaged one may still be.
+    state.active.iter().any(|&node| !state.managed || observed[node].online || observed[node].is_unclean())
+}
+
+/// The nodes on which an instance of the clone may run.
 fn candidates(cluster: &Cluster, clone: ResourceIdx) -> impl Iterator<Item = NodeIdx> {
     let Cluster { config, observed, .. } = cluster;
     // In an opt-in cluster the constraints define the candidates. The nodes that have a history of the clone are a
     // good enough approximation.
     let is_candidate = move |node: NodeIdx| {
-        let is_known = || config.units_of(clone).any(|unit| observed[unit].is_known_on(node));
+        let has_history = || config.units_of(clone).any(|primitive| observed[primitive].is_known_on(node));
         let entry = &config[node];
         let is_listed = entry.element.is_some() || (!entry.is_removed && entry.reserved_for.is_none());
-        is_listed && (config.settings.symmetric || is_known())
+        is_listed && (config.settings.symmetric || has_history())
     };
     config.node_indices().filter(move |&node| is_candidate(node))
 }
@@ -47,8 +50,8 @@ pub fn stopped_on(cluster: &Cluster, clone: ResourceIdx) -> Vec<(String, Option<
     let is_disabled = target_role.and_then(Role::parse) == Some(Role::Stopped);
     let idle = candidates(cluster, clone).filter(|node| !observed[clone].active.contains(node));
     idle.map(|node| {
-        let why = failed_probe(cluster, clone, Some(node)).or(is_disabled.then_some("disabled"));
-        (config[node].name.to_string(), why.map(str::to_owned))
+        let reason = failed_probe(cluster, clone, Some(node)).or(is_disabled.then_some("disabled"));
+        (config[node].name.to_string(), reason.map(str::to_owned))
     })
     .collect()
 }
@@ -58,10 +61,10 @@ pub fn failed_probe(cluster: &Cluster, rsc: ResourceIdx, node: Option<NodeIdx>) 
     let Cluster { config, observed, .. } = cluster;
     // The history of an anonymous instance that is not active may have been credited to any other.
     let clone = config.clone_of(rsc).map(|(clone, _)| clone).filter(|&clone| !config[clone].unique);
-    let units = config
+    let primitives = config
         .units_of(clone.unwrap_or(rsc))
-        .filter(|&unit| !config[rsc].is_unit() || config[unit].name == config[rsc].name);
-    let histories = units.flat_map(|unit| &observed[unit].histories);
+        .filter(|&primitive| !config[rsc].is_unit() || config[primitive].name == config[rsc].name);
+    let histories = primitives.flat_map(|primitive| &observed[primitive].histories);
     let histories = histories.filter(|history| node.is_none_or(|node| node == history.node));
     let probe =
         histories.flat_map(|history| observed.records(history)).find(|r| r.result == Verdict::Unavailable)?;

@@ -1,6 +1,6 @@
 //! How a clone's status lists its instances. `docs/internals/scheduler.md` has the rules, under "Clones in the status".
 
-use super::activity::is_active;
+use super::activity::is_partly_active;
 use crate::types::Told;
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
@@ -13,12 +13,12 @@ enum Condition {
     Other,
 }
 
-fn condition(cluster: &Cluster, unit: ResourceIdx) -> Condition {
-    let state = &cluster.observed[unit];
-    let is_healthy = state.managed && !state.failed && !cluster.config[unit].is_removed();
+fn condition(cluster: &Cluster, primitive: ResourceIdx) -> Condition {
+    let state = &cluster.observed[primitive];
+    let is_healthy = state.managed && !state.failed && !cluster.config[primitive].is_removed();
     match state.active[..] {
         [node] if is_healthy && cluster.observed[node].online => Condition::HealthyOn(node),
-        _ if is_active(cluster, unit, false) => Condition::Other,
+        _ if is_partly_active(cluster, primitive) => Condition::Other,
         _ => Condition::Inactive,
     }
 }
@@ -26,7 +26,7 @@ fn condition(cluster: &Cluster, unit: ResourceIdx) -> Condition {
 /// Chooses how an instance is listed. It is folded into a list of node names only if that loses no information.
 pub fn listing(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Told {
     let state = &cluster.observed[instance];
-    let members = cluster.config.units_of(instance).map(|unit| condition(cluster, unit));
+    let members = cluster.config.units_of(instance).map(|primitive| condition(cluster, primitive));
     let common = members.reduce(|one, other| if one == other { one } else { Condition::Other });
     match common.unwrap_or(Condition::Inactive) {
         _ if cluster.config[clone].unique || state.pending.is_some() => Told::InFull,

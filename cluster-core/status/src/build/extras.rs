@@ -14,16 +14,16 @@ pub fn bans(cib: &Cib, cluster: &Cluster) -> Vec<Ban> {
     for location in cib.children_named(constraints, "rsc_location") {
         let Some(resource) = cib.attr(location, "rsc") else { continue };
         // Where there is a rule, it has the score (and may have the role).
-        let at = cib.child(location, "rule").unwrap_or(location);
-        let score = cib.attr(at, "score").and_then(Score::read).map_or(0, |s| s.0);
+        let scored = cib.child(location, "rule").unwrap_or(location);
+        let score = cib.attr(scored, "score").and_then(Score::read).map_or(0, |s| s.0);
         if score >= 0 {
             continue;
         }
-        let role = cib.attr(at, "role").or(cib.attr(location, "role")).unwrap_or_default();
+        let role = cib.attr(scored, "role").or(cib.attr(location, "role")).unwrap_or_default();
         let promoted_only = role.eq_ignore_ascii_case("promoted") || role.eq_ignore_ascii_case("master");
-        for node in banned(cib, cluster, location, at) {
+        for node in banned_nodes(cib, cluster, location, scored) {
             bans.push(Ban {
-                id: cib.attr(at, "id").unwrap_or_default().to_owned(),
+                id: cib.attr(scored, "id").unwrap_or_default().to_owned(),
                 resource: resource.to_owned(),
                 node: cluster.config[node].name.to_string(),
                 weight: score,
@@ -36,8 +36,8 @@ pub fn bans(cib: &Cib, cluster: &Cluster) -> Vec<Ban> {
     bans
 }
 
-/// The nodes that a location constraint applies to.
-fn banned(cib: &Cib, cluster: &Cluster, location: Element, rule: Element) -> Vec<NodeIdx> {
+/// The nodes that a location constraint applies to. `rule` is `location` itself if the constraint has no rule.
+fn banned_nodes(cib: &Cib, cluster: &Cluster, location: Element, rule: Element) -> Vec<NodeIdx> {
     if rule == location {
         let named = cib.attr(location, "node").and_then(|name| cluster.config.node(name));
         return named.into_iter().collect();
@@ -57,9 +57,9 @@ fn banned(cib: &Cib, cluster: &Cluster, location: Element, rule: Element) -> Vec
 /// The attributes of online nodes, without the cluster's internal ones.
 pub fn node_attributes(cib: &Cib, cluster: &Cluster) -> Vec<NodeAttributes> {
     let pings = pings(cib);
-    let mut all = Vec::new();
-    for at in cluster.config.node_indices() {
-        let node = &cluster.observed[at];
+    let mut result = Vec::new();
+    for index in cluster.config.node_indices() {
+        let node = &cluster.observed[index];
         if !node.online {
             continue;
         }
@@ -74,25 +74,25 @@ pub fn node_attributes(cib: &Cib, cluster: &Cluster) -> Vec<NodeAttributes> {
             .map(|(name, value)| Attribute {
                 name: name.to_owned(),
                 value: value.to_owned(),
-                expected: expected(cluster, node, &pings, name),
+                expected: expected_ping_value(cluster, node, &pings, name),
                 is_dead_link: false,
             })
             .chain(links(cluster, node))
             .collect();
         if !attributes.is_empty() {
-            all.push(NodeAttributes { node: cluster.config[at].name.to_string(), attributes });
+            result.push(NodeAttributes { node: cluster.config[index].name.to_string(), attributes });
         }
     }
-    all
+    result
 }
 
 /// Converts the core's `#links` entries (`n2/eth1/up`) to attributes in the style of Linux-HA's ifcheckd:
 /// `n2-eth1 : up`.
 fn links<'a>(cluster: &'a Cluster, node: &'a NodeState) -> impl Iterator<Item = Attribute> + 'a {
-    node.attr("#links").unwrap_or_default().split_whitespace().filter_map(|word| {
-        let mut parts = word.rsplitn(3, '/');
+    node.attr("#links").unwrap_or_default().split_whitespace().filter_map(|entry| {
+        let mut parts = entry.rsplitn(3, '/');
         let (state, interface, peer) = (parts.next()?, parts.next()?, parts.next()?);
-        let is_online = cluster.config.node(peer).is_some_and(|at| cluster.observed[at].online);
+        let is_online = cluster.config.node(peer).is_some_and(|index| cluster.observed[index].online);
         is_online.then(|| Attribute {
             name: format!("{peer}-{interface}"),
             value: state.to_owned(),
@@ -102,9 +102,10 @@ fn links<'a>(cluster: &'a Cluster, node: &'a NodeState) -> impl Iterator<Item = 
     })
 }
 
+/// Whether a node attribute is listed. Those that the cluster maintains itself are not.
 fn is_shown(name: &str) -> bool {
-    const OWN: &[&str] = &["shutdown", "terminate", "standby"];
-    !OWN.contains(&name)
+    const INTERNAL: &[&str] = &["shutdown", "terminate", "standby"];
+    !INTERNAL.contains(&name)
         && !name.starts_with('#')
         && !name.starts_with("rhapsody-")
         && !name.starts_with("fail-count-")
@@ -137,7 +138,7 @@ fn pings(cib: &Cib) -> Vec<Ping<'_>> {
 }
 
 /// The value of a ping attribute at full connectivity. It is defined only on nodes where the ping resource runs.
-fn expected(cluster: &Cluster, node: &NodeState, pings: &[Ping], attribute: &str) -> Option<i64> {
+fn expected_ping_value(cluster: &Cluster, node: &NodeState, pings: &[Ping], attribute: &str) -> Option<i64> {
     let ping = pings.iter().find(|ping| ping.attribute == attribute)?;
     node.active.iter().any(|&rsc| cluster.config[rsc].name == ping.id).then_some(ping.expected)
 }
@@ -166,7 +167,8 @@ pub fn tickets(cib: &Cib, cluster: &Cluster) -> Vec<Ticket> {
                 .collect(),
         })
         .collect();
-    let constraints = cib.constraints().into_iter().flat_map(|all| cib.children_named(all, "rsc_ticket"));
+    let constraints =
+        cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_ticket"));
     for id in constraints.filter_map(|constraint| cib.attr(constraint, "ticket")) {
         if !tickets.iter().any(|ticket| ticket.id == id) {
             tickets.push(Ticket {

@@ -9,37 +9,44 @@ use rhapsody_scheduler::config::{ResourceIdx, Task};
 use rhapsody_scheduler::observe::{History, Record, Verdict, rc, records_of};
 use std::collections::HashMap;
 
+/// The `op-status` of an operation that ran to its end.
+const EXECUTION_DONE: i32 = 0;
+
 /// The `<lrm_resource>` elements, each with the name of its node. Offline nodes are included only if fencing is
 /// enabled.
 pub fn histories<'a>(cib: &'a Cib, status: &Status) -> Vec<(&'a str, Element)> {
-    let counts = |name: &&str| {
+    let is_included = |name: &&str| {
         status.nodes.iter().any(|node| node.name == *name && (node.online || status.summary.stonith_enabled))
     };
-    let named = node_states(cib).filter_map(|state| Some((cib.attr(state, "uname").filter(counts)?, state)));
+    let named =
+        node_states(cib).filter_map(|state| Some((cib.attr(state, "uname").filter(is_included)?, state)));
     named.flat_map(|(name, state)| histories_in(cib, state).map(move |history| (name, history))).collect()
 }
 
-/// The operations of a history, oldest first. With `active`, only those since the resource was started,
+/// The operations of a history, oldest first. With `only_active`, only those since the resource was started,
 /// and none if it has been stopped since.
-pub fn operations_since(cib: &Cib, history: Element, active: bool) -> Vec<Element> {
+pub fn operations_since(cib: &Cib, history: Element, only_active: bool) -> Vec<Element> {
     let records = records_of(cib, history);
-    let first = if active { start_of_activity(cib, &records) } else { 0 };
+    let first = if only_active { start_of_activity(cib, &records) } else { 0 };
     records[first..].iter().map(|record| record.element).collect()
 }
 
+/// The index of the record with which the resource last became active; `records.len()` if it has stopped since.
 fn start_of_activity(cib: &Cib, records: &[Record]) -> usize {
     let last = |tasks: &[Task]| records.iter().rposition(|record| tasks.contains(&record.task));
-    let stop = records.iter().rposition(|record| record.task == Task::Stop && record.execution(cib) == 0);
+    let stop = records
+        .iter()
+        .rposition(|record| record.task == Task::Stop && record.execution(cib) == EXECUTION_DONE);
     // Fall back to a successful monitor: the start may be missing from the history, or a probe found the resource
     // running.
-    let found = || {
+    let first_running_monitor = || {
         let is_running =
             |record: &Record| record.task == Task::Monitor && matches!(record.rc, rc::OK | rc::PROMOTED);
-        (stop.unwrap_or(0)..records.len()).find(|&at| is_running(&records[at]))
+        (stop.unwrap_or(0)..records.len()).find(|&index| is_running(&records[index]))
     };
     let start = last(&[Task::Start, Task::MigrateFrom])
         .or_else(|| last(&[Task::Promote, Task::Demote]))
-        .or_else(found)
+        .or_else(first_running_monitor)
         .unwrap_or(0);
     if stop >= Some(start) { records.len() } else { start }
 }
@@ -56,27 +63,29 @@ fn histories_in(cib: &Cib, node_state: Element) -> impl Iterator<Item = Element>
 /// For each node that is online, in the order of the status section: its name and its histories.
 fn by_node<'a>(cib: &Cib, cluster: &'a Cluster) -> Vec<(&'a str, Vec<(ResourceIdx, &'a History)>)> {
     let Cluster { config, observed, .. } = cluster;
-    let all =
-        config.units().flat_map(|unit| observed[unit].histories.iter().map(move |history| (unit, history)));
-    let by_element: HashMap<Element, _> = all.map(|entry| (entry.1.element, entry)).collect();
-    let of_node = |state: Element| {
+    let all_histories = config
+        .units()
+        .flat_map(|primitive| observed[primitive].histories.iter().map(move |history| (primitive, history)));
+    let by_element: HashMap<Element, _> = all_histories.map(|entry| (entry.1.element, entry)).collect();
+    let node_entry = |state: Element| {
         let node = config.node_indices().find(|&node| observed[node].element == Some(state))?;
         let histories = histories_in(cib, state).filter_map(|element| by_element.get(&element).copied());
         observed[node].online.then(|| (config[node].name.as_str(), histories.collect()))
     };
-    node_states(cib).filter_map(of_node).collect()
+    node_states(cib).filter_map(node_entry).collect()
 }
 
+/// The operations and fail counts on each online node, without notifications and probes that found nothing.
 pub fn node_history(cib: &Cib, cluster: &Cluster) -> Vec<NodeHistory> {
     let Cluster { config, observed, .. } = cluster;
-    let resource = |(unit, history): (ResourceIdx, &History)| {
-        let count = observed[unit].fail_count(history.node);
+    let resource = |(primitive, history): (ResourceIdx, &History)| {
+        let count = observed[primitive].fail_count(history.node);
         let records = observed.records(history).iter();
         let shown = records.filter(|r| r.task != Task::Notify && !(r.is_probe() && r.rc == rc::NOT_RUNNING));
         ResourceHistory {
-            id: printed_id(&config[unit]).to_owned(),
+            id: printed_id(&config[primitive]).to_owned(),
             orphan: false,
-            migration_threshold: config[unit].migration_threshold,
+            migration_threshold: config[primitive].migration_threshold,
             fail_count: count.map_or(0, |count| count.recorded),
             last_failure: count.and_then(|count| count.last_failure),
             operations: shown.map(|record| operation(cib, record)).collect(),
@@ -109,6 +118,7 @@ fn operation(cib: &Cib, record: &Record) -> OperationHistory {
     }
 }
 
+/// The entries of "Failed Resource Actions": the failed and degraded operations on online nodes.
 pub fn failures(cib: &Cib, cluster: &Cluster) -> Vec<Failure> {
     let mut failures = Vec::new();
     for (node, histories) in by_node(cib, cluster) {
@@ -123,7 +133,7 @@ pub fn failures(cib: &Cib, cluster: &Cluster) -> Vec<Failure> {
                 // The last failure is recorded twice.
                 let failure = failure(cib, node, record);
                 let key = |failure: &Failure| failure.op_key.clone().unwrap_or_else(|| failure.id.clone());
-                if failures[first..].iter().all(|known| key(known) != key(&failure)) {
+                if failures[first..].iter().all(|earlier| key(earlier) != key(&failure)) {
                     failures.push(failure);
                 }
             }

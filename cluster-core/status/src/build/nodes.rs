@@ -5,19 +5,21 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{self, HealthStrategy, NodeIdx};
 use rhapsody_xml::{Document, xpath};
 
-const VERSION: &str = "//crm_config/cluster_property_set/nvpair[@name='dc-version']";
+const DC_VERSION_XPATH: &str = "//crm_config/cluster_property_set/nvpair[@name='dc-version']";
 
 pub fn nodes(doc: &Document, cluster: &Cluster) -> Vec<Node> {
     // Rhapsody's nodes do not write `#feature-set`, because they all have the same feature set.
-    let version = xpath::select(doc, VERSION).unwrap_or_default();
-    let ours = version.first().and_then(|e| doc.attr(*e, "value")).is_some_and(|v| v.ends_with("-rhapsody"));
-    let unknown = if ours { rhapsody_cib::CRM_FEATURE_SET } else { "<3.15.1" };
-    cluster.config.node_indices().map(|at| node(cluster, at, unknown)).collect()
+    let version = xpath::select(doc, DC_VERSION_XPATH).unwrap_or_default();
+    let is_rhapsody =
+        version.first().and_then(|e| doc.attr(*e, "value")).is_some_and(|v| v.ends_with("-rhapsody"));
+    // Pacemaker has written `#feature-set` since feature set 3.15.1, so a node without it is older.
+    let default_feature_set = if is_rhapsody { rhapsody_cib::CRM_FEATURE_SET } else { "<3.15.1" };
+    cluster.config.node_indices().map(|index| node(cluster, index, default_feature_set)).collect()
 }
 
-fn node(cluster: &Cluster, at: NodeIdx, unknown_set: &str) -> Node {
+fn node(cluster: &Cluster, index: NodeIdx, default_feature_set: &str) -> Node {
     let Cluster { config, observed, .. } = cluster;
-    let (entry, node) = (&config[at], &observed[at]);
+    let (entry, node) = (&config[index], &observed[index]);
     let kind = match entry.kind {
         config::NodeKind::Member => NodeKind::Member,
         config::NodeKind::Remote => NodeKind::Remote,
@@ -26,7 +28,7 @@ fn node(cluster: &Cluster, at: NodeIdx, unknown_set: &str) -> Node {
     // The feature set of a joining or leaving node is not known.
     let is_full_member = node.online && !node.pending && !node.shutdown;
     let feature_set = (kind == NodeKind::Member && is_full_member)
-        .then(|| node.attr("#feature-set").map_or_else(|| unknown_set.to_owned(), str::to_owned));
+        .then(|| node.attr("#feature-set").map_or_else(|| default_feature_set.to_owned(), str::to_owned));
     Node {
         name: entry.name.to_string(),
         id: entry.id.to_string(),
@@ -47,12 +49,12 @@ fn node(cluster: &Cluster, at: NodeIdx, unknown_set: &str) -> Node {
         feature_set,
         shutdown: node.shutdown,
         expected_up: node.expected_up && !node.shutdown,
-        is_dc: observed.dc == Some(at),
+        is_dc: observed.dc == Some(index),
         resources: node.active.iter().map(|&rsc| config[rsc].id.to_string()).collect(),
         id_as_resource: entry.container.map(|rsc| config[rsc].id.to_string()),
         host: entry
             .container
             .and_then(|rsc| observed[rsc].active.first())
-            .map(|&on| config[on].name.to_string()),
+            .map(|&host| config[host].name.to_string()),
     }
 }

@@ -46,18 +46,18 @@ fn dc(cib: &Cib, cluster: &Cluster) -> Option<Dc> {
     // This is the last known DC, which may be offline.
     let id = cib.attr(cib.root(), "dc-uuid").filter(|id| !id.is_empty())?;
     let node = cluster.config.nodes.iter().find(|node| node.id == id)?;
-    let sets: BTreeSet<&str> = cluster
+    let feature_sets: BTreeSet<&str> = cluster
         .config
         .node_indices()
-        .filter(|&at| cluster.config[at].kind == NodeKind::Member)
-        .map(|at| &cluster.observed[at])
-        .filter(|n| n.online && !n.pending && !n.shutdown)
-        .map(|n| n.attr("#feature-set").unwrap_or_default())
+        .filter(|&index| cluster.config[index].kind == NodeKind::Member)
+        .map(|index| &cluster.observed[index])
+        .filter(|state| state.online && !state.pending && !state.shutdown)
+        .map(|state| state.attr("#feature-set").unwrap_or_default())
         .collect();
     Some(Dc {
         name: node.name.to_string(),
         id: node.id.to_string(),
         version: cib.property("dc-version").map(str::to_owned),
-        mixed_version: sets.len() > 1,
+        mixed_version: feature_sets.len() > 1,
     })
 }

@@ -7,8 +7,9 @@ use rhapsody_scheduler::observe::NodeState;
 use rhapsody_story::notice::Notice;
 use std::collections::BTreeMap;
 
-/// The core sets this and the following node attributes. This one means that the node's configuration lost a
-/// conflict; the value names the file in which it was saved.
+// Node attributes that the core sets.
+
+/// The node's configuration lost a conflict. The value names the file in which it was saved.
 const LOST_CONFIGURATION: &str = "#lost-configuration";
 /// The configuration version that was damaged on the node's disk, and that no other member had.
 const MISSED_CONFIGURATION: &str = "#missed-configuration";
@@ -25,6 +26,7 @@ const DETACHED: &str = "#away";
 /// The version of the node's core.
 const PROGRAM: &str = "#program";
 
+/// The warnings about fencing and quorum, followed by those about single nodes.
 pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let mut warn = |code, text: String| warnings.push(Warning { code, text });
@@ -47,12 +49,12 @@ pub fn warnings(cluster: &Cluster) -> Vec<Warning> {
         );
     }
     if cluster.observed.dc.is_some() && !cluster.observed.quorate && options.no_quorum != NoQuorum::Ignore {
-        let what = match options.no_quorum {
+        let consequence = match options.no_quorum {
             NoQuorum::Freeze => "resources stay where they are, none is recovered",
             NoQuorum::Demote => "promoted resources are demoted, others are stopped",
             _ => "resources are stopped",
         };
-        warn("NO_QUORUM", format!("This partition has no quorum: {what} (no-quorum-policy)"));
+        warn("NO_QUORUM", format!("This partition has no quorum: {consequence} (no-quorum-policy)"));
         if waits_for_all(cluster) {
             warn(
                 "WAITING_FOR_ALL",
@@ -121,24 +123,24 @@ fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
             ),
         );
     }
-    let marked = |mark: &str| -> Vec<&str> {
+    let nodes_with = |attribute: &str| -> Vec<&str> {
         nodes(cluster)
-            .filter(|(_, state)| state.attr(mark).is_some())
+            .filter(|(_, state)| state.attr(attribute).is_some())
             .map(|(node, _)| node.name.as_str())
             .collect()
     };
-    let others = marked(OTHER_CONF);
-    if !others.is_empty() {
+    let differing = nodes_with(OTHER_CONF);
+    if !differing.is_empty() {
         warn(
             "COROSYNC_CONF_DIFFERS",
             format!(
                 "corosync.conf on {} differs from the one in force. \
                  Run 'rhapsody cluster sync corosync' on the node with the right file",
-                others.join(", ")
+                differing.join(", ")
             ),
         );
     }
-    let edited = marked(EDITED_CONF);
+    let edited = nodes_with(EDITED_CONF);
     if !edited.is_empty() && !cluster.observed.quorate {
         warn(
             "COROSYNC_CONF_EDITED",
@@ -148,13 +150,13 @@ fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
             ),
         );
     }
-    let mut broken: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    let mut nodes_by_down_link: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (node, state) in nodes(cluster).filter(|(_, state)| state.online) {
         for link in state.attr(LINKS_DOWN).unwrap_or_default().split_whitespace() {
-            broken.entry(link).or_default().push(&node.name);
+            nodes_by_down_link.entry(link).or_default().push(&node.name);
         }
     }
-    for (link, nodes) in broken {
+    for (link, nodes) in nodes_by_down_link {
         warn(
             "LINK_DOWN",
             format!(
@@ -163,7 +165,7 @@ fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
             ),
         );
     }
-    let failing_disks = marked(DISK_REFUSES);
+    let failing_disks = nodes_with(DISK_REFUSES);
     if !failing_disks.is_empty() {
         let names = failing_disks.join(", ");
         warn(
@@ -174,7 +176,7 @@ fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
             ),
         );
     }
-    let detached = marked(DETACHED);
+    let detached = nodes_with(DETACHED);
     if !detached.is_empty() {
         let names = detached.join(", ");
         warn(
@@ -193,8 +195,9 @@ fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
         }
     }
     if programs.len() > 1 {
-        let each = programs.iter().map(|(program, nodes)| format!("{program} on {}", nodes.join(", ")));
-        let text = format!("Nodes run different versions: {}", each.collect::<Vec<_>>().join("; "));
+        let descriptions =
+            programs.iter().map(|(program, nodes)| format!("{program} on {}", nodes.join(", ")));
+        let text = format!("Nodes run different versions: {}", descriptions.collect::<Vec<_>>().join("; "));
         warn("VERSIONS_DIFFER", text);
     }
     warnings
@@ -203,12 +206,12 @@ fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
 /// Whether the online nodes would normally have quorum: a majority, or one node of a two-node cluster. If they have
 /// none, the likely cause is `wait_for_all`.
 fn waits_for_all(cluster: &Cluster) -> bool {
-    let (mut all, mut online) = (0, 0);
+    let (mut total, mut online) = (0, 0);
     for (_, state) in nodes(cluster).filter(|(node, _)| node.kind == NodeKind::Member) {
-        all += 1;
+        total += 1;
         online += usize::from(state.online);
     }
-    2 * online > all || (all, online) == (2, 1)
+    2 * online > total || (total, online) == (2, 1)
 }
 
 /// These warnings are derived from the absence of something, which ACLs may merely have hidden.

@@ -33,6 +33,7 @@ const STYLE: &str = ".bold { font-weight: bold }
 .warning { color: red; font-weight: bold }";
 
 impl Status {
+    /// Renders a complete HTML page.
     pub fn html(&self, page: &Page, show: &Show) -> String {
         let title = escape(page.title.as_deref().unwrap_or("Cluster Status"));
         let mut html = format!(
@@ -115,10 +116,11 @@ fn attributes(status: &Status, node: &NodeAttributes, show: &Show) -> String {
         }
     };
     let list: String = node.attributes.iter().map(attribute).collect();
-    let name = escape(&lines::nodes::named(status, &node.node, show));
+    let name = escape(&lines::nodes::display_name_of(status, &node.node, show));
     format!("<li>\n<h3>{name}:</h3>\n<ul>\n{list}</ul>\n</li>\n")
 }
 
+/// Escapes `text` and wraps it in a `span`. An empty `class` adds no attribute.
 fn span(class: &str, text: &str) -> String {
     let class = if class.is_empty() { String::new() } else { format!(" class=\"{class}\"") };
     format!("<span{class}>{}</span>", escape(text))

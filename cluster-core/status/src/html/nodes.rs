@@ -12,9 +12,10 @@ pub fn html(status: &Status, show: &Show) -> String {
             return format!("<li>\n{}{state}\n</li>\n", span("bold", &name));
         }
         let running = running(status, node, show);
-        let resources = match running.is_empty() {
-            true => String::new(),
-            false => format!("<li>\n<h3>Resources</h3>\n<ul>\n{}</ul>\n</li>", items(&running)),
+        let resources = if running.is_empty() {
+            String::new()
+        } else {
+            format!("<li>\n<h3>Resources</h3>\n<ul>\n{}</ul>\n</li>", items(&running))
         };
         let name = super::escape(&name);
         format!(
@@ -25,15 +26,12 @@ pub fn html(status: &Status, show: &Show) -> String {
 }
 
 fn state(node: &Node, show: &Show) -> String {
-    let mut html = match node.online {
-        true => span("online", " online"),
-        false => span("offline", " OFFLINE"),
-    };
-    let busy = if node.online && !node.resources.is_empty() { ", with active resources" } else { "" };
+    let mut html = if node.online { span("online", " online") } else { span("offline", " OFFLINE") };
+    let active_note = if node.online && !node.resources.is_empty() { ", with active resources" } else { "" };
     if node.standby_onfail && node.online {
-        html += &span("standby", &format!(" (in standby due to on-fail{busy})"));
+        html += &span("standby", &format!(" (in standby due to on-fail{active_note})"));
     } else if node.standby || node.pending {
-        html += &span("standby", &format!(" (in standby{busy})"));
+        html += &span("standby", &format!(" (in standby{active_note})"));
     } else if node.maintenance {
         html += &span("maint", " (in maintenance mode)");
     }
@@ -42,8 +40,8 @@ fn state(node: &Node, show: &Show) -> String {
         Health::Yellow if node.online => span("health_yellow", " (health is YELLOW)"),
         _ => String::new(),
     };
-    if let Some(set) = node.feature_set.as_ref().filter(|_| show.detail) {
-        html += &span("", &format!(", feature set {set}"));
+    if let Some(feature_set) = node.feature_set.as_ref().filter(|_| show.detail) {
+        html += &span("", &format!(", feature set {feature_set}"));
     }
     html
 }

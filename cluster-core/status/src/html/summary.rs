@@ -46,33 +46,37 @@ fn dc(status: &Status, show: &Show) -> String {
         html += &span("warning", " MIXED-VERSION");
     }
     html += &span("", " partition");
-    html += &match status.summary.quorate {
-        true => span("", " with"),
-        false => span("warning", " WITHOUT"),
-    };
+    html += &if status.summary.quorate { span("", " with") } else { span("warning", " WITHOUT") };
     html + &span("", " quorum")
 }
 
 fn resources(summary: &Summary) -> String {
-    let all = format!("{} configured", count(summary.resources_configured, "resource instance"));
+    let configured = format!("{} configured", count(summary.resources_configured, "resource instance"));
     let (disabled, blocked) = (summary.resources_disabled, summary.resources_blocked);
     let blocked_span = span("bold", "BLOCKED") + &span("", " from further action due to failure)");
     match (disabled, blocked) {
-        (0, 0) => span("", &all),
-        (0, _) => span("", &format!("{all} ({blocked} ")) + &blocked_span,
-        (_, 0) => span("", &format!("{all} ({disabled} ")) + &span("bold", "DISABLED") + &span("", ")"),
+        (0, 0) => span("", &configured),
+        (0, _) => span("", &format!("{configured} ({blocked} ")) + &blocked_span,
+        (_, 0) => {
+            span("", &format!("{configured} ({disabled} ")) + &span("bold", "DISABLED") + &span("", ")")
+        }
         _ => {
-            let disabled = span("", &format!("{all} ({disabled} ")) + &span("bold", "DISABLED");
+            let disabled = span("", &format!("{configured} ({disabled} ")) + &span("bold", "DISABLED");
             disabled + &span("", &format!(", {blocked} ")) + &blocked_span
         }
     }
 }
 
 fn management(summary: &Summary) -> String {
-    let (state, why) = match (summary.maintenance_mode, summary.stop_all_resources) {
+    let (state, explanation) = match (summary.maintenance_mode, summary.stop_all_resources) {
         (true, _) => ("DISABLED", " (the cluster will not attempt to start, stop, or recover services)"),
         (false, true) => ("STOPPED", " (the cluster will keep all resources stopped)"),
         (false, false) => return "<li>Resource management: enabled</li>\n".to_owned(),
     };
-    format!("<li>\n{}{}{}\n</li>\n", span("", "Resource management: "), span("bold", state), span("", why))
+    format!(
+        "<li>\n{}{}{}\n</li>\n",
+        span("", "Resource management: "),
+        span("bold", state),
+        span("", explanation)
+    )
 }

@@ -7,32 +7,32 @@ use std::collections::BTreeMap;
 /// The number of resources with one agent: in total, and active on each node.
 #[derive(Default)]
 struct Count<'a> {
-    all: usize,
-    on: BTreeMap<&'a str, usize>,
+    total: usize,
+    active_by_node: BTreeMap<&'a str, usize>,
 }
 
 fn counts<'a>(resources: impl Iterator<Item = &'a Resource>) -> BTreeMap<&'a str, Count<'a>> {
     let mut agents: BTreeMap<&str, Count> = BTreeMap::new();
     for rsc in resources {
         let count = agents.entry(&rsc.agent).or_default();
-        count.all += 1;
+        count.total += 1;
         if let Some(node) = rsc.nodes.first().filter(|_| rsc.active) {
-            *count.on.entry(&node.name).or_default() += 1;
+            *count.active_by_node.entry(&node.name).or_default() += 1;
         }
     }
     agents
 }
 
-/// With `total`, each line also has the total count, and agents without an active resource are listed too.
-pub fn list<'a>(resources: impl Iterator<Item = &'a Resource>, total: bool) -> Vec<Line> {
+/// One line for each agent and node. With `show_total`, each line also has the total count, and agents without an active resource are listed too.
+pub fn list<'a>(resources: impl Iterator<Item = &'a Resource>, show_total: bool) -> Vec<Line> {
     let mut lines = Vec::new();
     for (agent, count) in counts(resources) {
-        let of = if total { format!("/{}", count.all) } else { String::new() };
-        for (node, active) in &count.on {
-            lines.push(Line::new(format!("{active}{of}\t({agent}):\tActive {node}")));
+        let out_of = if show_total { format!("/{}", count.total) } else { String::new() };
+        for (node, active) in &count.active_by_node {
+            lines.push(Line::new(format!("{active}{out_of}\t({agent}):\tActive {node}")));
         }
-        if total && count.on.is_empty() {
-            lines.push(Line::new(format!("0{of}\t({agent}):\tActive")));
+        if show_total && count.active_by_node.is_empty() {
+            lines.push(Line::new(format!("0{out_of}\t({agent}):\tActive")));
         }
     }
     lines
@@ -41,6 +41,6 @@ pub fn list<'a>(resources: impl Iterator<Item = &'a Resource>, total: bool) -> V
 /// The brief list of one node's resources, without the node's name.
 pub fn on_node<'a>(resources: impl Iterator<Item = &'a Resource>) -> Vec<Line> {
     let active = resources.filter(|rsc| rsc.active);
-    let line = |(agent, count): (&str, Count)| Line::new(format!("{}\t({agent}):\tActive ", count.all));
+    let line = |(agent, count): (&str, Count)| Line::new(format!("{}\t({agent}):\tActive ", count.total));
     counts(active).into_iter().map(line).collect()
 }

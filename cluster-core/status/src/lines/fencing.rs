@@ -17,8 +17,8 @@ pub struct FenceWords {
 }
 
 impl FenceWords {
-    /// Formats `event`. For a failure, `all` is searched for a later successful attempt.
-    pub fn tell(self, event: &FenceEvent, all: &[FenceEvent]) -> String {
+    /// Formats `event`. For a failure, `history` is searched for a later successful attempt.
+    pub fn tell(self, event: &FenceEvent, history: &[FenceEvent]) -> String {
         let action = match event.action.as_str() {
             "on" => "unfencing",
             "off" => "turning off",
@@ -26,42 +26,42 @@ impl FenceWords {
         };
         let mut text = format!("{action} of {}", event.target);
         if self.technical {
-            self.facts(event, &mut text)
+            self.write_technical(event, &mut text)
         } else {
-            self.sentence(event, &mut text)
+            self.write_sentence(event, &mut text)
         }
-        if let Some(later) = later_success(event, all) {
+        if let Some(later) = later_success(event, history) {
             let _ = write!(text, " (a later attempt from {} succeeded)", later.origin);
         }
         text
     }
 
-    fn sentence(self, event: &FenceEvent, text: &mut String) {
+    fn write_sentence(self, event: &FenceEvent, text: &mut String) {
         if let Some(delegate) = &event.delegate {
             let _ = write!(text, " by {delegate}");
         }
         let last = if self.last { "last " } else { "" };
-        let _ = write!(text, " for {}@{} {last}{}", event.client, event.origin, ended(event.state));
+        let _ = write!(text, " for {}@{} {last}{}", event.client, event.origin, state_word(event.state));
         if let Some(at) = event.completed {
             let _ = write!(text, " at {}", words::iso_date(at));
         }
     }
 
-    fn facts(self, event: &FenceEvent, text: &mut String) {
-        let end = ended(event.state);
-        let _ = write!(text, " {end}: ");
+    fn write_technical(self, event: &FenceEvent, text: &mut String) {
+        let state = state_word(event.state);
+        let _ = write!(text, " {state}: ");
         if let Some(delegate) = &event.delegate {
             let _ = write!(text, "delegate={delegate}, ");
         }
         let _ = write!(text, "client={}, origin={}", event.client, event.origin);
         if let Some(at) = event.completed {
-            let label = if self.last { format!("last-{end}") } else { "completed".to_owned() };
+            let label = if self.last { format!("last-{state}") } else { "completed".to_owned() };
             let _ = write!(text, ", {label}='{}'", words::iso_date(at));
         }
     }
 }
 
-fn ended(state: FenceState) -> &'static str {
+fn state_word(state: FenceState) -> &'static str {
     match state {
         FenceState::Pending => "pending",
         FenceState::Success => "successful",
@@ -69,25 +69,26 @@ fn ended(state: FenceState) -> &'static str {
     }
 }
 
-fn later_success<'a>(event: &FenceEvent, all: &'a [FenceEvent]) -> Option<&'a FenceEvent> {
-    let same = |other: &&FenceEvent| {
+/// If `event` has failed, a later successful attempt of the same action on the same target.
+fn later_success<'a>(event: &FenceEvent, history: &'a [FenceEvent]) -> Option<&'a FenceEvent> {
+    let is_later_success = |other: &&FenceEvent| {
         other.state == FenceState::Success
             && (&other.target, &other.action) == (&event.target, &event.action)
             && other.completed > event.completed
     };
-    all.iter().find(same).filter(|_| event.state == FenceState::Failed)
+    history.iter().find(is_later_success).filter(|_| event.state == FenceState::Failed)
 }
 
-/// The last line of a history.
+/// The line that ends a listing of the fencing history, such as "3 events found".
 pub fn fencings_found(count: usize) -> String {
     format!("{count} event{} found", if count == 1 { "" } else { "s" })
 }
 
-/// The newest event for each combination of target, action and state.
-pub fn newest_fencings(all: &[FenceEvent]) -> Vec<&FenceEvent> {
+/// The newest event for each combination of target, action and state. `history` must be sorted newest first.
+pub fn newest_fencings(history: &[FenceEvent]) -> Vec<&FenceEvent> {
     let kind = |event: &FenceEvent| (event.target.clone(), event.action.clone(), event.state);
     let mut newest: Vec<&FenceEvent> = Vec::new();
-    for event in all {
+    for event in history {
         if !newest.iter().any(|other| kind(other) == kind(event)) {
             newest.push(event);
         }
@@ -97,13 +98,13 @@ pub fn newest_fencings(all: &[FenceEvent]) -> Vec<&FenceEvent> {
 
 pub(super) fn sections(status: &Status, show: &Show) -> Vec<Titled> {
     let shows = |section| show.sections.has(section);
-    let all = &status.fencing;
-    let chosen = if show.every_fencing { all.iter().collect() } else { newest_fencings(all) };
+    let history = &status.fencing;
+    let listed = if show.every_fencing { history.iter().collect() } else { newest_fencings(history) };
     let succeeded = shows(Section::FencingSucceeded);
-    let words = FenceWords { technical: show.detail, last: !succeeded };
+    let wording = FenceWords { technical: show.detail, last: !succeeded };
     let list = |title, states: &[FenceState]| {
-        let events = chosen.iter().filter(|event| states.contains(&event.state));
-        let lines: Vec<Line> = events.map(|event| Line::new(words.tell(event, all))).collect();
+        let events = listed.iter().filter(|event| states.contains(&event.state));
+        let lines: Vec<Line> = events.map(|event| Line::new(wording.tell(event, history))).collect();
         (!lines.is_empty()).then_some(Titled { title, lines })
     };
     let pending = shows(Section::FencingPending);
@@ -134,14 +135,17 @@ mod tests {
             completed,
             reason: None,
         };
-        let all = [
+        let history = [
             event("reboot", FenceState::Pending, None, None),
             event("off", FenceState::Success, Some("a human"), Some(90)),
             event("reboot", FenceState::Success, Some("n1"), Some(60)),
             event("reboot", FenceState::Failed, Some("n1"), Some(30)),
         ];
         let formatted = |technical, last| {
-            all.iter().map(|event| FenceWords { technical, last }.tell(event, &all)).collect::<Vec<_>>()
+            history
+                .iter()
+                .map(|event| FenceWords { technical, last }.tell(event, &history))
+                .collect::<Vec<_>>()
         };
         let date = |at| words::iso_date(at);
         assert_eq!(
@@ -169,6 +173,6 @@ mod tests {
             ]
         );
         assert!(formatted(true, true)[3].contains("last-failed='"));
-        assert_eq!(newest_fencings(&all).len(), 4);
+        assert_eq!(newest_fencings(&history).len(), 4);
     }
 }

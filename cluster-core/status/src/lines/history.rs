@@ -1,7 +1,7 @@
 //! Builds the lines for node attributes, operations, failures, tickets and bans.
 
 use super::fencing;
-use super::nodes::named;
+use super::nodes::display_name_of;
 use super::{Line, Titled};
 use crate::agent_stderr;
 use crate::show::{Section, Show};
@@ -47,7 +47,7 @@ pub(crate) fn node_attributes(status: &Status, show: &Show) -> Option<Titled> {
     let lines = status.node_attributes.iter().filter_map(|node| {
         let lines: Vec<Line> = node.attributes.iter().filter(is_shown).map(line).collect();
         (!lines.is_empty())
-            .then(|| Line::heading(format!("Node: {}", named(status, &node.node, show)), lines))
+            .then(|| Line::heading(format!("Node: {}", display_name_of(status, &node.node, show)), lines))
     });
     let lines: Vec<Line> = lines.collect();
     (!lines.is_empty()).then_some(Titled { title: "Node Attributes", lines })
@@ -57,32 +57,34 @@ pub(crate) fn node_attributes(status: &Status, show: &Show) -> Option<Titled> {
 pub(crate) fn history_sections(status: &Status, show: &Show) -> Vec<Titled> {
     let has = |section| show.sections.has(section);
     let list = |title, lines: Vec<Line>| (!lines.is_empty()).then_some(Titled { title, lines });
-    let mut all = Vec::new();
+    let mut sections = Vec::new();
     if has(Section::Operations) {
-        all.extend(operations(status, show));
+        sections.extend(operations(status, show));
     } else if has(Section::Failcounts) {
-        all.extend(migration_summary(status, show));
+        sections.extend(migration_summary(status, show));
     }
     if has(Section::Failures) {
-        let words = if show.detail { technical } else { friendly };
+        let format_failure = if show.detail { technical_failure_line } else { friendly_failure_line };
         let lines = status.failures.iter().flat_map(|failure| {
-            std::iter::once(Line::new(words(failure))).chain(agent_stderr::below(failure, &show.agent_stderr))
+            std::iter::once(Line::new(format_failure(failure)))
+                .chain(agent_stderr::lines_for_failure(failure, &show.agent_stderr))
         });
-        all.extend(list("Failed Resource Actions", lines.collect()));
+        sections.extend(list("Failed Resource Actions", lines.collect()));
     }
-    all.extend(fencing::sections(status, show));
+    sections.extend(fencing::sections(status, show));
     if has(Section::Tickets) {
         let lines = status.tickets.iter().map(|ticket| Line::new(ticket.told()));
-        all.extend(list("Tickets", lines.collect()));
+        sections.extend(list("Tickets", lines.collect()));
     }
     if has(Section::Bans) {
-        let lines = status.bans.iter().map(|ban| Line::new(ban.told(&named(status, &ban.node, show))));
-        all.extend(list("Negative Location Constraints", lines.collect()));
+        let lines =
+            status.bans.iter().map(|ban| Line::new(ban.told(&display_name_of(status, &ban.node, show))));
+        sections.extend(list("Negative Location Constraints", lines.collect()));
     }
-    all
+    sections
 }
 
-fn failcount(history: &ResourceHistory) -> String {
+fn failcount_line(history: &ResourceHistory) -> String {
     let mut line = format!("{}: migration-threshold={}", history.id, history.migration_threshold);
     if history.fail_count > 0 {
         let _ = write!(line, " fail-count={}", history.fail_count);
@@ -96,14 +98,17 @@ fn failcount(history: &ResourceHistory) -> String {
 fn operations(status: &Status, show: &Show) -> Option<Titled> {
     let resource = |history: &ResourceHistory| {
         let operations = history.operations.iter().map(|op| Line::new(operation(op, show.timing)));
-        Line::heading(failcount(history), operations.collect())
+        Line::heading(failcount_line(history), operations.collect())
     };
     let mut lines = Vec::new();
     for node in &status.node_history {
         let resources = node.resources.iter().filter(|history| !history.operations.is_empty());
         let resources: Vec<Line> = resources.map(resource).collect();
         if !resources.is_empty() {
-            lines.push(Line::heading(format!("Node: {}", named(status, &node.node, show)), resources));
+            lines.push(Line::heading(
+                format!("Node: {}", display_name_of(status, &node.node, show)),
+                resources,
+            ));
         }
     }
     (!status.node_history.is_empty()).then_some(Titled { title: "Operations", lines })
@@ -129,15 +134,16 @@ pub(crate) fn migration_summary(status: &Status, show: &Show) -> Option<Titled> 
     let mut lines = Vec::new();
     for node in &status.node_history {
         let failed = node.resources.iter().filter(|r| r.fail_count > 0);
-        let failed: Vec<Line> = failed.map(|history| Line::new(failcount(history))).collect();
+        let failed: Vec<Line> = failed.map(|history| Line::new(failcount_line(history))).collect();
         if !failed.is_empty() {
-            lines.push(Line::heading(format!("Node: {}", named(status, &node.node, show)), failed));
+            lines.push(Line::heading(format!("Node: {}", display_name_of(status, &node.node, show)), failed));
         }
     }
     (!status.node_history.is_empty()).then_some(Titled { title: "Migration Summary", lines })
 }
 
-fn technical(failure: &Failure) -> String {
+/// A failure as `crm_mon --show-detail` prints it.
+fn technical_failure_line(failure: &Failure) -> String {
     let mut line = format!(
         "{} on {} '{}' ({}): call={}, status='{}'",
         failure.op_key.as_deref().unwrap_or(&failure.id),
@@ -157,11 +163,12 @@ fn technical(failure: &Failure) -> String {
     line
 }
 
-fn friendly(failure: &Failure) -> String {
+/// A failure as a sentence, which is `crm_mon`'s default.
+fn friendly_failure_line(failure: &Failure) -> String {
     // The key has the form RESOURCE_TASK_INTERVAL.
     let key = failure.op_key.as_deref().unwrap_or(&failure.id);
-    let end = format!("_{}_{}", failure.task, failure.interval_ms);
-    let mut line = key.strip_suffix(&end).unwrap_or(key).to_owned();
+    let suffix = format!("_{}_{}", failure.task, failure.interval_ms);
+    let mut line = key.strip_suffix(&suffix).unwrap_or(key).to_owned();
     if failure.task == "monitor" && failure.interval_ms == 0 {
         line.push_str(" probe");
     } else if failure.interval_ms > 0 {
@@ -170,6 +177,7 @@ fn friendly(failure: &Failure) -> String {
         let _ = write!(line, " {}", failure.task);
     }
     let _ = write!(line, " on {}", failure.node);
+    // An execution status of 0 means that the agent ran to its end, so its exit code is meaningful.
     if failure.status_code == 0 {
         let _ = write!(line, " returned '{}'", failure.rc_text);
         if !failure.exit_reason.is_empty() {

@@ -30,6 +30,7 @@ pub enum State {
 pub struct Line {
     pub text: String,
     pub state: State,
+    /// The nested lines; `None` unless this is a heading.
     pub below: Option<Vec<Line>>,
 }
 
@@ -55,23 +56,23 @@ pub(crate) fn resource_section(status: &Status, show: &Show) -> Option<Titled> {
     if !show.sections.has(Section::Resources) {
         return None;
     }
-    let (title, lines, nothing) = if show.by_node {
+    let (title, lines, placeholder) = if show.by_node {
         if !show.inactive {
             return None;
         }
-        let partly: Vec<_> =
+        let not_fully_active: Vec<_> =
             status.resources.iter().filter(|entry| !entry.is_all_active()).cloned().collect();
-        ("Inactive Resources", resources::list(&partly, show), "No inactive resources")
+        ("Inactive Resources", resources::list(&not_fully_active, show), "No inactive resources")
     } else if show.inactive {
         ("Full List of Resources", resources::list(&status.resources, show), "No resources")
     } else {
         ("Active Resources", resources::list(&status.resources, show), "No active resources")
     };
-    let lines = if lines.is_empty() { vec![Line::new(nothing)] } else { lines };
+    let lines = if lines.is_empty() { vec![Line::new(placeholder)] } else { lines };
     Some(Titled { title, lines })
 }
 
-/// `1 node`, `2 nodes`.
-pub(crate) fn count(n: usize, what: &str) -> String {
-    format!("{n} {what}{}", if n == 1 { "" } else { "s" })
+/// A number with its noun in the singular or plural: `1 node`, `2 nodes`.
+pub(crate) fn count(n: usize, noun: &str) -> String {
+    format!("{n} {noun}{}", if n == 1 { "" } else { "s" })
 }

@@ -4,41 +4,42 @@ use super::{Line, State, brief, resources};
 use crate::show::Show;
 use crate::types::{Health, Node, NodeKind, Resource, Status};
 
+/// The lines that list several nodes, in order: the label, the kind of node, and whether the nodes are online.
+const GROUPS: [(&str, NodeKind, bool); 5] = [
+    ("Online", NodeKind::Member, true),
+    ("OFFLINE", NodeKind::Member, false),
+    ("RemoteOnline", NodeKind::Remote, true),
+    ("RemoteOFFLINE", NodeKind::Remote, false),
+    ("GuestOnline", NodeKind::Guest, true),
+];
+
 pub fn list(nodes: &[Node], show: &Show) -> Vec<Line> {
     let mut lines = Vec::new();
-    let mut lists: [(&str, Vec<&str>); 5] = [
-        ("Online", Vec::new()),
-        ("OFFLINE", Vec::new()),
-        ("RemoteOnline", Vec::new()),
-        ("RemoteOFFLINE", Vec::new()),
-        ("GuestOnline", Vec::new()),
-    ];
+    let mut grouped = Vec::new();
     for node in nodes {
         // A stopped guest node is represented by its container resource.
         if node.kind == NodeKind::Guest && !node.online && !show.detail {
             continue;
         }
-        if show.detail || is_special(node) {
+        if show.detail || needs_own_line(node) {
             lines.push(Line { state: line_state(node), ..Line::new(line(node, show)) });
             continue;
         }
-        let list = match (node.kind, node.online) {
-            (NodeKind::Member, true) => 0,
-            (NodeKind::Member, false) => 1,
-            (NodeKind::Remote, true) => 2,
-            (NodeKind::Remote, false) => 3,
-            (NodeKind::Guest, _) => 4,
-        };
-        lists[list].1.push(&node.name);
+        grouped.push(node);
     }
-    for (label, names) in lists.into_iter().filter(|(_, names)| !names.is_empty()) {
-        let state = if label.ends_with("OFFLINE") { State::Failed } else { State::Good };
+    for (label, kind, online) in GROUPS {
+        let members = grouped.iter().filter(|node| node.kind == kind && node.online == online);
+        let names: Vec<&str> = members.map(|node| node.name.as_str()).collect();
+        if names.is_empty() {
+            continue;
+        }
+        let state = if online { State::Good } else { State::Failed };
         lines.push(Line { state, ..Line::new(format!("{label}: [ {} ]", names.join(" "))) });
     }
     lines
 }
 
-/// `-n`: each node with what runs there.
+/// The node list of `crm_mon --group-by-node`: each node with its active resources.
 pub fn with_resources(status: &Status, show: &Show) -> Vec<Line> {
     let mut lines = Vec::new();
     for node in &status.nodes {
@@ -54,16 +55,14 @@ pub fn with_resources(status: &Status, show: &Show) -> Vec<Line> {
 
 /// A line for each resource that is active on the node; in brief mode, one for each agent.
 pub fn running(status: &Status, node: &Node, show: &Show) -> Vec<Line> {
-    let all: Vec<&Resource> = status.resources.iter().flat_map(|entry| entry.primitives()).collect();
-    let find = |id: &String| all.iter().copied().find(|rsc| rsc.instance == *id);
-    let here = node.resources.iter().filter_map(find);
-    match show.brief {
-        true => brief::on_node(here),
-        false => {
-            let listed = here.filter(|rsc| show.detail || !rsc.is_guest_connection());
-            listed.map(resources::line_on_node).collect()
-        }
+    let primitives: Vec<&Resource> = status.resources.iter().flat_map(|entry| entry.primitives()).collect();
+    let find = |id: &String| primitives.iter().copied().find(|rsc| rsc.instance == *id);
+    let active = node.resources.iter().filter_map(find);
+    if show.brief {
+        return brief::on_node(active);
     }
+    let listed = active.filter(|rsc| show.detail || !rsc.is_guest_connection());
+    listed.map(resources::line_on_node).collect()
 }
 
 fn line(node: &Node, show: &Show) -> String {
@@ -72,12 +71,13 @@ fn line(node: &Node, show: &Show) -> String {
         NodeKind::Remote => "RemoteNode",
         NodeKind::Guest => "GuestNode",
     };
-    let set = node.feature_set.as_ref().filter(|_| show.detail);
-    let set = set.map(|set| format!(", feature set {set}")).unwrap_or_default();
-    format!("{kind} {}: {}{set}", name(node, show), state(node))
+    let feature_set = node.feature_set.as_ref().filter(|_| show.detail);
+    let feature_set =
+        feature_set.map(|feature_set| format!(", feature set {feature_set}")).unwrap_or_default();
+    format!("{kind} {}: {}{feature_set}", name(node, show), state(node))
 }
 
-fn is_special(node: &Node) -> bool {
+fn needs_own_line(node: &Node) -> bool {
     node.unclean
         || node.pending
         || node.standby
@@ -100,7 +100,7 @@ pub fn name(node: &Node, show: &Show) -> String {
 }
 
 /// The display name of the node with this name.
-pub fn named(status: &Status, node: &str, show: &Show) -> String {
+pub fn display_name_of(status: &Status, node: &str, show: &Show) -> String {
     match status.all_nodes.iter().chain(&status.nodes).find(|n| n.name == node) {
         Some(node) => name(node, show),
         None => node.to_owned(),
@@ -108,29 +108,31 @@ pub fn named(status: &Status, node: &str, show: &Show) -> String {
 }
 
 fn line_state(node: &Node) -> State {
-    match () {
-        () if node.unclean || !node.online => State::Failed,
-        () if node.standby || node.standby_onfail || node.maintenance => State::Unmanaged,
-        () => State::Good,
+    if node.unclean || !node.online {
+        State::Failed
+    } else if node.standby || node.standby_onfail || node.maintenance {
+        State::Unmanaged
+    } else {
+        State::Good
     }
 }
 
 /// `online`, `UNCLEAN (offline)`, `standby (with active resources)`, ...
 fn state(node: &Node) -> String {
-    let busy = !node.resources.is_empty();
-    let state = match () {
-        () if node.unclean && node.online => "UNCLEAN (online)",
-        () if node.unclean && node.pending => "UNCLEAN (pending)",
-        () if node.unclean => "UNCLEAN (offline)",
-        () if node.pending => "pending",
-        () if node.standby_onfail && node.online => "standby (on-fail)",
-        () if node.standby && !node.online => "OFFLINE (standby)",
-        () if node.standby && busy => "standby (with active resources)",
-        () if node.standby => "standby",
-        () if node.maintenance && node.online => "maintenance",
-        () if node.maintenance => "OFFLINE (maintenance)",
-        () if node.online => "online",
-        () => "OFFLINE",
+    let has_resources = !node.resources.is_empty();
+    let state = match node {
+        Node { unclean: true, online: true, .. } => "UNCLEAN (online)",
+        Node { unclean: true, pending: true, .. } => "UNCLEAN (pending)",
+        Node { unclean: true, .. } => "UNCLEAN (offline)",
+        Node { pending: true, .. } => "pending",
+        Node { standby_onfail: true, online: true, .. } => "standby (on-fail)",
+        Node { standby: true, online: false, .. } => "OFFLINE (standby)",
+        Node { standby: true, .. } if has_resources => "standby (with active resources)",
+        Node { standby: true, .. } => "standby",
+        Node { maintenance: true, online: true, .. } => "maintenance",
+        Node { maintenance: true, .. } => "OFFLINE (maintenance)",
+        Node { online: true, .. } => "online",
+        _ => "OFFLINE",
     };
     let health = match node.health {
         Health::Red if node.online => " (health is RED)",

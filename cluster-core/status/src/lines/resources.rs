@@ -37,7 +37,7 @@ fn is_listed(rsc: &Resource, show: &Show) -> bool {
     !hidden && (rsc.active || (show.inactive && !rsc.orphaned))
 }
 
-/// `ID<TAB>(agent):<TAB> STATE NODE (flags)`
+/// A primitive's line, in the form `ID<TAB>(agent):<TAB> STATE NODE (flags)`.
 pub fn line(rsc: &Resource, show: &Show) -> Line {
     let description = rsc.description.as_deref().filter(|_| show.describes());
     Line {
@@ -62,20 +62,25 @@ pub fn line_on_node(rsc: &Resource) -> Line {
 }
 
 fn state(rsc: &Resource) -> State {
-    match () {
-        () if !rsc.managed => State::Unmanaged,
-        () if rsc.failed || rsc.nodes.is_empty() && rsc.expected_on.is_none() => State::Failed,
-        () if rsc.nodes.len() > 1 => State::Multiple,
-        () if rsc.failure_ignored => State::FailureIgnored,
-        () => State::Good,
+    if !rsc.managed {
+        State::Unmanaged
+    } else if rsc.failed || (rsc.nodes.is_empty() && rsc.expected_on.is_none()) {
+        State::Failed
+    } else if rsc.nodes.len() > 1 {
+        State::Multiple
+    } else if rsc.failure_ignored {
+        State::FailureIgnored
+    } else {
+        State::Good
     }
 }
 
+/// The text of a primitive's line. `location` is its only node, if it has one. Without `show_nodes`, no node is named.
 fn primitive_text(
     id: &str,
     rsc: &Resource,
-    place: Option<&Place>,
-    named: bool,
+    location: Option<&Place>,
+    show_nodes: bool,
     description: Option<&str>,
 ) -> String {
     let mut text = format!("{id}\t({}):\t", rsc.agent);
@@ -89,30 +94,30 @@ fn primitive_text(
         Some(task) if task != "Monitoring" => task,
         _ => rsc.role,
     };
-    let place = place.filter(|_| named);
-    if let Some(node) = place {
+    let location = location.filter(|_| show_nodes);
+    if let Some(node) = location {
         text += &format!(" {}", node.name);
     }
-    if let Some(why) = &rsc.probe_failure {
-        text += &format!(" ({why}) ");
+    if let Some(reason) = &rsc.probe_failure {
+        text += &format!(" ({reason}) ");
     }
-    text += &in_brackets(&flags(rsc, place));
+    text += &in_parentheses(&flags(rsc, location));
     if let Some(description) = description {
         text += &format!(" ({description})");
     }
-    if named && rsc.nodes.len() > 1 {
+    if show_nodes && rsc.nodes.len() > 1 {
         let names: Vec<&str> = rsc.nodes.iter().map(|n| n.name.as_str()).collect();
         text += &format!(" [ {} ]", names.join(" "));
     }
     text
 }
 
-fn flags(rsc: &Resource, place: Option<&Place>) -> Vec<String> {
+fn flags(rsc: &Resource, location: Option<&Place>) -> Vec<String> {
     let mut flags = Vec::new();
-    if place.is_some_and(|node| node.unclean && !node.online) {
+    if location.is_some_and(|node| node.unclean && !node.online) {
         flags.push("UNCLEAN".to_owned());
     }
-    if place.is_some_and(|node| rsc.locked_to.as_ref() == Some(&node.name)) {
+    if location.is_some_and(|node| rsc.locked_to.as_ref() == Some(&node.name)) {
         flags.push("LOCKED".to_owned());
     }
     if rsc.pending == Some("Monitoring") {
@@ -126,7 +131,7 @@ fn flags(rsc: &Resource, place: Option<&Place>) -> Vec<String> {
     if rsc.blocked {
         flags.push("blocked".to_owned());
     } else {
-        flags.extend(unmanaged(rsc.maintenance, rsc.managed));
+        flags.extend(management_flag(rsc.maintenance, rsc.managed));
     }
     if rsc.failure_ignored {
         flags.push("failure ignored".to_owned());
@@ -134,17 +139,17 @@ fn flags(rsc: &Resource, place: Option<&Place>) -> Vec<String> {
     flags
 }
 
-fn unmanaged(maintenance: bool, managed: bool) -> Option<String> {
+fn management_flag(maintenance: bool, managed: bool) -> Option<String> {
     let word = if maintenance { "maintenance" } else { "unmanaged" };
     (maintenance || !managed).then(|| word.to_owned())
 }
 
-fn in_brackets(flags: &[String]) -> String {
+fn in_parentheses(flags: &[String]) -> String {
     if flags.is_empty() { String::new() } else { format!(" ({})", flags.join(", ")) }
 }
 
 /// The description in parentheses, if there is one and it is to be shown.
-fn described(description: Option<&String>, show: &Show) -> String {
+fn description_suffix(description: Option<&String>, show: &Show) -> String {
     let shown = description.filter(|_| show.describes());
     shown.map(|text| format!(" ({text})")).unwrap_or_default()
 }
@@ -160,26 +165,30 @@ fn group_line(group: &Group, show: &Show) -> Option<Line> {
     if group.disabled {
         flags.push("disabled".to_owned());
     }
-    flags.extend(unmanaged(group.maintenance, group.managed));
+    flags.extend(management_flag(group.maintenance, group.managed));
     let members = group.members.iter().filter(|member| show.inactive || member.active);
-    let members = match show.brief {
-        true => brief::list(group.members.iter(), true),
-        false => members.map(|member| line(member, show)).collect(),
+    let members = if show.brief {
+        brief::list(group.members.iter(), true)
+    } else {
+        members.map(|member| line(member, show)).collect()
     };
-    let described = described(group.description.as_ref(), show);
-    Some(Line::heading(format!("Resource Group: {}{}{described}", group.id, in_brackets(&flags)), members))
+    let description_suffix = description_suffix(group.description.as_ref(), show);
+    Some(Line::heading(
+        format!("Resource Group: {}{}{description_suffix}", group.id, in_parentheses(&flags)),
+        members,
+    ))
 }
 
 fn clone_line(clone: &Clone_, show: &Show) -> Line {
     let mut flags = Vec::new();
-    for (is, word) in
+    for (is_set, word) in
         [(clone.promotable, "promotable"), (clone.unique, "unique"), (clone.disabled, "disabled")]
     {
-        if is {
+        if is_set {
             flags.push(word.to_owned());
         }
     }
-    flags.extend(unmanaged(clone.maintenance, clone.managed));
+    flags.extend(management_flag(clone.maintenance, clone.managed));
     let (mut promoted, mut started, mut lines) = (Vec::new(), Vec::new(), Vec::new());
     for instance in &clone.instances {
         match instance.told() {
@@ -202,62 +211,65 @@ fn clone_line(clone: &Clone_, show: &Show) -> Line {
     }
     if !show.detail {
         let active = promoted.len() + started.len();
-        lines.extend(nodes("Promoted", promoted));
+        lines.extend(node_list_line("Promoted", promoted));
         let label = match (clone.promotable, clone.is_capped()) {
             (true, true) => "Unpromoted (target-role)",
             (true, false) => "Unpromoted",
             (false, _) => "Started",
         };
-        lines.extend(nodes(label, started));
+        lines.extend(node_list_line(label, started));
         if show.inactive && !clone.unique && clone.max > active as i32 {
-            lines.extend(stopped(clone));
+            lines.extend(stopped_lines(clone));
         }
     }
-    let described = described(clone.description.as_ref(), show);
-    let heading = format!("Clone Set: {} [{}]{}{described}", clone.id, clone.child, in_brackets(&flags));
+    let description_suffix = description_suffix(clone.description.as_ref(), show);
+    let heading =
+        format!("Clone Set: {} [{}]{}{description_suffix}", clone.id, clone.child, in_parentheses(&flags));
     Line::heading(heading, lines)
 }
 
 /// The nodes on which an instance may run but none does, grouped by reason.
-fn stopped(clone: &Clone_) -> Vec<Line> {
+fn stopped_lines(clone: &Clone_) -> Vec<Line> {
     let mut by_label: Vec<(String, Vec<&str>)> = Vec::new();
-    for (node, why) in &clone.stopped_on {
-        let label = why.as_ref().map_or("Stopped".to_owned(), |why| format!("Stopped ({why})"));
-        match by_label.iter_mut().find(|(known, _)| *known == label) {
+    for (node, reason) in &clone.stopped_on {
+        let label = reason.as_ref().map_or("Stopped".to_owned(), |reason| format!("Stopped ({reason})"));
+        match by_label.iter_mut().find(|(existing, _)| *existing == label) {
             Some((_, nodes)) => nodes.push(node),
             None => by_label.push((label, vec![node])),
         }
     }
     by_label.sort_by(|a, b| a.0.cmp(&b.0));
-    by_label.into_iter().filter_map(|(label, on)| nodes(&label, on)).collect()
+    by_label.into_iter().filter_map(|(label, names)| node_list_line(&label, names)).collect()
 }
 
-fn nodes(label: &str, mut nodes: Vec<&str>) -> Option<Line> {
+/// A line such as `Started: [ n1 n2 ]`; `None` without nodes.
+fn node_list_line(label: &str, mut nodes: Vec<&str>) -> Option<Line> {
     nodes.sort_by(|a, b| rhapsody_scheduler::config::natural_cmp(a, b));
     (!nodes.is_empty()).then(|| Line::new(format!("{label}: [ {} ]", nodes.join(" "))))
 }
 
 fn bundle_line(bundle: &Bundle, show: &Show) -> Line {
-    let many = bundle.count > 1;
+    let has_many_replicas = bundle.count > 1;
     // Unlike a clone's flags, these are in separate parentheses.
     let unique = if bundle.unique { " (unique)" } else { "" };
-    let flags: Vec<String> = unmanaged(bundle.maintenance, bundle.managed).into_iter().collect();
+    let flags: Vec<String> = management_flag(bundle.maintenance, bundle.managed).into_iter().collect();
     let name = format!(
         "{} [{}]{unique}{}{}",
         bundle.id,
         bundle.image,
-        described(bundle.description.as_ref(), show),
-        in_brackets(&flags)
+        description_suffix(bundle.description.as_ref(), show),
+        in_parentheses(&flags)
     );
-    let lines = match show.detail || bundle.is_part {
-        false => bundle.replicas.iter().map(|r| replica_line(r, show)).collect(),
-        true => {
-            let parts = |r: &Replica| r.parts().map(|part| line(part, show)).collect();
-            let label = |r: &Replica| if many { format!("Replica[{}]", r.number) } else { String::new() };
-            bundle.replicas.iter().map(|r| Line::heading(label(r), parts(r))).collect()
-        }
+    let lines = if show.detail || bundle.is_part {
+        let parts = |replica: &Replica| replica.parts().map(|part| line(part, show)).collect();
+        let label = |replica: &Replica| {
+            if has_many_replicas { format!("Replica[{}]", replica.number) } else { String::new() }
+        };
+        bundle.replicas.iter().map(|replica| Line::heading(label(replica), parts(replica))).collect()
+    } else {
+        bundle.replicas.iter().map(|replica| replica_line(replica, show)).collect()
     };
-    Line::heading(format!("Container bundle{}: {name}", if many { " set" } else { "" }), lines)
+    Line::heading(format!("Container bundle{}: {name}", if has_many_replicas { " set" } else { "" }), lines)
 }
 
 /// A replica's line shows the resource inside the container, at the container's location.

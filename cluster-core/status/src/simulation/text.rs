@@ -3,7 +3,7 @@
 use crate::build::{nodes, resources};
 use crate::lines::{self, Line, migration_summary, node_attributes};
 use crate::show::{Section, Sections, Show};
-use crate::text::{disabled, write};
+use crate::text::{management_banner, write};
 use crate::types::Status;
 use rhapsody_cib::{Cib, Score};
 use rhapsody_scheduler::place::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
@@ -13,6 +13,11 @@ use rhapsody_scheduler::{Cluster, InstanceCounts};
 use rhapsody_text::printable;
 use rhapsody_xml::Document;
 
+/// The limits for the width of a column in "Transition Summary". `format!` panics on a width above 65,535.
+const COLUMN_WIDTH_MIN: usize = 5;
+const COLUMN_WIDTH_MAX: usize = 60_000;
+
+/// Collects the output of a simulation in [`Text::text`].
 #[derive(Debug, Default)]
 pub struct Text {
     /// Prints only the scores.
@@ -28,7 +33,7 @@ pub struct Text {
 impl Text {
     fn line(&mut self, line: &str) {
         if !self.quiet {
-            self.always(line);
+            self.line_even_if_quiet(line);
         }
     }
 
@@ -36,7 +41,7 @@ impl Text {
         self.line(&format!("  * {}", printable::line(item)));
     }
 
-    fn always(&mut self, line: &str) {
+    fn line_even_if_quiet(&mut self, line: &str) {
         self.text.push_str(line);
         self.text.push('\n');
     }
@@ -47,8 +52,8 @@ impl Text {
         write(&mut self.text, lines, 1);
     }
 
-    fn head(&mut self, cluster: &Cluster) {
-        let note = disabled(cluster.config.settings.maintenance, false);
+    fn write_banners(&mut self, cluster: &Cluster) {
+        let note = management_banner(cluster.config.settings.maintenance, false);
         if !note.is_empty() {
             self.line(note);
         }
@@ -85,7 +90,7 @@ impl Output for Text {
         }
         match when {
             When::Before => {
-                self.head(cluster);
+                self.write_banners(cluster);
                 self.line("Current cluster status:");
             }
             When::After => self.line("\nRevised Cluster Status:"),
@@ -96,11 +101,11 @@ impl Output for Text {
             self.list("Node List", &nodes);
             self.line("");
         }
-        let mut all = lines::resources::list(&resources(doc, cluster), &show);
-        if all.is_empty() {
-            all.push(Line::new("No resources"));
+        let mut resource_lines = lines::resources::list(&resources(doc, cluster), &show);
+        if resource_lines.is_empty() {
+            resource_lines.push(Line::new("No resources"));
         }
-        self.list("Full List of Resources", &all);
+        self.list("Full List of Resources", &resource_lines);
         if self.attributes || self.failcounts {
             self.attributes_and_failcounts(doc, cluster);
         }
@@ -108,18 +113,20 @@ impl Output for Text {
 
     fn modifications(&mut self, modifications: &[Modification]) {
         self.line("\nPerforming Requested Modifications:");
-        modifications.iter().for_each(|modification| self.item(&modified(modification)));
+        modifications.iter().for_each(|modification| self.item(&modification_text(modification)));
     }
 
     fn scores(&mut self, lines: &[ScoreLine]) {
-        self.always("");
+        self.line_even_if_quiet("");
         match (self.show_scores, self.show_utilization) {
             (true, true) => self.line("Assignment Scores and Utilization Information:"),
             (false, true) => self.line("Utilization Information:"),
             _ => self.line("Assignment Scores:"),
         }
         let prefix = if self.quiet { "" } else { "  * " };
-        lines.iter().for_each(|line| self.always(&format!("{prefix}{}", printable::line(&score(line)))));
+        lines
+            .iter()
+            .for_each(|line| self.line_even_if_quiet(&format!("{prefix}{}", printable::line(&score(line)))));
     }
 
     fn summary(&mut self, changes: &[Change]) {
@@ -143,23 +150,23 @@ impl Output for Text {
     }
 }
 
-fn modified(modification: &Modification) -> String {
+fn modification_text(modification: &Modification) -> String {
     match modification {
-        Modification::Quorum(v) => format!("Setting quorum: {v}"),
-        Modification::Watchdog(v) => format!("Setting watchdog: {v}"),
-        Modification::NodeUp(n) => format!("Bringing node {n} online"),
-        Modification::NodeDown(n) => format!("Taking node {n} offline"),
-        Modification::NodeFail(n) => format!("Failing node {n}"),
-        Modification::Grant(t) => format!("Granting ticket {t}"),
-        Modification::Revoke(t) => format!("Revoking ticket {t}"),
-        Modification::Standby(t) => format!("Making ticket {t} standby"),
-        Modification::Activate(t) => format!("Activating ticket {t}"),
+        Modification::Quorum(value) => format!("Setting quorum: {value}"),
+        Modification::Watchdog(value) => format!("Setting watchdog: {value}"),
+        Modification::NodeUp(node) => format!("Bringing node {node} online"),
+        Modification::NodeDown(node) => format!("Taking node {node} offline"),
+        Modification::NodeFail(node) => format!("Failing node {node}"),
+        Modification::Grant(ticket) => format!("Granting ticket {ticket}"),
+        Modification::Revoke(ticket) => format!("Revoking ticket {ticket}"),
+        Modification::Standby(ticket) => format!("Making ticket {ticket} standby"),
+        Modification::Activate(ticket) => format!("Activating ticket {ticket}"),
         Modification::Operation(spec) => format!("Injecting {spec} into the configuration"),
-        Modification::Attribute(a) => injected(a),
+        Modification::Attribute(attribute) => injection_text(attribute),
     }
 }
 
-fn injected(a: &InjectedAttribute) -> String {
+fn injection_text(a: &InjectedAttribute) -> String {
     format!("Injecting attribute {}={} into /node_state '{}'", a.name, a.value, a.node_id)
 }
 
@@ -176,7 +183,7 @@ fn step_text(step: &Step) -> String {
             let every = if *interval_ms > 0 { format!("={interval_ms}") } else { String::new() };
             format!("Resource action: {resource:<15} {task}{every} on {node}")
         }
-        Step::Attribute(a) => injected(a),
+        Step::Attribute(a) => injection_text(a),
         Step::Failed { .. } | Step::Incomplete => String::new(),
     }
 }
@@ -206,29 +213,30 @@ fn score(line: &ScoreLine) -> String {
 
 /// "Transition Summary" as lines.
 fn summary_lines(changes: &[Change]) -> Vec<String> {
-    let (mut id_width, mut details_width) = (5, 5);
+    let (mut id_width, mut details_width) = (COLUMN_WIDTH_MIN, COLUMN_WIDTH_MIN);
     for change in changes {
-        if let Change::Resource(l) = change {
-            if l.id.len() > id_width {
-                id_width = l.id.len() + 2;
+        if let Change::Resource(change) = change {
+            if change.id.len() > id_width {
+                id_width = change.id.len() + 2;
             }
-            details_width = details_width.max(details(l).len());
+            details_width = details_width.max(details(change).len());
         }
     }
-    // `format!` panics on a width above 65,535.
-    let (id_width, details_width) = (id_width.min(60_000), details_width.min(60_000));
+
+    let (id_width, details_width) = (id_width.min(COLUMN_WIDTH_MAX), details_width.min(COLUMN_WIDTH_MAX));
     let line = |change: &Change| match change {
         Change::Fence { task, node, container, reason } => {
-            let inside = container.as_ref().map_or(String::new(), |k| format!(" (resource: {k})"));
+            let inside =
+                container.as_ref().map_or(String::new(), |container| format!(" (resource: {container})"));
             let why = reason.as_ref().map_or(String::new(), |r| format!(" '{r}'"));
             format!("  * {task} {node}{inside}{why}")
         }
-        Change::Resource(l) => format!(
+        Change::Resource(change) => format!(
             "  * {:<8}   {:<id_width$}   ( {:>details_width$} ){}",
-            l.change,
-            l.id,
-            details(l),
-            why(l)
+            change.change,
+            change.id,
+            details(change),
+            reason_suffix(change)
         ),
     };
     changes.iter().map(line).collect()
@@ -239,28 +247,28 @@ fn details(change: &ResourceChange) -> String {
     let (role, next) = (change.role, change.next_role);
     let same_role = role == next;
     match (&change.from, &change.to) {
-        (None, Some(t)) if change.needs_role() => format!("{role} -> {next} {t}"),
-        (Some(f), None) if change.needs_role() => format!("{role} {f}"),
-        (None, Some(n)) | (Some(n), None) => n.to_string(),
-        (Some(f), Some(t)) if same_role && f == t => {
+        (None, Some(to)) if change.needs_role() => format!("{role} -> {next} {to}"),
+        (Some(from), None) if change.needs_role() => format!("{role} {from}"),
+        (None, Some(node)) | (Some(node), None) => node.to_string(),
+        (Some(from), Some(to)) if same_role && from == to => {
             if change.needs_role() {
-                format!("{role} {f}")
+                format!("{role} {from}")
             } else {
-                f.to_string()
+                from.to_string()
             }
         }
-        (Some(f), Some(t)) if same_role && change.needs_role() => format!("{f} -> {t} {role}"),
-        (Some(f), Some(t)) if same_role => format!("{f} -> {t}"),
-        (Some(f), Some(t)) if f == t => format!("{role} -> {next} {f}"),
-        (Some(f), Some(t)) => format!("{role} {f} -> {next} {t}"),
+        (Some(from), Some(to)) if same_role && change.needs_role() => format!("{from} -> {to} {role}"),
+        (Some(from), Some(to)) if same_role => format!("{from} -> {to}"),
+        (Some(from), Some(to)) if from == to => format!("{role} -> {next} {from}"),
+        (Some(from), Some(to)) => format!("{role} {from} -> {next} {to}"),
         (None, None) => String::new(),
     }
 }
 
-fn why(change: &ResourceChange) -> String {
+fn reason_suffix(change: &ResourceChange) -> String {
     match (&change.reason, change.is_blocked) {
-        (Some(t), true) => format!("  due to {t} (blocked)"),
-        (Some(t), false) => format!("  due to {t}"),
+        (Some(reason), true) => format!("  due to {reason} (blocked)"),
+        (Some(reason), false) => format!("  due to {reason}"),
         (None, true) => "  blocked".to_owned(),
         (None, false) => String::new(),
     }

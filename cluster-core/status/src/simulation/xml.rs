@@ -3,7 +3,7 @@
 use crate::build::{nodes, resources};
 use crate::show::Show;
 use crate::types::Status;
-use crate::xml::{add, entry_xml, failure_xml, finish_result, node_xml, result_document, yes};
+use crate::xml::{add, bool_text, entry_xml, failure_xml, finish_result, node_xml, result_document};
 use rhapsody_cib::{Cib, Score};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::place::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
@@ -22,7 +22,8 @@ pub struct SimulationXml {
 }
 
 impl SimulationXml {
-    /// `request` is the command line, which the document repeats.
+    /// `request` is the command line, which the document repeats. `scores` and `utilization` say which of the two the
+    /// simulation reports.
     pub fn new(request: &str, scores: bool, utilization: bool) -> SimulationXml {
         let doc = result_document(request);
         let scores = match (scores, utilization) {
@@ -39,13 +40,14 @@ impl SimulationXml {
         self
     }
 
+    /// Completes the document with a successful status, and serializes it.
     pub fn finish(self) -> String {
         finish_result(self.doc, 0, &[])
     }
 
-    fn amounts(&mut self, at: Element, amounts: &Amounts) {
+    fn amounts(&mut self, parent: Element, amounts: &Amounts) {
         for (name, amount) in amounts {
-            let element = self.doc.append(at, name);
+            let element = self.doc.append(parent, name);
             self.doc.set_text(element, &amount.to_string());
         }
     }
@@ -60,25 +62,25 @@ impl Output for SimulationXml {
             When::After => "revised_cluster_status",
         };
         let (root, out) = (self.doc.root(), &mut self.doc);
-        let at = add(out, root, name, &[]);
-        let all = add(out, at, "nodes", &[]);
+        let parent = add(out, root, name, &[]);
+        let list = add(out, parent, "nodes", &[]);
         nodes(doc, cluster).iter().for_each(|node| {
-            node_xml(out, all, node);
+            node_xml(out, list, node);
         });
-        let all = add(out, at, "resources", &[]);
-        resources(doc, cluster).iter().for_each(|entry| entry_xml(out, all, entry, &Show::default()));
+        let list = add(out, parent, "resources", &[]);
+        resources(doc, cluster).iter().for_each(|entry| entry_xml(out, list, entry, &Show::default()));
         if !self.attributes && !self.failcounts {
             return;
         }
         let Ok(cib) = Cib::try_from(doc.clone()) else { return };
         let status = Status::of(&cib, cluster, cluster.now);
         if self.attributes {
-            status.attributes_xml(out, at);
+            status.attributes_xml(out, parent);
         }
         if self.failcounts {
-            status.histories_xml(out, at, false);
+            status.histories_xml(out, parent, false);
             if !status.failures.is_empty() {
-                let failures = add(out, at, "failures", &[]);
+                let failures = add(out, parent, "failures", &[]);
                 status.failures.iter().for_each(|failure| failure_xml(out, failures, failure));
             }
         }
@@ -86,59 +88,60 @@ impl Output for SimulationXml {
 
     fn modifications(&mut self, modifications: &[Modification]) {
         let (root, doc) = (self.doc.root(), &mut self.doc);
-        let at = add(doc, root, "modifications", &[]);
+        let parent = add(doc, root, "modifications", &[]);
         for modification in modifications {
             let node = |doc: &mut Document, action, node: &str| {
-                add(doc, at, "modify_node", &[("action", action), ("node", node)]);
+                add(doc, parent, "modify_node", &[("action", action), ("node", node)]);
             };
             let ticket = |doc: &mut Document, action, ticket: &str| {
-                add(doc, at, "modify_ticket", &[("action", action), ("ticket", ticket)]);
+                add(doc, parent, "modify_ticket", &[("action", action), ("ticket", ticket)]);
             };
             match modification {
-                Modification::Quorum(v) => doc.set_attr(at, "quorum", v),
-                Modification::Watchdog(v) => doc.set_attr(at, "watchdog", v),
-                Modification::NodeUp(n) => node(doc, "Online", n),
-                Modification::NodeDown(n) => node(doc, "Offline", n),
-                Modification::NodeFail(n) => node(doc, "Failing", n),
-                Modification::Grant(t) => ticket(doc, "Granting", t),
-                Modification::Revoke(t) => ticket(doc, "Revoking", t),
-                Modification::Standby(t) => ticket(doc, "Standby", t),
-                Modification::Activate(t) => ticket(doc, "Activating", t),
+                Modification::Quorum(value) => doc.set_attr(parent, "quorum", value),
+                Modification::Watchdog(value) => doc.set_attr(parent, "watchdog", value),
+                Modification::NodeUp(name) => node(doc, "Online", name),
+                Modification::NodeDown(name) => node(doc, "Offline", name),
+                Modification::NodeFail(name) => node(doc, "Failing", name),
+                Modification::Grant(id) => ticket(doc, "Granting", id),
+                Modification::Revoke(id) => ticket(doc, "Revoking", id),
+                Modification::Standby(id) => ticket(doc, "Standby", id),
+                Modification::Activate(id) => ticket(doc, "Activating", id),
                 Modification::Operation(spec) => {
-                    add(doc, at, "inject_spec", &[("spec", spec)]);
+                    add(doc, parent, "inject_spec", &[("spec", spec)]);
                 }
-                Modification::Attribute(a) => attribute(doc, at, a),
+                Modification::Attribute(injected) => add_injected_attribute(doc, parent, injected),
             }
         }
     }
 
     fn scores(&mut self, lines: &[ScoreLine]) {
         let root = self.doc.root();
-        let at = add(&mut self.doc, root, self.scores, &[]);
+        let parent = add(&mut self.doc, root, self.scores, &[]);
         for line in lines {
             match line {
                 ScoreLine::Allocation { function, resource, node, score } => {
                     let score = Score(*score).to_string();
                     let values =
                         [("function", *function), ("node", node), ("score", &score), ("id", resource)];
-                    add(&mut self.doc, at, "node_weight", &values);
+                    add(&mut self.doc, parent, "node_weight", &values);
                 }
                 ScoreLine::Promotion { resource, node, score } => {
                     let score = Score(*score).to_string();
                     let element =
-                        add(&mut self.doc, at, "promotion_score", &[("id", resource), ("score", &score)]);
+                        add(&mut self.doc, parent, "promotion_score", &[("id", resource), ("score", &score)]);
                     if let Some(node) = node {
                         self.doc.set_attr(element, "node", node);
                     }
                 }
                 ScoreLine::Capacity { comment, node, amounts } => {
-                    let element = add(&mut self.doc, at, "capacity", &[("node", node), ("comment", comment)]);
+                    let element =
+                        add(&mut self.doc, parent, "capacity", &[("node", node), ("comment", comment)]);
                     self.amounts(element, amounts);
                 }
                 ScoreLine::Utilization { resource, node, amounts } => {
                     let values =
                         [("resource", resource.as_str()), ("node", node), ("function", UTILIZATION_FUNCTION)];
-                    let element = add(&mut self.doc, at, "utilization", &values);
+                    let element = add(&mut self.doc, parent, "utilization", &values);
                     self.amounts(element, amounts);
                 }
             }
@@ -147,46 +150,46 @@ impl Output for SimulationXml {
 
     fn summary(&mut self, changes: &[Change]) {
         let (root, doc) = (self.doc.root(), &mut self.doc);
-        let at = add(doc, root, "actions", &[]);
+        let parent = add(doc, root, "actions", &[]);
         for change in changes {
             match change {
                 Change::Fence { task, node, reason, .. } => {
                     let reason = reason.as_deref().unwrap_or("");
-                    add(doc, at, "node_action", &[("task", task), ("node", node), ("reason", reason)]);
+                    add(doc, parent, "node_action", &[("task", task), ("node", node), ("reason", reason)]);
                 }
-                Change::Resource(change) => resource_change(doc, at, change),
+                Change::Resource(change) => add_resource_change(doc, parent, change),
             }
         }
     }
 
     fn steps(&mut self, steps: &[Step]) {
         let (root, doc) = (self.doc.root(), &mut self.doc);
-        let at = add(doc, root, "transition", &[]);
+        let parent = add(doc, root, "transition", &[]);
         for step in steps {
             match step {
                 Step::Pseudo { task, node } => {
-                    let element = add(doc, at, "pseudo_action", &[("task", task)]);
+                    let element = add(doc, parent, "pseudo_action", &[("task", task)]);
                     if let Some(node) = node {
                         doc.set_attr(element, "node", node);
                     }
                 }
                 Step::Fencing { target, action } => {
-                    add(doc, at, "fencing_action", &[("target", target), ("op", action)]);
+                    add(doc, parent, "fencing_action", &[("target", target), ("op", action)]);
                 }
                 Step::Cluster { task, resource, node } => {
-                    let element = add(doc, at, "cluster_action", &[("task", task), ("node", node)]);
+                    let element = add(doc, parent, "cluster_action", &[("task", task), ("node", node)]);
                     if let Some(resource) = resource {
                         doc.set_attr(element, "id", resource);
                     }
                 }
                 Step::Resource { resource, task, interval_ms, node } => {
                     let values = [("resource", resource.as_str()), ("op", task), ("node", node)];
-                    let element = add(doc, at, "rsc_action", &values);
+                    let element = add(doc, parent, "rsc_action", &values);
                     if *interval_ms > 0 {
                         doc.set_attr(element, "interval", &interval_ms.to_string());
                     }
                 }
-                Step::Attribute(a) => attribute(doc, at, a),
+                Step::Attribute(injected) => add_injected_attribute(doc, parent, injected),
                 // The schema has no elements for these.
                 Step::Failed { .. } | Step::Incomplete => {}
             }
@@ -194,38 +197,38 @@ impl Output for SimulationXml {
     }
 }
 
-fn attribute(doc: &mut Document, at: Element, a: &InjectedAttribute) {
+fn add_injected_attribute(doc: &mut Document, parent: Element, injected: &InjectedAttribute) {
     let values = [
-        ("name", a.name.as_str()),
-        ("value", &a.value),
+        ("name", injected.name.as_str()),
+        ("value", &injected.value),
         ("node_path", "/node_state"),
-        ("cib_node", &a.node_id),
+        ("cib_node", &injected.node_id),
     ];
-    add(doc, at, "inject_attr", &values);
+    add(doc, parent, "inject_attr", &values);
 }
 
 /// A move has `source` and `dest`; every other change has `node`.
-fn resource_change(doc: &mut Document, at: Element, change: &ResourceChange) {
+fn add_resource_change(doc: &mut Document, parent: Element, change: &ResourceChange) {
     let action = change.change.to_ascii_lowercase();
-    let e = add(doc, at, "rsc_action", &[("action", &action), ("resource", &change.id)]);
+    let element = add(doc, parent, "rsc_action", &[("action", &action), ("resource", &change.id)]);
     match (&change.from, &change.to) {
         (Some(from), Some(to)) if from != to => {
-            doc.set_attr(e, "source", from);
-            doc.set_attr(e, "dest", to);
+            doc.set_attr(element, "source", from);
+            doc.set_attr(element, "dest", to);
         }
-        (Some(node), _) | (None, Some(node)) => doc.set_attr(e, "node", node),
+        (Some(node), _) | (None, Some(node)) => doc.set_attr(element, "node", node),
         (None, None) => {}
     }
     if change.needs_role() {
-        doc.set_attr(e, "role", change.role.as_str());
+        doc.set_attr(element, "role", change.role.as_str());
         if change.role != change.next_role && change.to.is_some() {
-            doc.set_attr(e, "next-role", change.next_role.as_str());
+            doc.set_attr(element, "next-role", change.next_role.as_str());
         }
     }
     if let Some(reason) = &change.reason {
-        doc.set_attr(e, "reason", reason);
+        doc.set_attr(element, "reason", reason);
     }
     if change.is_blocked {
-        doc.set_attr(e, "blocked", yes(true));
+        doc.set_attr(element, "blocked", bool_text(true));
     }
 }

@@ -2,7 +2,7 @@
 
 mod summary;
 
-pub(crate) use summary::disabled;
+pub(crate) use summary::management_banner;
 
 use crate::lines::{self, Line, State, Titled, history_sections, node_attributes, resource_section};
 use crate::show::{Section, Show};
@@ -11,12 +11,14 @@ use rhapsody_text::printable;
 use std::fmt::Write;
 
 impl Status {
+    /// Renders the sections that `show` selects.
     pub fn text(&self, show: &Show) -> String {
         let mut sections = vec![summary::text(self, show)];
         if show.sections.has(Section::Nodes) && !self.nodes.is_empty() {
-            let lines = match show.by_node {
-                true => lines::nodes::with_resources(self, show),
-                false => lines::nodes::list(&self.nodes, show),
+            let lines = if show.by_node {
+                lines::nodes::with_resources(self, show)
+            } else {
+                lines::nodes::list(&self.nodes, show)
             };
             sections.push(titled(&Titled { title: "Node List", lines }, show.colours));
         }
@@ -36,31 +38,32 @@ impl Status {
 
     /// One line for each primitive of the list, and for the nodes of each clone: no headings, no marks.
     pub fn flat_lines(&self, show: &Show) -> Vec<String> {
-        fn flat(lines: &[Line], all: &mut Vec<String>) {
+        fn collect_leaves(lines: &[Line], leaves: &mut Vec<String>) {
             for line in lines {
                 match &line.below {
-                    Some(below) => flat(below, all),
-                    None => all.push(printable::line(&line.text).into_owned()),
+                    Some(below) => collect_leaves(below, leaves),
+                    None => leaves.push(printable::line(&line.text).into_owned()),
                 }
             }
         }
-        let mut all = Vec::new();
-        flat(&lines::resources::list(&self.resources, show), &mut all);
-        all
+        let mut leaves = Vec::new();
+        collect_leaves(&lines::resources::list(&self.resources, show), &mut leaves);
+        leaves
     }
 }
 
 fn titled(section: &Titled, colours: bool) -> String {
     let mut text = format!("{}:\n", section.title);
-    write_in(&mut text, &section.lines, 0, colours);
+    write_coloured(&mut text, &section.lines, 0, colours);
     text
 }
 
+/// Appends `lines` as a bulleted list without colours, indented by `depth` further levels.
 pub(crate) fn write(text: &mut String, lines: &[Line], depth: usize) {
-    write_in(text, lines, depth, false);
+    write_coloured(text, lines, depth, false);
 }
 
-fn write_in(text: &mut String, lines: &[Line], depth: usize, colours: bool) {
+fn write_coloured(text: &mut String, lines: &[Line], depth: usize, colours: bool) {
     for line in lines {
         // A bundle's only replica has an empty heading. Its parts keep the indentation that they would have below
         // one.
@@ -70,7 +73,7 @@ fn write_in(text: &mut String, lines: &[Line], depth: usize, colours: bool) {
             let _ =
                 writeln!(text, "{}* {on}{}{off}{colon}", "  ".repeat(depth + 1), printable::line(&line.text));
         }
-        write_in(text, line.below.as_deref().unwrap_or_default(), depth + 1, colours);
+        write_coloured(text, line.below.as_deref().unwrap_or_default(), depth + 1, colours);
     }
 }
 

@@ -35,13 +35,13 @@ pub fn text(status: &Status, show: &Show) -> String {
         write(&mut text, &lines.into_iter().map(Line::new).collect::<Vec<_>>(), 0);
     }
     if has(Section::MaintenanceMode) {
-        text.push_str(disabled(summary.maintenance_mode, summary.stop_all_resources));
+        text.push_str(management_banner(summary.maintenance_mode, summary.stop_all_resources));
     }
     text
 }
 
 /// The banner that is shown when resource management is disabled.
-pub(crate) fn disabled(maintenance: bool, stop_all: bool) -> &'static str {
+pub(crate) fn management_banner(maintenance: bool, stop_all: bool) -> &'static str {
     match (maintenance, stop_all) {
         (true, _) => {
             "\n              *** Resource management is DISABLED ***\n  The cluster will not attempt to start, stop or \

@@ -1,27 +1,27 @@
 //! Writes operation histories and failures as XML.
 
-use super::{add, yes};
+use super::{add, bool_text};
 use crate::types::{Failure, NodeHistory};
 use crate::words;
 use rhapsody_xml::{Document, Element};
 
 pub(crate) fn history_xml(doc: &mut Document, parent: Element, node: &NodeHistory) {
-    let at = add(doc, parent, "node", &[("name", &node.node)]);
+    let node_element = add(doc, parent, "node", &[("name", &node.node)]);
     for resource in &node.resources {
-        let orphan = yes(resource.orphan);
-        let at = add(doc, at, "resource_history", &[("id", &resource.id), ("orphan", orphan)]);
-        doc.set_attr(at, "removed", orphan);
-        doc.set_attr(at, "migration-threshold", &resource.migration_threshold.to_string());
+        let orphan = bool_text(resource.orphan);
+        let element = add(doc, node_element, "resource_history", &[("id", &resource.id), ("orphan", orphan)]);
+        doc.set_attr(element, "removed", orphan);
+        doc.set_attr(element, "migration-threshold", &resource.migration_threshold.to_string());
         if resource.fail_count > 0 {
-            doc.set_attr(at, "fail-count", &resource.fail_count.to_string());
-            if let Some(when) = resource.last_failure {
-                doc.set_attr(at, "last-failure", &words::date(when));
+            doc.set_attr(element, "fail-count", &resource.fail_count.to_string());
+            if let Some(time) = resource.last_failure {
+                doc.set_attr(element, "last-failure", &words::date(time));
             }
         }
         for op in &resource.operations {
-            let at = add(
+            let element = add(
                 doc,
-                at,
+                element,
                 "operation_history",
                 &[
                     ("call", &op.call),
@@ -31,26 +31,26 @@ pub(crate) fn history_xml(doc: &mut Document, parent: Element, node: &NodeHistor
                 ],
             );
             if op.interval_ms > 0 {
-                doc.set_attr(at, "interval", &format!("{}ms", op.interval_ms));
+                doc.set_attr(element, "interval", &format!("{}ms", op.interval_ms));
             }
-            if let Some(when) = op.last_rc_change {
-                doc.set_attr(at, "last-rc-change", &words::date(when));
+            if let Some(time) = op.last_rc_change {
+                doc.set_attr(element, "last-rc-change", &words::date(time));
             }
             if let Some(ms) = &op.exec_time {
-                doc.set_attr(at, "exec-time", &format!("{ms}ms"));
+                doc.set_attr(element, "exec-time", &format!("{ms}ms"));
             }
             if let Some(ms) = &op.queue_time {
-                doc.set_attr(at, "queue-time", &format!("{ms}ms"));
+                doc.set_attr(element, "queue-time", &format!("{ms}ms"));
             }
         }
     }
 }
 
 pub(crate) fn failure_xml(doc: &mut Document, parent: Element, failure: &Failure) {
-    let at = doc.append(parent, "failure");
+    let element = doc.append(parent, "failure");
     match &failure.op_key {
-        Some(key) => doc.set_attr(at, "op_key", key),
-        None => doc.set_attr(at, "id", &failure.id),
+        Some(key) => doc.set_attr(element, "op_key", key),
+        None => doc.set_attr(element, "id", &failure.id),
     }
     let reason = if failure.has_reason { &failure.exit_reason } else { "none" };
     for (name, value) in [
@@ -61,16 +61,16 @@ pub(crate) fn failure_xml(doc: &mut Document, parent: Element, failure: &Failure
         ("call", &failure.call),
         ("status", failure.status),
     ] {
-        doc.set_attr(at, name, value);
+        doc.set_attr(element, name, value);
     }
-    let Some(when) = failure.last_rc_change else { return };
-    doc.set_attr(at, "last-rc-change", &words::iso_date(when));
+    let Some(time) = failure.last_rc_change else { return };
+    doc.set_attr(element, "last-rc-change", &words::iso_date(time));
     if !failure.queued.is_empty() {
-        doc.set_attr(at, "queued", &failure.queued);
+        doc.set_attr(element, "queued", &failure.queued);
     }
     if !failure.exec.is_empty() {
-        doc.set_attr(at, "exec", &failure.exec);
+        doc.set_attr(element, "exec", &failure.exec);
     }
-    doc.set_attr(at, "interval", &failure.interval_ms.to_string());
-    doc.set_attr(at, "task", &failure.task);
+    doc.set_attr(element, "interval", &failure.interval_ms.to_string());
+    doc.set_attr(element, "task", &failure.task);
 }

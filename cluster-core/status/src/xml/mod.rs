@@ -26,7 +26,7 @@ pub(crate) fn add(doc: &mut Document, parent: Element, name: &str, attributes: &
     element
 }
 
-pub(crate) fn yes(value: bool) -> &'static str {
+pub(crate) fn bool_text(value: bool) -> &'static str {
     if value { "true" } else { "false" }
 }
 
@@ -45,9 +45,9 @@ pub fn finish_result(mut doc: Document, code: i32, errors: &[String]) -> String 
     let status =
         add(&mut doc, root, "status", &[("code", &code.to_string()), ("message", words::exit(code))]);
     if !errors.is_empty() {
-        let all = add(&mut doc, status, "errors", &[]);
+        let list = add(&mut doc, status, "errors", &[]);
         for error in errors {
-            let element = add(&mut doc, all, "error", &[]);
+            let element = add(&mut doc, list, "error", &[]);
             doc.set_text(element, error);
         }
     }
@@ -60,8 +60,8 @@ pub fn finish_result(mut doc: Document, code: i32, errors: &[String]) -> String 
 
 /// Removes what the schema of Pacemaker 2.1.5 does not allow. Our clusters have that release's feature set.
 fn restrict_to_2_1(doc: &mut Document, root: Element) {
-    let all: Vec<Element> = doc.descendants(root).collect();
-    for element in all {
+    let elements: Vec<Element> = doc.descendants(root).collect();
+    for element in elements {
         let is_newer: fn(&str) -> bool = match doc.name(element) {
             "cluster_options" => |name| name.starts_with("fencing-"),
             "ticket" => |name| !["id", "status", "standby", "last-granted"].contains(&name),
@@ -78,7 +78,7 @@ fn restrict_to_2_1(doc: &mut Document, root: Element) {
 }
 
 impl Status {
-    /// The whole document.
+    /// Renders the whole `<pacemaker-result>` document. `request` is the command line.
     pub fn xml(&self, request: &str, show: &Show) -> String {
         let mut doc = result_document(request);
         let root = doc.root();
@@ -114,7 +114,8 @@ impl Status {
         self.resources.iter().for_each(|entry| entry_xml(doc, parent, entry, show));
     }
 
-    /// An empty list is omitted, except for the resource list of a filtered status.
+    /// Appends the selected sections to `root`. An empty list is omitted, except for the resource list of a filtered
+    /// status.
     fn sections_xml(&self, doc: &mut Document, root: Element, show: &Show) {
         let shows = |section| show.sections.has(section);
         if show.sections.any(Sections::SUMMARY.with(Sections::of(Section::Options))) {
@@ -123,9 +124,9 @@ impl Status {
         if shows(Section::Nodes) {
             let nodes = add(doc, root, "nodes", &[]);
             for node in &self.nodes {
-                let at = node_xml(doc, nodes, node);
+                let element = node_xml(doc, nodes, node);
                 if show.by_node {
-                    self.running_xml(doc, at, node, show);
+                    self.running_xml(doc, element, node, show);
                 }
             }
         }
@@ -154,17 +155,17 @@ impl Status {
         if shows(Section::Bans) {
             self.bans_xml(doc, root);
         }
-        if self.is_ours() {
+        if self.is_embedded_engine() {
             restrict_to_2_1(doc, root);
         }
     }
 
-    fn running_xml(&self, doc: &mut Document, at: Element, node: &Node, show: &Show) {
-        let all: Vec<_> = self.resources.iter().flat_map(|entry| entry.primitives()).collect();
+    fn running_xml(&self, doc: &mut Document, parent: Element, node: &Node, show: &Show) {
+        let primitives: Vec<_> = self.resources.iter().flat_map(|entry| entry.primitives()).collect();
         let show = Show { description: true, ..show.clone() };
         for id in &node.resources {
-            if let Some(rsc) = all.iter().find(|rsc| rsc.instance == *id) {
-                resources::resource_xml(doc, at, rsc, &show);
+            if let Some(rsc) = primitives.iter().find(|rsc| rsc.instance == *id) {
+                resources::resource_xml(doc, parent, rsc, &show);
             }
         }
     }
@@ -177,12 +178,11 @@ impl Status {
         let history = add(doc, root, "node_history", &[]);
         for node in &self.node_history {
             let mut node = node.clone();
-            match operations {
-                true => node.resources.retain(|r| !r.operations.is_empty()),
-                false => {
-                    node.resources.retain(|r| r.fail_count > 0);
-                    node.resources.iter_mut().for_each(|r| r.operations.clear());
-                }
+            if operations {
+                node.resources.retain(|r| !r.operations.is_empty());
+            } else {
+                node.resources.retain(|r| r.fail_count > 0);
+                node.resources.iter_mut().for_each(|r| r.operations.clear());
             }
             if !node.resources.is_empty() {
                 history_xml(doc, history, &node);
@@ -194,9 +194,9 @@ impl Status {
         if self.fencing.is_empty() {
             return;
         }
-        let all = add(doc, root, "fence_history", &[("status", "0")]);
+        let list = add(doc, root, "fence_history", &[("status", "0")]);
         for event in &self.fencing {
-            fence_event_xml(doc, all, event);
+            fence_event_xml(doc, list, event);
         }
     }
 
@@ -206,14 +206,14 @@ impl Status {
         }
         let bans = add(doc, root, "bans", &[]);
         for ban in &self.bans {
-            let promoted = yes(ban.promoted_only);
+            let promoted = bool_text(ban.promoted_only);
             let weight = ban.weight.to_string();
-            let at =
+            let element =
                 add(doc, bans, "ban", &[("id", &ban.id), ("resource", &ban.resource), ("node", &ban.node)]);
             for (name, value) in
                 [("weight", weight.as_str()), ("promoted-only", promoted), ("master_only", promoted)]
             {
-                doc.set_attr(at, name, value);
+                doc.set_attr(element, name, value);
             }
         }
     }
@@ -222,12 +222,16 @@ impl Status {
         if self.node_attributes.is_empty() {
             return;
         }
-        let all = add(doc, root, "node_attributes", &[]);
+        let list = add(doc, root, "node_attributes", &[]);
         for node in &self.node_attributes {
-            let at = add(doc, all, "node", &[("name", &node.node)]);
+            let node_element = add(doc, list, "node", &[("name", &node.node)]);
             for attribute in &node.attributes {
-                let element =
-                    add(doc, at, "attribute", &[("name", &attribute.name), ("value", &attribute.value)]);
+                let element = add(
+                    doc,
+                    node_element,
+                    "attribute",
+                    &[("name", &attribute.name), ("value", &attribute.value)],
+                );
                 if let Some(expected) = attribute.expected {
                     doc.set_attr(element, "expected", &expected.to_string());
                 }
@@ -239,16 +243,17 @@ impl Status {
         if self.tickets.is_empty() {
             return;
         }
-        let all = add(doc, root, "tickets", &[]);
+        let list = add(doc, root, "tickets", &[]);
         for ticket in &self.tickets {
             let status = if ticket.granted { "granted" } else { "revoked" };
-            let values = [("id", ticket.id.as_str()), ("status", status), ("standby", yes(ticket.standby))];
-            let at = add(doc, all, "ticket", &values);
+            let values =
+                [("id", ticket.id.as_str()), ("status", status), ("standby", bool_text(ticket.standby))];
+            let element = add(doc, list, "ticket", &values);
             for (name, value) in &ticket.attributes {
-                doc.set_attr(at, name, value);
+                doc.set_attr(element, name, value);
             }
-            if let Some(when) = ticket.last_granted {
-                doc.set_attr(at, "last-granted", &words::date(when));
+            if let Some(time) = ticket.last_granted {
+                doc.set_attr(element, "last-granted", &words::date(time));
             }
         }
     }
@@ -264,39 +269,39 @@ pub(crate) fn node_xml(doc: &mut Document, parent: Element, node: &Node) -> Elem
         NodeKind::Member => "member",
         NodeKind::Remote | NodeKind::Guest => "remote",
     };
-    let at = add(doc, parent, "node", &[("name", &node.name), ("id", &node.id)]);
+    let element = add(doc, parent, "node", &[("name", &node.name), ("id", &node.id)]);
     for (name, value) in [
-        ("online", yes(node.online)),
-        ("standby", yes(node.standby)),
-        ("standby_onfail", yes(node.standby_onfail)),
-        ("maintenance", yes(node.maintenance)),
-        ("pending", yes(node.pending)),
-        ("unclean", yes(node.unclean)),
+        ("online", bool_text(node.online)),
+        ("standby", bool_text(node.standby)),
+        ("standby_onfail", bool_text(node.standby_onfail)),
+        ("maintenance", bool_text(node.maintenance)),
+        ("pending", bool_text(node.pending)),
+        ("unclean", bool_text(node.unclean)),
         ("health", health),
     ] {
-        doc.set_attr(at, name, value);
+        doc.set_attr(element, name, value);
     }
-    if let Some(set) = &node.feature_set {
-        doc.set_attr(at, "feature_set", set);
+    if let Some(feature_set) = &node.feature_set {
+        doc.set_attr(element, "feature_set", feature_set);
     }
     for (name, value) in [
-        ("shutdown", yes(node.shutdown)),
-        ("expected_up", yes(node.expected_up)),
-        ("is_dc", yes(node.is_dc)),
+        ("shutdown", bool_text(node.shutdown)),
+        ("expected_up", bool_text(node.expected_up)),
+        ("is_dc", bool_text(node.is_dc)),
         ("resources_running", &node.resources.len().to_string()),
         ("type", kind),
     ] {
-        doc.set_attr(at, name, value);
+        doc.set_attr(element, name, value);
     }
     if let Some(container) = &node.id_as_resource {
-        doc.set_attr(at, "id_as_resource", container);
+        doc.set_attr(element, "id_as_resource", container);
     }
-    at
+    element
 }
 
-/// Appends one fencing event to `all`.
-pub fn fence_event_xml(doc: &mut Document, all: Element, event: &FenceEvent) {
-    let at = add(doc, all, "fence_event", &[("action", &event.action), ("target", &event.target)]);
+/// Appends one fencing event to `parent`.
+pub fn fence_event_xml(doc: &mut Document, parent: Element, event: &FenceEvent) {
+    let element = add(doc, parent, "fence_event", &[("action", &event.action), ("target", &event.target)]);
     let completed = event.completed.map(words::iso_date);
     let pending = (event.state == FenceState::Pending).then(|| "1".to_owned());
     for (name, value) in [
@@ -308,7 +313,7 @@ pub fn fence_event_xml(doc: &mut Document, all: Element, event: &FenceEvent) {
         ("completed", completed.as_deref()),
     ] {
         if let Some(value) = value {
-            doc.set_attr(at, name, value);
+            doc.set_attr(element, name, value);
         }
     }
 }
