@@ -37,6 +37,7 @@ impl Priority {
     }
 }
 
+/// One line of the log, without its time and node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     pub priority: Priority,
@@ -82,7 +83,7 @@ pub fn concerns(event: &Event) -> bool {
         data @ (EventData::OperationStarted { .. } | EventData::OperationDone { .. }) => {
             operation::summary(&data).is_some()
         }
-        data @ EventData::Attribute { .. } => attribute(&data).is_some(),
+        data @ EventData::Attribute { .. } => attribute_line(&data).is_some(),
         EventData::ConfigVersion { num_updates, .. } => num_updates.is_none(),
         EventData::TransitionAborted { .. } | EventData::UnknownAction { .. } | EventData::ViewFailed {} => {
             false
@@ -111,7 +112,7 @@ impl Story {
         let ends_transition = matches!(data, EventData::TransitionEnded { .. });
         let mut lines = match data {
             EventData::ViewInstalled { members, before, anew, .. } => {
-                self.view(members, before, anew.unwrap_or_default())
+                self.view_lines(members, before, anew.unwrap_or_default())
             }
             EventData::OperationStarted { .. } | EventData::OperationDone { .. } => {
                 operation::summary(&data).into_iter().chain(operation::stderr(&data)).collect()
@@ -123,27 +124,29 @@ impl Story {
         for failover in self.failovers.observe(event) {
             match failover.duration_ms {
                 None => {
-                    lines.extend(self.relapse(&failover));
+                    lines.extend(self.correct_last_failover(&failover));
                     lines.push(line(Priority::Notice, format!("Start fail-over: {}.", failover.reason())))
                 }
-                Some(_) if ends_transition => lines.push(failover_end(self.ended.insert(failover))),
+                Some(_) if ends_transition => lines.push(failover_end_line(self.ended.insert(failover))),
                 Some(_) => {}
             }
         }
         lines
     }
 
-    /// The text of an earlier line that the last event has proved wrong, and its replacement. A log that is written
-    /// as events happen gets an additional line instead.
+    /// If the last event has disproved an earlier line, returns that line's text and its replacement. It is for callers
+    /// that can still edit their output; [`Story::tell`] also returns a correcting line for those that cannot.
     pub fn take_withdrawn(&mut self) -> Option<(String, Line)> {
         self.withdrawn.take()
     }
 
-    fn relapse(&mut self, next: &Failover) -> Option<Line> {
+    /// If `next` shows that a resource of the last failover did not stay up, corrects that failover's line and returns
+    /// a line that reports it.
+    fn correct_last_failover(&mut self, next: &Failover) -> Option<Line> {
         let ended = self.ended.as_mut()?;
-        let before = failover_end(ended).text;
+        let before = failover_end_line(ended).text;
         ended.note_relapse(next).then_some(())?;
-        self.withdrawn = Some((before, failover_end(ended)));
+        self.withdrawn = Some((before, failover_end_line(ended)));
         let (resource, node) = (next.resource.as_ref()?, &next.node);
         Some(line(
             Priority::Error,
@@ -151,6 +154,7 @@ impl Story {
         ))
     }
 
+    /// The line for an event that has at most one. `text` is the event's own text from the journal.
     fn single_line(&mut self, data: EventData, text: &str) -> Option<Line> {
         use Priority::{Error, Info, Notice, Warning};
         let as_written = |priority| line(priority, sentence(text));
@@ -179,9 +183,10 @@ impl Story {
             EventData::Quorum { quorate, .. } if self.quorate == Some(quorate) => return None,
             EventData::Quorum { quorate, .. } => {
                 self.quorate = Some(quorate);
-                match quorate {
-                    true => line(Notice, "The cluster has quorum."),
-                    false => line(Warning, "The cluster has no quorum."),
+                if quorate {
+                    line(Notice, "The cluster has quorum.")
+                } else {
+                    line(Warning, "The cluster has no quorum.")
                 }
             }
             EventData::Dc { node } if self.dc.as_ref() == Some(&node) => return None,
@@ -192,7 +197,7 @@ impl Story {
             }
             EventData::Command { .. } if std::mem::take(&mut self.changed) => return None,
             EventData::Command { user, command } => line(Info, format!("User {user} ran {command}.")),
-            EventData::Attribute { .. } => return attribute(&data),
+            EventData::Attribute { .. } => return attribute_line(&data),
             EventData::ConfigDamaged
             | EventData::ConfigUnreadable {}
             | EventData::Disk { ok: false }
@@ -212,12 +217,12 @@ impl Story {
                 return None;
             }
             _ if data.topic() == Topic::Transition => return None,
-            _ if data.topic() == Topic::Fence => return self.fence(data, text),
+            _ if data.topic() == Topic::Fence => return self.fence_line(data, text),
             _ => as_written(Notice),
         })
     }
 
-    fn view(
+    fn view_lines(
         &mut self,
         members: Vec<String>,
         before: Option<Vec<String>>,
@@ -245,7 +250,7 @@ impl Story {
         lines
     }
 
-    fn fence(&mut self, data: EventData, text: &str) -> Option<Line> {
+    fn fence_line(&mut self, data: EventData, text: &str) -> Option<Line> {
         use Priority::{Error, Notice, Warning};
         Some(match data {
             EventData::FenceStarted { action, .. } | EventData::FenceSucceeded { action, .. }
@@ -276,31 +281,32 @@ impl Story {
     }
 }
 
-fn failover_end(failover: &Failover) -> Line {
-    let (took, places) = (seconds(failover.duration_ms.unwrap_or(0)), failover.places());
-    let places = if places.is_empty() { places } else { format!(": {places}") };
+fn failover_end_line(failover: &Failover) -> Line {
+    let (duration, locations) = (seconds(failover.duration_ms.unwrap_or(0)), failover.places());
+    let locations = if locations.is_empty() { locations } else { format!(": {locations}") };
     if failover.not_recovered.is_empty() {
-        return line(Priority::Notice, format!("Fail-over is complete after {took}{places}."));
+        return line(Priority::Notice, format!("Fail-over is complete after {duration}{locations}."));
     }
     let missing = Vec::from_iter(failover.not_recovered.clone()).join(", ");
     line(
         Priority::Error,
         format!(
-            "Fail-over has ended after {took} without recovering {missing}{}.",
-            places.replacen(':', "; running:", 1)
+            "Fail-over has ended after {duration} without recovering {missing}{}.",
+            locations.replacen(':', "; running:", 1)
         ),
     )
 }
 
-/// The cluster's own attributes have no line, because they follow from events that have one.
-fn attribute(data: &EventData) -> Option<Line> {
+/// The line for a changed node attribute. The cluster's own attributes have none, because they follow from events that
+/// have one.
+fn attribute_line(data: &EventData) -> Option<Line> {
     let EventData::Attribute { node, name, value, threshold } = data else { return None };
     if let Some(notice) = notice::Notice::read(node, name, value.as_deref()) {
         let priority = if value.is_some() { Priority::Warning } else { Priority::Info };
         return Some(line(priority, sentence(&notice.text)));
     }
-    let own = ["fail-count-", "last-failure-", "#"].iter().any(|own| name.starts_with(own));
-    if own || matches!(name.as_str(), "shutdown" | "probe_complete") {
+    let is_internal = ["fail-count-", "last-failure-", "#"].iter().any(|prefix| name.starts_with(prefix));
+    if is_internal || matches!(name.as_str(), "shutdown" | "probe_complete") {
         return None;
     }
     let state = format!("Attribute {name} of node {node} is {}", value.as_deref().unwrap_or("gone"));

@@ -14,9 +14,11 @@ pub const ALERT_FAILED: &str = "#alert-failed-";
 pub const ALERT_UNSENT: &str = "#alert-unsent-";
 const ALERT_PREFIXES: [&str; 3] = [ALERT_UNUSABLE, ALERT_UNSENT, ALERT_FAILED];
 
+/// A failure of a check or an alert on one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Notice {
+    /// True for an alert, false for a check.
     pub is_of_alert: bool,
     /// The id of the check, alert or recipient.
     pub id: String,
@@ -46,15 +48,17 @@ impl Notice {
     /// The notices about configured checks and alerts. An alert has at most one for each node, even if it fails in
     /// several ways.
     pub fn all(cib: &Cib) -> Vec<Notice> {
-        let mut found = Vec::new();
+        let mut notices = Vec::new();
         for state in cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state")) {
             let node = cib.attr(state, "uname").unwrap_or_default();
-            let pairs =
-                cib.children_named(state, "transient_attributes").flat_map(|all| cib.descendants(all));
+            let pairs = cib
+                .children_named(state, "transient_attributes")
+                .flat_map(|attributes| cib.descendants(attributes));
             let mut pairs: Vec<(&str, &str)> = pairs
                 .filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
                 .filter(|(name, value)| name.starts_with('#') && !value.is_empty())
                 .collect();
+            // Only an alert's first notice is kept, so the order of `ALERT_PREFIXES` decides which one is shown.
             pairs.sort_by_key(|(name, _)| ALERT_PREFIXES.iter().position(|prefix| name.starts_with(prefix)));
             let mut owners = Vec::new();
             for notice in pairs.into_iter().filter_map(|(name, value)| Notice::read(node, name, Some(value)))
@@ -68,15 +72,16 @@ impl Notice {
                 let owner = cib.parent(object).filter(|_| cib.name(object) == "recipient").unwrap_or(object);
                 if !owners.contains(&owner) {
                     owners.push(owner);
-                    found.push(notice);
+                    notices.push(notice);
                 }
             }
         }
-        found
+        notices
     }
 }
 
-/// A check of a service leaves its attribute behind when it stops, and clears it at its next start.
+/// Whether the check is not running on this node. A check leaves its attribute behind when it stops, and clears it only
+/// at its next start.
 fn is_stopped(cib: &Cib, node_state: Element, check: &str) -> bool {
     let last = format!("{check}_last_0");
     let mut operations = cib.children_named(node_state, "lrm").flat_map(|lrm| cib.descendants(lrm));

@@ -3,7 +3,10 @@
 use crate::{Line, Priority, line, seconds};
 use rhapsody_protocol::EventData;
 
-/// The infinitive and the past tense.
+const OCF_SUCCESS: i32 = 0;
+const OCF_NOT_RUNNING: i32 = 7;
+
+/// The infinitive and the past tense that describe an operation; `None` for monitors and notifications.
 fn verbs(operation: &str) -> Option<(&'static str, &'static str)> {
     Some(match operation {
         "start" => ("start", "started"),
@@ -17,6 +20,7 @@ fn verbs(operation: &str) -> Option<(&'static str, &'static str)> {
     })
 }
 
+/// The line for the start or the result of an operation; `None` if it is not worth logging.
 pub fn summary(data: &EventData) -> Option<Line> {
     if let EventData::OperationStarted { node, resource, operation, .. } = data {
         let (infinitive, _) = verbs(operation)?;
@@ -44,7 +48,7 @@ pub fn summary(data: &EventData) -> Option<Line> {
             format!("Resource {resource} runs degraded on {node}. ({operation}, rc={rc})"),
         ),
         (verbs, true) => {
-            let what = match verbs {
+            let outcome = match verbs {
                 Some((infinitive, _)) => format!("could not {infinitive} on {node}"),
                 None if operation == "notify" => format!("failed a notification on {node}"),
                 None if *interval_ms == Some(0) => format!("could not be probed on {node}"),
@@ -54,14 +58,14 @@ pub fn summary(data: &EventData) -> Option<Line> {
                 None | Some("") => String::new(),
                 Some(reason) => format!(": {}", reason.trim_end_matches('.')),
             };
-            line(Priority::Error, format!("Resource {resource} {what}{reason}. ({operation}, rc={rc})"))
+            line(Priority::Error, format!("Resource {resource} {outcome}{reason}. ({operation}, rc={rc})"))
         }
         (Some((_, past)), false) => {
-            let took = seconds(exec_ms.unwrap_or(0));
-            line(Priority::Info, format!("Resource {resource} {past} on {node}. (rc={rc}, {took})"))
+            let duration = seconds(exec_ms.unwrap_or(0));
+            line(Priority::Info, format!("Resource {resource} {past} on {node}. (rc={rc}, {duration})"))
         }
         // This line explains why the cluster stops a service that systemd has started.
-        (None, false) if is_probe && (*rc, *target_rc) == (0, Some(7)) => line(
+        (None, false) if is_probe && (*rc, *target_rc) == (OCF_SUCCESS, Some(OCF_NOT_RUNNING)) => line(
             Priority::Notice,
             format!("Resource {resource} was found running on {node}. (monitor, rc={rc})"),
         ),

@@ -18,13 +18,13 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The cluster reacts to a cause within this time. Without a reaction, a later cause or change is unrelated.
 const REACTION_MS: u64 = 1_000;
 /// A transition that starts this long after an attribute has crossed a threshold is unrelated to it.
-const THRESHOLD_MS: u64 = 5_000;
+const THRESHOLD_REACTION_MS: u64 = 5_000;
 /// A failover ends after this long without events, if no transition runs.
-const IDLE_MS: u64 = 15_000;
+const IDLE_TIMEOUT_MS: u64 = 15_000;
 /// The idle limit during a transition. It is needed because only the DC logs an abort, and no end event follows it.
-const TRANSITION_MS: u64 = 120_000;
+const TRANSITION_TIMEOUT_MS: u64 = 120_000;
 /// The idle limit during an operation or fencing, whose end event may have been lost with a node.
-const BUSY_MS: u64 = 3_600_000;
+const BUSY_TIMEOUT_MS: u64 = 3_600_000;
 
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[non_exhaustive]
@@ -103,7 +103,7 @@ impl Failover {
     }
 
     /// Extends the phase `name` up to `time_ms`, and appends it first if it is not the last phase.
-    fn reach(&mut self, name: &'static str, time_ms: u64) {
+    fn extend_phase(&mut self, name: &'static str, time_ms: u64) {
         let start_ms = self.elapsed_ms();
         let duration_ms = time_ms.saturating_sub(self.started_ms + start_ms);
         match self.phases.last_mut().filter(|last| last.name == name) {
@@ -113,9 +113,10 @@ impl Failover {
     }
 }
 
+/// Follows one node's events in order, and reports the failovers that begin and end.
 #[derive(Debug, Default)]
 pub struct Tracker {
-    open: Option<Open>,
+    open: Option<OpenFailover>,
     members: Vec<String>,
     /// Nodes that announced their shutdown.
     leaving: BTreeSet<String>,
@@ -132,12 +133,15 @@ struct Suspicion {
     ended_by: Option<Detection>,
 }
 
+/// A failover in progress, with the state that decides when it ends.
 #[derive(Debug)]
-struct Open {
+struct OpenFailover {
     failover: Failover,
     /// The time of its latest event.
-    active_ms: u64,
+    last_event_ms: u64,
+    /// A transition has started since the failover began.
     has_transition: bool,
+    /// A transition is running.
     in_transition: bool,
     /// The node and resource of each operation in flight.
     operations: BTreeSet<(String, String)>,
@@ -158,7 +162,7 @@ impl Tracker {
     pub fn observe(&mut self, event: &Event) -> Vec<Failover> {
         let (data, now_ms) = (event.data(), event.wall_ms);
         let mut changes = Vec::from_iter(self.expire(now_ms));
-        let cause = self.cause(event, &data);
+        let cause = self.track_cause(event, &data);
         let is_settled = self.open.as_ref().is_some_and(|open| open.is_settled(now_ms));
         if is_settled && (cause.is_some() || changes_configuration(&data)) {
             changes.extend(self.end());
@@ -166,9 +170,9 @@ impl Tracker {
         if let Some(cause) = cause {
             let open = self.open.get_or_insert_with(|| {
                 changes.push(cause.clone());
-                Open::new(cause.clone())
+                OpenFailover::new(cause.clone())
             });
-            open.include(cause, now_ms);
+            open.add_cause(cause, now_ms);
         }
         match (&data, &mut self.open) {
             (EventData::Started { .. }, _) => {
@@ -187,7 +191,7 @@ impl Tracker {
     /// Ends and returns the failover in progress, if it has been idle for longer than its timeout.
     pub fn expire(&mut self, now_ms: u64) -> Option<Failover> {
         let open = self.open.as_ref()?;
-        if now_ms.saturating_sub(open.active_ms) > open.timeout_ms() { self.end() } else { None }
+        if now_ms.saturating_sub(open.last_event_ms) > open.timeout_ms() { self.end() } else { None }
     }
 
     fn end(&mut self) -> Option<Failover> {
@@ -195,8 +199,8 @@ impl Tracker {
         Some(Failover { duration_ms: Some(failover.elapsed_ms()), ..failover })
     }
 
-    /// The failover that this event would begin.
-    fn cause(&mut self, event: &Event, data: &EventData) -> Option<Failover> {
+    /// Updates the state that causes are derived from, and returns the failover that this event would begin.
+    fn track_cause(&mut self, event: &Event, data: &EventData) -> Option<Failover> {
         match data {
             EventData::Left { node } => _ = self.leaving.insert(node.clone()),
             EventData::PeerSuspected { node, silent_ms, ended_by } => {
@@ -206,7 +210,7 @@ impl Tracker {
             }
             EventData::ViewInstalled { members, before, anew, .. } => {
                 let previous = std::mem::replace(&mut self.members, members.clone());
-                return self.loss(
+                return self.detect_loss(
                     event,
                     before.as_ref().unwrap_or(&previous),
                     anew.as_deref().unwrap_or_default(),
@@ -223,8 +227,9 @@ impl Tracker {
                 self.crossed = Some(Failover { threshold: threshold.clone(), ..failover });
             }
             EventData::TransitionStarted { .. } => {
-                let is_recent =
-                    |crossed: &Failover| event.wall_ms.saturating_sub(crossed.started_ms) <= THRESHOLD_MS;
+                let is_recent = |crossed: &Failover| {
+                    event.wall_ms.saturating_sub(crossed.started_ms) <= THRESHOLD_REACTION_MS
+                };
                 return self.crossed.take().filter(is_recent);
             }
             _ => {}
@@ -232,30 +237,32 @@ impl Tracker {
         None
     }
 
-    /// The failover of the first node that a new view has lost.
-    fn loss(&mut self, event: &Event, before: &[String], restarted: &[String]) -> Option<Failover> {
+    /// Returns a failover for the first node that the new view has lost. Also clears the suspicions, and the shutdown
+    /// announcements of nodes that have left.
+    fn detect_loss(&mut self, event: &Event, before: &[String], restarted: &[String]) -> Option<Failover> {
         let (members, suspected) = (&self.members, std::mem::take(&mut self.suspected));
-        let has_rebooted =
-            |node: &str| suspected.get(node).is_some_and(|it| it.ended_by == Some(Detection::NewBoot));
-        let mut gone = before.iter().filter(|node| !members.contains(node) || has_rebooted(node));
-        let lost = gone.find(|node| !self.leaving.contains(*node));
+        let has_rebooted = |node: &str| {
+            suspected.get(node).is_some_and(|suspicion| suspicion.ended_by == Some(Detection::NewBoot))
+        };
+        let mut departed = before.iter().filter(|node| !members.contains(node) || has_rebooted(node));
+        let lost = departed.find(|node| !self.leaving.contains(*node));
         self.leaving
             .retain(|node| before.contains(node) && members.contains(node) && !restarted.contains(node));
         let mut failover = Failover::new(event, FailoverCause::NodeLost, lost?);
         if let Some(Suspicion { time_ms, silent_ms, ended_by }) = suspected.get(&failover.node) {
-            failover.detected_by = ended_by.map(|by| by.as_str().to_owned());
+            failover.detected_by = ended_by.map(|detection| detection.as_str().to_owned());
             failover.started_ms = time_ms.saturating_sub(*silent_ms);
-            failover.reach("detection", *time_ms);
-            failover.reach("membership", event.wall_ms);
+            failover.extend_phase("detection", *time_ms);
+            failover.extend_phase("membership", event.wall_ms);
         }
         Some(failover)
     }
 }
 
-impl Open {
-    fn new(failover: Failover) -> Open {
-        Open {
-            active_ms: failover.started_ms,
+impl OpenFailover {
+    fn new(failover: Failover) -> OpenFailover {
+        OpenFailover {
+            last_event_ms: failover.started_ms,
             failover,
             has_transition: false,
             in_transition: false,
@@ -265,18 +272,19 @@ impl Open {
         }
     }
 
-    fn include(&mut self, cause: Failover, now_ms: u64) {
-        self.active_ms = now_ms;
+    /// Merges a cause into this failover, which may be the cause that began it.
+    fn add_cause(&mut self, cause: Failover, now_ms: u64) {
+        self.last_event_ms = now_ms;
         if cause.cause == FailoverCause::NodeLost {
             self.affected = None;
             self.unclean.insert(cause.node);
         } else if let Some(resource) = &cause.resource {
-            self.affect(resource);
+            self.mark_affected(resource);
             self.failover.withdraw(resource, &cause.node);
         }
     }
 
-    fn affect(&mut self, resource: &str) {
+    fn mark_affected(&mut self, resource: &str) {
         if let Some(affected) = &mut self.affected {
             affected.insert(without_instance(resource).to_owned());
         }
@@ -290,29 +298,30 @@ impl Open {
     fn is_settled(&self, now_ms: u64) -> bool {
         !self.in_transition
             && self.operations.is_empty()
-            && now_ms.saturating_sub(self.active_ms) >= REACTION_MS
+            && now_ms.saturating_sub(self.last_event_ms) >= REACTION_MS
     }
 
     fn timeout_ms(&self) -> u64 {
         if !self.operations.is_empty() || (self.in_transition && !self.unclean.is_empty()) {
-            BUSY_MS
+            BUSY_TIMEOUT_MS
         } else if self.in_transition {
-            TRANSITION_MS
+            TRANSITION_TIMEOUT_MS
         } else {
-            IDLE_MS
+            IDLE_TIMEOUT_MS
         }
     }
 
+    /// Updates the phases and the pending work from an event.
     fn advance(&mut self, data: EventData, now_ms: u64) {
         match data {
             EventData::TransitionStarted { .. } => {
                 if !self.has_transition {
-                    self.failover.reach("scheduling", now_ms);
+                    self.failover.extend_phase("scheduling", now_ms);
                 }
                 (self.has_transition, self.in_transition) = (true, true);
             }
             EventData::Fenced { node } => {
-                self.failover.reach("fencing", now_ms);
+                self.failover.extend_phase("fencing", now_ms);
                 self.unclean.remove(&node);
                 self.affected = None;
             }
@@ -326,16 +335,23 @@ impl Open {
                 if changes_role(&operation) =>
             {
                 self.operations.remove(&(node.clone(), resource.clone()));
-                self.finish(node, resource, &operation, failed, now_ms);
+                self.finish_operation(node, resource, &operation, failed, now_ms);
             }
             _ => return,
         }
-        self.active_ms = now_ms;
+        self.last_event_ms = now_ms;
     }
 
-    fn finish(&mut self, node: String, resource: String, operation: &str, failed: bool, now_ms: u64) {
+    fn finish_operation(
+        &mut self,
+        node: String,
+        resource: String,
+        operation: &str,
+        failed: bool,
+        now_ms: u64,
+    ) {
         if !brings_up(operation) {
-            self.affect(&resource);
+            self.mark_affected(&resource);
         }
         // A failure aborts the transition. Another one starts only if something is left to do.
         self.in_transition &= !failed;
@@ -343,7 +359,7 @@ impl Open {
             return;
         }
         let failover = &mut self.failover;
-        failover.reach("recovery", now_ms);
+        failover.extend_phase("recovery", now_ms);
         let name = without_instance(&resource);
         if brings_up(operation) && failed {
             failover.not_recovered.insert(name.to_owned());

@@ -13,7 +13,8 @@ impl Failover {
         Some(self.started_ms.saturating_add(self.duration_ms?))
     }
 
-    /// Withdraws a recovery of this failover if `next` begins with its failure. Returns whether it did.
+    /// If the failover `next` was caused by a resource that this one recovered at most [`STAY_UP_MS`] earlier, marks
+    /// that resource as not recovered. Returns whether it did.
     pub fn note_relapse(&mut self, next: &Failover) -> bool {
         let is_soon =
             self.ended_ms().is_some_and(|ended| next.started_ms <= ended.saturating_add(STAY_UP_MS));
@@ -23,7 +24,7 @@ impl Failover {
 
     /// Moves a resource from `recovered` to `not_recovered`. Returns false if it was not recovered on this node.
     pub(super) fn withdraw(&mut self, resource: &str, node: &str) -> bool {
-        let was_recovered = self.recovered.get(resource).is_some_and(|place| place == node);
+        let was_recovered = self.recovered.get(resource).is_some_and(|recovered_on| recovered_on == node);
         if was_recovered {
             self.recovered.remove(resource);
             self.promoted.remove(resource);
@@ -34,10 +35,10 @@ impl Failover {
 
     /// Where the resources run now, such as "vip on n2, db promoted on n3".
     pub fn places(&self) -> String {
-        let place = |(resource, node): (&String, &String)| {
+        let describe = |(resource, node): (&String, &String)| {
             let role = if self.promoted.contains(resource) { " promoted" } else { "" };
             format!("{resource}{role} on {node}")
         };
-        self.recovered.iter().map(place).collect::<Vec<_>>().join(", ")
+        self.recovered.iter().map(describe).collect::<Vec<_>>().join(", ")
     }
 }

@@ -77,8 +77,8 @@ fn a_shutdown_is_no_failover_and_an_ignored_failure_ends_by_itself() {
         (2, view(&["n1", "n2"], &["n1"])),
         (3, operation("db", "monitor", "n1", true)),
     ]);
-    assert!(ended.is_empty() && tracker.expire(IDLE_MS).is_none());
-    assert_eq!(tracker.expire(2 * IDLE_MS).unwrap().cause, FailoverCause::ResourceFailed);
+    assert!(ended.is_empty() && tracker.expire(IDLE_TIMEOUT_MS).is_none());
+    assert_eq!(tracker.expire(2 * IDLE_TIMEOUT_MS).unwrap().cause, FailoverCause::ResourceFailed);
 }
 
 #[test]
