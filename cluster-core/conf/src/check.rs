@@ -1,6 +1,6 @@
 //! Validates corosync.conf, and describes each problem for the file's author.
 
-use crate::settings::{interfaces, link_number, link_of_key, node_id, yes};
+use crate::settings::{interfaces, link_number, link_of_key, node_id, parse_bool};
 use crate::support::is_legacy;
 use crate::{Conf, Section, Transport, defaults};
 use std::collections::BTreeMap;
@@ -15,6 +15,7 @@ pub enum Severity {
     Error,
 }
 
+/// A finding of [`Conf::check`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     pub severity: Severity,
@@ -36,13 +37,13 @@ impl Conf {
     /// Lists all problems, in the order of the file's sections. If there is no error, a cluster can be started,
     /// unless one of the [`ignored`](Conf::ignored) options forbids it.
     pub fn check(&self) -> Vec<Problem> {
-        let searching = !self.searches().is_empty();
-        let mut checker = Checker { conf: self, searching, problems: Vec::new() };
-        checker.unknown();
-        checker.totem();
-        checker.interfaces();
-        checker.nodes();
-        checker.quorum();
+        let uses_discovery = !self.searches().is_empty();
+        let mut checker = Checker { conf: self, uses_discovery, problems: Vec::new() };
+        checker.check_unknown_names();
+        checker.check_totem();
+        checker.check_interfaces();
+        checker.check_nodes();
+        checker.check_quorum();
         checker.problems
     }
 }
@@ -50,10 +51,16 @@ impl Conf {
 struct Checker<'a> {
     conf: &'a Conf,
     /// The nodes are still to be discovered, so checks that depend on their number are skipped.
-    searching: bool,
+    uses_discovery: bool,
     problems: Vec<Problem>,
 }
 
+/// The line of a problem that is about something missing. Real lines count from 1.
+const NO_LINE: usize = 0;
+/// The shortest `token` that is accepted.
+const TOKEN_MIN_MS: u32 = 30;
+
+/// The options of the `totem` section whose values must be numbers.
 const TOTEM_NUMBERS: [&str; 24] = [
     "version",
     "token",
@@ -94,7 +101,7 @@ impl<'a> Checker<'a> {
     }
 
     fn add(&mut self, severity: Severity, line: usize, message: String) {
-        let line = (line > 0).then_some(line);
+        let line = (line != NO_LINE).then_some(line);
         self.problems.push(Problem { severity, line, message });
     }
 
@@ -102,10 +109,10 @@ impl<'a> Checker<'a> {
     fn get(&self, section: &str, key: &str) -> Option<(&'a str, usize)> {
         let sections: Vec<&'a Section> =
             self.conf.root().all_sections().filter(|s| s.name() == section).collect();
-        sections.into_iter().filter_map(|s| find(s, key)).next_back()
+        sections.into_iter().filter_map(|s| value_with_line(s, key)).next_back()
     }
 
-    fn unknown(&mut self) {
+    fn check_unknown_names(&mut self) {
         for section in self.conf.root().all_sections() {
             let name = section.name();
             if is_legacy(&format!("{name}.*")) {
@@ -126,11 +133,11 @@ impl<'a> Checker<'a> {
         }
     }
 
-    fn totem(&mut self) {
+    fn check_totem(&mut self) {
         match self.get("totem", "version") {
             Some(("2", _)) => {}
             Some((other, line)) => self.error(line, format!("totem version is `{other}`, it must be 2")),
-            None => self.error(0, "there is no `version: 2` in the section `totem`".into()),
+            None => self.error(NO_LINE, "there is no `version: 2` in the section `totem`".into()),
         }
         for key in TOTEM_NUMBERS {
             if let Some((value, line)) = self.get("totem", key)
@@ -141,9 +148,9 @@ impl<'a> Checker<'a> {
         }
         let settings = self.conf.settings();
         if let Some((value, line)) = self.get("totem", "token")
-            && value.parse::<u32>().is_ok_and(|v| v < 30)
+            && value.parse::<u32>().is_ok_and(|v| v < TOKEN_MIN_MS)
         {
-            self.error(line, format!("a `token` of {value} ms is too short, the least is 30"));
+            self.error(line, format!("a `token` of {value} ms is too short, the least is {TOKEN_MIN_MS}"));
         }
         let transport = self.get("totem", "transport");
         if let Some((value, line)) = transport
@@ -163,25 +170,21 @@ impl<'a> Checker<'a> {
                 self.error(line, format!("`{key}` is `{value}`; use one of {}", allowed.join(", ")));
             }
         }
-        let line = |key| self.get("totem", key).map_or(0, |(_, line)| line);
+        let line = |key| self.get("totem", key).map_or(NO_LINE, |(_, line)| line);
         let cipher_line = line("crypto_cipher");
         if settings.crypto.cipher != "none" && settings.crypto.hash == "none" {
             self.error(cipher_line, "`crypto_cipher` needs a `crypto_hash` other than none".into());
         }
-        if !self.searching && settings.transport != Transport::Knet && settings.crypto.cipher != "none" {
+        if !self.uses_discovery && settings.transport != Transport::Knet && settings.crypto.cipher != "none" {
             let transport = settings.transport.as_str();
             self.error(cipher_line, format!("encryption needs the transport knet, not {transport}"));
         }
-        for (key, least) in [("crypto_hash", "md5"), ("crypto_hash", "sha1")] {
-            if let Some((value, line)) = self.get("totem", key)
-                && value == least
-            {
-                self.warn(line, format!("`{value}` is weak; sha256 costs nothing more"));
-            }
+        if let Some((value @ ("md5" | "sha1"), line)) = self.get("totem", "crypto_hash") {
+            self.warn(line, format!("`{value}` is weak; sha256 costs nothing more"));
         }
     }
 
-    fn interfaces(&mut self) {
+    fn check_interfaces(&mut self) {
         let mut seen: BTreeMap<u8, usize> = BTreeMap::new();
         for interface in interfaces(self.conf) {
             let number = match link_number(interface) {
@@ -196,45 +199,48 @@ impl<'a> Checker<'a> {
             if seen.insert(number, interface.line()).is_some() {
                 self.warn(interface.line(), format!("link {number} has more than one interface section"));
             }
-            if let Some((port, line)) = find(interface, "mcastport")
+            if let Some((port, line)) = value_with_line(interface, "mcastport")
                 && !port.parse::<u16>().is_ok_and(|p| p > 0)
             {
                 self.error(line, format!("`mcastport` must be a port from 1 to 65535, it is `{port}`"));
             }
             for (key, value, line) in interface.pairs_with_lines() {
-                let number = key.starts_with("knet_") && key != "knet_transport";
-                if number && value.parse::<u32>().is_err() {
+                let is_numeric = key.starts_with("knet_") && key != "knet_transport";
+                if is_numeric && value.parse::<u32>().is_err() {
                     self.error(line, format!("`{key}` must be a number, it is `{value}`"));
                 }
             }
         }
     }
 
-    fn nodes(&mut self) {
+    fn check_nodes(&mut self) {
         let lists: Vec<&Section> = self.conf.root().sections("nodelist").collect();
         let nodes: Vec<&Section> = lists.iter().flat_map(|l| l.sections("node")).collect();
         if nodes.is_empty() {
-            return self.network();
+            return self.check_discovery();
         }
+        // Each map has the line on which a value was last seen, to report duplicates.
         let mut ids: BTreeMap<u32, usize> = BTreeMap::new();
         let mut names: BTreeMap<&str, usize> = BTreeMap::new();
         let mut addresses: BTreeMap<&str, usize> = BTreeMap::new();
         let mut first_links: Option<Vec<u8>> = None;
         for node in nodes {
-            let at = node.line();
+            let node_line = node.line();
             let subject = match node.get("name") {
                 Some(name) if !name.is_empty() => format!("the node `{name}`"),
-                _ => format!("the node of line {at}"),
+                _ => format!("the node of line {node_line}"),
             };
-            match find(node, "nodeid") {
+            match value_with_line(node, "nodeid") {
                 None => match node_id(self.conf, node) {
-                    None => self.error(at, format!("{subject} has no `nodeid`, which knet and IPv6 need")),
+                    None => {
+                        self.error(node_line, format!("{subject} has no `nodeid`, which knet and IPv6 need"))
+                    }
                     Some(id) => {
-                        if let Some(other) = ids.insert(id, at) {
+                        if let Some(other) = ids.insert(id, node_line) {
                             let text = format!(
                                 "{subject} needs a `nodeid`: its address gives the one of line {other}"
                             );
-                            self.error(at, text);
+                            self.error(node_line, text);
                         }
                     }
                 },
@@ -250,18 +256,19 @@ impl<'a> Checker<'a> {
                     }
                 },
             }
-            match find(node, "name") {
+            match value_with_line(node, "name") {
                 Some((name, line)) if !name.is_empty() => {
                     if let Some(other) = names.insert(name, line) {
                         self.error(line, format!("the name `{name}` is used in line {other} already"));
                     }
                 }
-                _ if self.searching => {
-                    self.warn(at, format!("{subject} has no `name`; a new node takes its host name"))
+                _ if self.uses_discovery => {
+                    self.warn(node_line, format!("{subject} has no `name`; a new node takes its host name"))
                 }
-                _ => self.warn(at, format!("{subject} has no `name`; its first address takes that place")),
+                _ => self
+                    .warn(node_line, format!("{subject} has no `name`; its first address takes that place")),
             }
-            if let Some((votes, line)) = find(node, "quorum_votes")
+            if let Some((votes, line)) = value_with_line(node, "quorum_votes")
                 && votes.parse::<u32>().is_err()
             {
                 self.error(line, format!("`quorum_votes` must be a number, it is `{votes}`"));
@@ -287,54 +294,57 @@ impl<'a> Checker<'a> {
             links.sort_unstable();
             links.dedup();
             if links.is_empty() {
-                self.error(at, format!("{subject} has no address (`ring0_addr`)"));
+                self.error(node_line, format!("{subject} has no address (`ring0_addr`)"));
                 continue;
             }
             match &first_links {
                 None => first_links = Some(links),
                 Some(first) if *first != links => {
-                    self.warn(at, format!("{subject} has addresses on other links than the first node"));
+                    self.warn(
+                        node_line,
+                        format!("{subject} has addresses on other links than the first node"),
+                    );
                 }
                 Some(_) => {}
             }
         }
         if first_links.is_some_and(|l| l.len() > 1) && self.conf.settings().transport != Transport::Knet {
-            self.error(0, "more than one link needs the transport knet".into());
+            self.error(NO_LINE, "more than one link needs the transport knet".into());
         }
     }
 
     /// Checks the settings with which nodes discover each other when there is no nodelist.
-    fn network(&mut self) {
-        let mut given = false;
+    fn check_discovery(&mut self) {
+        let mut has_network = false;
         for interface in interfaces(self.conf) {
             for key in ["bindnetaddr", "mcastaddr"] {
-                let Some((text, line)) = find(interface, key) else { continue };
-                given |= key == "bindnetaddr";
+                let Some((text, line)) = value_with_line(interface, key) else { continue };
+                has_network |= key == "bindnetaddr";
                 let address = text.parse::<Ipv4Addr>();
                 if address.is_err() || key == "mcastaddr" && !address.is_ok_and(|a| a.is_multicast()) {
-                    let what = if key == "mcastaddr" { "IPv4 multicast address" } else { "IPv4 network" };
+                    let expected = if key == "mcastaddr" { "IPv4 multicast address" } else { "IPv4 network" };
                     let text =
-                        format!("`{key}` is `{text}`, which is no {what}; other nodes need a `nodelist`");
+                        format!("`{key}` is `{text}`, which is no {expected}; other nodes need a `nodelist`");
                     self.error(line, text);
                 }
             }
         }
-        if !given {
+        if !has_network {
             let text = "there is no node in the section `nodelist`, and no `bindnetaddr` to find them by";
-            self.error(0, text.into());
+            self.error(NO_LINE, text.into());
         }
     }
 
-    fn quorum(&mut self) {
+    fn check_quorum(&mut self) {
         let settings = self.conf.settings();
         match self.get("quorum", "provider") {
             Some(("corosync_votequorum", _)) => {}
             Some((other, line)) => {
                 self.error(line, format!("the quorum provider `{other}` is not known; use corosync_votequorum"));
             }
-            None if self.searching => {}
+            None if self.uses_discovery => {}
             None => self.warn(
-                0,
+                NO_LINE,
                 "without `provider: corosync_votequorum` in the section `quorum` every node counts as quorate".into(),
             ),
         }
@@ -347,7 +357,7 @@ impl<'a> Checker<'a> {
             "expected_votes_tracking",
         ] {
             if let Some((value, line)) = self.get("quorum", key)
-                && yes(value).is_none()
+                && parse_bool(value).is_none()
             {
                 self.error(line, format!("`{key}` must be 0 or 1, it is `{value}`"));
             }
@@ -360,14 +370,14 @@ impl<'a> Checker<'a> {
             }
         }
         if let Some(("1", line)) = self.get("quorum", "two_node")
-            && !self.searching
+            && !self.uses_discovery
             && settings.nodes.len() != 2
         {
             let count = settings.nodes.len();
             self.warn(line, format!("`two_node` is for two nodes and off with {count}"));
         }
         if settings.quorum.last_man_standing && !settings.quorum.wait_for_all {
-            let line = self.get("quorum", "last_man_standing").map_or(0, |(_, line)| line);
+            let line = self.get("quorum", "last_man_standing").map_or(NO_LINE, |(_, line)| line);
             self.warn(line, "`last_man_standing` should go with `wait_for_all: 1`".into());
         }
         if let Some((value, line)) = self.get("quorum", "auto_tie_breaker_node")
@@ -386,6 +396,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-fn find<'a>(section: &'a Section, key: &str) -> Option<(&'a str, usize)> {
+/// The last value of `key` in a section, and its line.
+fn value_with_line<'a>(section: &'a Section, key: &str) -> Option<(&'a str, usize)> {
     section.pairs_with_lines().rev().find(|(k, _, _)| *k == key).map(|(_, v, line)| (v, line))
 }

@@ -10,17 +10,18 @@ const MAX_BYTES: usize = 1 << 20;
 const MAX_DEPTH: usize = 8;
 
 impl Conf {
+    /// Parses the text of a file. Only the syntax is checked here; see [`Conf::check`] for the values.
     pub fn parse(text: &str) -> Result<Conf, ConfError> {
         let fail = |line: usize, message: String| Err(ConfError { line, message });
         if text.len() > MAX_BYTES {
             return fail(1, format!("{} bytes are more than the {MAX_BYTES} that are accepted", text.len()));
         }
-        let mut reader = Reader { stack: vec![Section::default()], word: None };
+        let mut reader = Reader { stack: vec![Section::default()], pending_name: None };
         for (index, raw) in text.trim_start_matches('\u{feff}').lines().enumerate() {
-            reader.line(index + 1, raw).map_err(|message| ConfError { line: index + 1, message })?;
+            reader.parse_line(index + 1, raw).map_err(|message| ConfError { line: index + 1, message })?;
         }
-        if let Some((line, word)) = reader.word {
-            return fail(line, not_section_or_pair(&word));
+        if let Some((line, pending_name)) = reader.pending_name {
+            return fail(line, not_section_or_pair(&pending_name));
         }
         // The stack always holds the root section; any other section was left open.
         match reader.stack.pop() {
@@ -39,8 +40,8 @@ impl Conf {
 struct Reader {
     /// The root section, followed by the open sections.
     stack: Vec<Section>,
-    /// A word that is alone on its line. It is a section's name if an opening brace follows.
-    word: Option<(usize, String)>,
+    /// A word that is alone on its line, with the line number. It is a section's name if an opening brace follows.
+    pending_name: Option<(usize, String)>,
 }
 
 fn not_section_or_pair(token: &str) -> String {
@@ -48,7 +49,7 @@ fn not_section_or_pair(token: &str) -> String {
 }
 
 impl Reader {
-    fn line(&mut self, number: usize, raw: &str) -> Result<(), String> {
+    fn parse_line(&mut self, number: usize, raw: &str) -> Result<(), String> {
         let line = raw[..comment_at(raw).unwrap_or(raw.len())].trim();
         if let Some(bad) = raw.trim().chars().find(|c| c.is_control() && *c != '\t') {
             return Err(format!("the control character {bad:?}"));
@@ -58,21 +59,25 @@ impl Reader {
             return Ok(());
         }
         let columns = raw[..comment_at(raw).unwrap_or(raw.len())].chars().zip(1..);
-        let mut look_alikes = columns.filter(|(c, _)| !c.is_whitespace());
-        if let Some((found, column)) =
-            look_alikes.find_map(|(c, column)| Some((typography::describe(c)?, column)))
+        let mut non_blank = columns.filter(|(c, _)| !c.is_whitespace());
+        if let Some((look_alike, column)) =
+            non_blank.find_map(|(c, column)| Some((typography::describe(c)?, column)))
         {
-            return Err(format!("column {column} has {found}; retype it in ASCII"));
+            return Err(format!("column {column} has {look_alike}; retype it in ASCII"));
         }
         let tokens = tokens(line);
         // The original text is kept only for a line with a single token.
-        let kept = (tokens.len() == 1).then(|| raw.to_owned());
-        tokens.into_iter().try_for_each(|token| self.token(number, token, kept.clone()))
+        let original = (tokens.len() == 1).then(|| raw.to_owned());
+        tokens.into_iter().try_for_each(|token| self.parse_token(number, token, original.clone()))
     }
 
-    fn token(&mut self, line: usize, token: &str, raw: Option<String>) -> Result<(), String> {
-        if let Some((line, word)) = self.word.take() {
-            return if token == "{" { self.open(line, &word, None) } else { Err(not_section_or_pair(&word)) };
+    fn parse_token(&mut self, line: usize, token: &str, raw: Option<String>) -> Result<(), String> {
+        if let Some((line, pending_name)) = self.pending_name.take() {
+            return if token == "{" {
+                self.open_section(line, &pending_name, None)
+            } else {
+                Err(not_section_or_pair(&pending_name))
+            };
         }
         if token == "}" {
             return match (self.stack.pop(), self.stack.last_mut()) {
@@ -85,13 +90,13 @@ impl Reader {
             };
         }
         if let Some(name) = token.strip_suffix('{') {
-            return self.open(line, name.trim(), raw);
+            return self.open_section(line, name.trim(), raw);
         }
         let Some((key, value)) = token.split_once(':') else {
             if token.contains(char::is_whitespace) {
                 return Err(not_section_or_pair(token));
             }
-            self.word = Some((line, token.to_owned()));
+            self.pending_name = Some((line, token.to_owned()));
             return Ok(());
         };
         let key = key.trim();
@@ -110,7 +115,7 @@ impl Reader {
         Ok(())
     }
 
-    fn open(&mut self, line: usize, name: &str, raw: Option<String>) -> Result<(), String> {
+    fn open_section(&mut self, line: usize, name: &str, raw: Option<String>) -> Result<(), String> {
         if name.is_empty() {
             return Err("a section needs a name in front of `{`".into());
         }
@@ -130,31 +135,32 @@ impl Reader {
 
 /// Splits a line into tokens: `name {`, `}` and `key: value`. A line without a brace is a single token.
 fn tokens(line: &str) -> Vec<&str> {
-    let mut found = Vec::new();
+    let mut tokens = Vec::new();
     let mut rest = line;
     while let Some(at) = rest.find(['{', '}']) {
         let (before, brace) = (rest[..at].trim(), &rest[at..=at]);
         if brace == "{" {
             // The last word is the section's name; `key: value` pairs may precede it.
-            let name = before.len() - before.rsplit(char::is_whitespace).next().unwrap_or_default().len();
-            pairs(&before[..name], &mut found);
-            let start = rest.len() - rest.trim_start().len() + name;
-            found.push(&rest[start..=at]);
+            let name_start =
+                before.len() - before.rsplit(char::is_whitespace).next().unwrap_or_default().len();
+            push_pairs(&before[..name_start], &mut tokens);
+            let start = rest.len() - rest.trim_start().len() + name_start;
+            tokens.push(&rest[start..=at]);
         } else {
-            pairs(before, &mut found);
-            found.push(brace);
+            push_pairs(before, &mut tokens);
+            tokens.push(brace);
         }
         rest = &rest[at + 1..];
     }
-    if found.is_empty() {
+    if tokens.is_empty() {
         return vec![line];
     }
-    pairs(rest, &mut found);
-    found
+    push_pairs(rest, &mut tokens);
+    tokens
 }
 
 /// Splits consecutive `key: value` pairs. A value extends to the next word that can be a key.
-fn pairs<'a>(text: &'a str, found: &mut Vec<&'a str>) {
+fn push_pairs<'a>(text: &'a str, tokens: &mut Vec<&'a str>) {
     let is_key = |word: &str| {
         let name = word.strip_suffix(':').unwrap_or_default();
         !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -163,12 +169,12 @@ fn pairs<'a>(text: &'a str, found: &mut Vec<&'a str>) {
     let mut at = 0;
     for word in text.split_inclusive(char::is_whitespace) {
         if is_key(word.trim_end()) && !text[start..at].trim().is_empty() {
-            found.push(text[start..at].trim());
+            tokens.push(text[start..at].trim());
             start = at;
         }
         at += word.len();
     }
     if !text[start..].trim().is_empty() {
-        found.push(text[start..].trim());
+        tokens.push(text[start..].trim());
     }
 }

@@ -6,11 +6,11 @@ impl Conf {
     /// All values that match the path, in the order of the file.
     pub fn values(&self, path: &str) -> Vec<&str> {
         let Some((sections, key)) = path.rsplit_once('.') else { return Vec::new() };
-        let mut found = vec![self.root()];
+        let mut matching = vec![self.root()];
         for name in sections.split('.') {
-            found = found.into_iter().flat_map(|section| section.sections(name)).collect();
+            matching = matching.into_iter().flat_map(|section| section.sections(name)).collect();
         }
-        found
+        matching
             .into_iter()
             .flat_map(|section| section.pairs().filter(|(name, _)| *name == key).map(|(_, value)| value))
             .collect()
@@ -27,14 +27,14 @@ impl Conf {
         if !Section::can_hold(value) || !is_key(key) {
             return Err(format!("'{key}: {value}' cannot stand in corosync.conf"));
         }
-        let mut found = vec![self.root_mut()];
+        let mut matching = vec![self.root_mut()];
         for name in sections.split('.') {
-            found = found.into_iter().flat_map(|section| section.sections_mut(name)).collect();
+            matching = matching.into_iter().flat_map(|section| section.sections_mut(name)).collect();
         }
-        if found.iter().any(|section| section.sections(key).next().is_some()) {
+        if matching.iter().any(|section| section.sections(key).next().is_some()) {
             return Err(format!("'{path}' is a section, not a value"));
         }
-        match found.as_mut_slice() {
+        match matching.as_mut_slice() {
             [] => Err(format!("corosync.conf has no section '{sections}'")),
             [section] => {
                 match value {
@@ -52,7 +52,7 @@ impl Conf {
 }
 
 fn is_key(key: &str) -> bool {
-    key.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_')
+    key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 #[cfg(test)]
@@ -84,7 +84,7 @@ mod tests {
         );
         conf.set_value("totem.token", "").unwrap();
         assert!(conf.values("totem.token").is_empty());
-        for (path, value, why) in [
+        for (path, value, reason) in [
             ("totem", "1", "with its section"),
             ("totem.", "1", "with its section"),
             ("totem.interface", "1", "is a section"),
@@ -95,7 +95,7 @@ mod tests {
         ] {
             let before = conf.clone();
             let error = conf.set_value(path, value).unwrap_err();
-            assert!(error.contains(why), "{path}: {error}");
+            assert!(error.contains(reason), "{path}: {error}");
             assert_eq!(conf, before);
         }
     }

@@ -2,6 +2,7 @@
 
 use thiserror::Error;
 
+/// A syntax error in corosync.conf.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("corosync.conf line {line}: {message}")]
 pub struct ConfError {
@@ -43,6 +44,12 @@ pub(crate) enum Item {
     Other(String),
 }
 
+impl Item {
+    fn is_blank_line(&self) -> bool {
+        matches!(self, Item::Other(text) if text.trim().is_empty())
+    }
+}
+
 impl Conf {
     pub fn new() -> Conf {
         Conf::default()
@@ -63,17 +70,17 @@ impl Conf {
 
     /// Sets a value in the top-level section where it takes effect, and creates the section if needed.
     pub fn set(&mut self, section: &str, key: &str, value: &str) {
-        let holder = self.root.sections(section).filter(|s| s.get(key).is_some()).count();
-        let all = self.root.sections(section).count();
-        if all == 0 {
+        let with_key = self.root.sections(section).filter(|s| s.get(key).is_some()).count();
+        let total = self.root.sections(section).count();
+        if total == 0 {
             self.root.add_section(section);
         }
         // Use the last section that has the key, or else the last section.
-        let mut left = if holder > 0 { holder } else { all.max(1) };
+        let mut remaining = if with_key > 0 { with_key } else { total.max(1) };
         for s in self.root.sections_mut(section) {
-            if holder == 0 || s.get(key).is_some() {
-                left -= 1;
-                if left == 0 {
+            if with_key == 0 || s.get(key).is_some() {
+                remaining -= 1;
+                if remaining == 0 {
                     return s.set(key, value);
                 }
             }
@@ -82,17 +89,17 @@ impl Conf {
 
     /// Removes a key from all top level sections of that name.
     pub fn remove(&mut self, section: &str, key: &str) -> bool {
-        let mut found = false;
+        let mut removed = false;
         for s in self.root.sections_mut(section) {
-            found |= s.remove(key);
+            removed |= s.remove(key);
         }
-        found
+        removed
     }
 
     /// Serializes the file. Lines that were not edited are written as they were read.
     pub fn to_text(&self) -> String {
         let mut out = String::new();
-        self.root.write_kept(&mut out, 0);
+        self.root.write_preserving_layout(&mut out, 0);
         if self.unterminated {
             out.pop();
         }
@@ -105,9 +112,7 @@ impl Conf {
         self.root.write_canonical(&mut out, 0);
         out
     }
-}
 
-impl Conf {
     /// Serializes an edited file: in pcs's layout, unless the file has comments, which are then preserved.
     pub fn tidy(&self) -> String {
         if self.root.has_comments() { self.to_text() } else { self.canonical() }
@@ -128,8 +133,9 @@ impl Section {
         self.line
     }
 
+    /// Whether the section has nothing but comments and empty lines.
     pub fn is_empty(&self) -> bool {
-        !self.items.iter().any(|i| !matches!(i, Item::Other(_)))
+        self.items.iter().all(|i| matches!(i, Item::Other(_)))
     }
 
     /// The value of a key. The last of several duplicates applies, as in Corosync.
@@ -170,8 +176,8 @@ impl Section {
 
     /// Sets a value and removes earlier duplicates. A new key is inserted after the last existing one.
     pub fn set(&mut self, key: &str, value: &str) {
-        let key = one_line(key);
-        let value = one_line(value);
+        let key = sanitize(key);
+        let value = sanitize(value);
         let is_key = |i: &Item| matches!(i, Item::Pair { key: k, .. } if *k == key);
         match self.items.iter().rposition(is_key) {
             Some(last) => {
@@ -207,13 +213,13 @@ impl Section {
     }
 
     pub fn add_section(&mut self, name: &str) -> &mut Section {
-        self.push_section(Section::new(&one_line(name)))
+        self.push_section(Section::new(&sanitize(name)))
     }
 
+    /// Appends a section, and returns it for further edits.
     pub fn push_section(&mut self, section: Section) -> &mut Section {
         // In pcs's layout an empty line precedes a section, unless it is the first item.
-        let blank = |i: &Item| matches!(i, Item::Other(text) if text.trim().is_empty());
-        if self.items.last().is_some_and(|i| !blank(i)) {
+        if self.items.last().is_some_and(|i| !i.is_blank_line()) {
             self.items.push(Item::Other(String::new()));
         }
         self.items.push(Item::Section(section));
@@ -223,18 +229,20 @@ impl Section {
         }
     }
 
-    /// Removes the sections of this name for which `gone` returns true, and returns their number.
-    pub fn remove_sections(&mut self, name: &str, mut gone: impl FnMut(&Section) -> bool) -> usize {
+    /// Removes the sections of this name for which `should_remove` returns true, and returns their number.
+    pub fn remove_sections(&mut self, name: &str, mut should_remove: impl FnMut(&Section) -> bool) -> usize {
         let mut removed = 0;
         let mut index = 0;
         while index < self.items.len() {
             match &self.items[index] {
-                Item::Section(s) if s.name == name && gone(s) => {
+                Item::Section(s) if s.name == name && should_remove(s) => {
                     self.items.remove(index);
                     removed += 1;
                     // Also remove the empty line that preceded the section.
-                    let blank = |i: &Item| matches!(i, Item::Other(text) if text.trim().is_empty());
-                    if index > 0 && blank(&self.items[index - 1]) && self.items.get(index).is_none_or(blank) {
+                    if index > 0
+                        && self.items[index - 1].is_blank_line()
+                        && self.items.get(index).is_none_or(Item::is_blank_line)
+                    {
                         self.items.remove(index - 1);
                         index -= 1;
                     }
@@ -253,7 +261,7 @@ impl Section {
         })
     }
 
-    fn write_kept(&self, out: &mut String, depth: usize) {
+    fn write_preserving_layout(&self, out: &mut String, depth: usize) {
         let indent = "    ".repeat(depth);
         for item in &self.items {
             match item {
@@ -274,7 +282,7 @@ impl Section {
                         None => out.push_str(&format!("{indent}{} {{", s.name)),
                     }
                     out.push('\n');
-                    s.write_kept(out, depth + 1);
+                    s.write_preserving_layout(out, depth + 1);
                     match &s.close {
                         Some(close) => out.push_str(close),
                         None => out.push_str(&format!("{indent}}}")),
@@ -322,7 +330,7 @@ fn is_unwritable(c: char) -> bool {
 
 /// Replaces characters that would break the file's structure (newlines, braces, comments) with spaces, so that no
 /// value can inject a section. Callers that want to refuse such values use [`Section::can_hold`].
-fn one_line(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     let mut text = text.replace(is_unwritable, " ");
     while let Some(at) = comment_at(&text) {
         text.replace_range(at..=at, " ");

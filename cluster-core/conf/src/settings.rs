@@ -5,6 +5,18 @@
 use crate::{Conf, Section, defaults};
 use std::net::IpAddr;
 
+/// The names of syslog's levels, indexed by their numbers.
+const SYSLOG_LEVELS: [&str; 8] = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
+const LEVEL_INFO: u8 = 6;
+const LEVEL_DEBUG: u8 = 7;
+const FACILITY_DAEMON: u8 = 3;
+/// `local0` to `local7` have consecutive numbers.
+const FACILITY_LOCAL0: u8 = 16;
+
+const FNV_OFFSET_BASIS: u32 = 0x811c_9dc5;
+const FNV_PRIME: u32 = 0x0100_0193;
+
+/// The value of `totem.transport`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Transport {
     #[default]
@@ -47,6 +59,7 @@ impl Crypto {
     }
 }
 
+/// An entry of the nodelist.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
     pub id: u32,
@@ -71,6 +84,7 @@ pub struct Link {
     pub priority: u8,
 }
 
+/// The node whose partition wins an even split.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum TieBreaker {
     #[default]
@@ -121,6 +135,7 @@ pub struct Logging {
     pub logfile_priority: u8,
 }
 
+/// The effective settings of a file; see [`Conf::settings`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
     pub cluster_name: Option<String>,
@@ -128,6 +143,7 @@ pub struct Settings {
     pub transport: Transport,
     /// The effective token timeout. With three or more nodes it includes `token_coefficient`.
     pub token_ms: u64,
+    /// The `token` option alone.
     pub token_base_ms: u64,
     pub token_coefficient_ms: u64,
     pub crypto: Crypto,
@@ -146,7 +162,7 @@ pub struct Settings {
 }
 
 /// Parses a boolean as Corosync spells it.
-pub(crate) fn yes(text: &str) -> Option<bool> {
+pub(crate) fn parse_bool(text: &str) -> Option<bool> {
     match text {
         "yes" | "on" | "1" | "true" => Some(true),
         "no" | "off" | "0" | "false" => Some(false),
@@ -177,9 +193,9 @@ impl Conf {
 
     /// The further wait for a silent node after `token`. An absent or zero `consensus` means 1.2 times the token.
     pub fn consensus_ms(&self) -> u64 {
-        let given =
+        let configured =
             self.get("totem", "consensus").and_then(|value| value.parse::<u32>().ok()).filter(|ms| *ms > 0);
-        given.map_or_else(|| self.settings().token_ms.saturating_mul(6) / 5, u64::from)
+        configured.map_or_else(|| self.settings().token_ms.saturating_mul(6) / 5, u64::from)
     }
 
     /// The permissions for this file: only root may read one that holds a key.
@@ -187,16 +203,17 @@ impl Conf {
         if self.get("totem", "key").is_some() { 0o600 } else { 0o644 }
     }
 
+    /// Reads all settings, with defaults for those that are missing or invalid.
     pub fn settings(&self) -> Settings {
         let totem = |key: &str| self.get("totem", key).filter(|v| !v.is_empty());
         let number = |key: &str| totem(key).and_then(|v| v.parse::<u64>().ok());
         let nodes = nodes(self);
         let token_base_ms = number("token").unwrap_or(defaults::TOKEN_MS);
         let token_coefficient_ms = number("token_coefficient").unwrap_or(defaults::TOKEN_COEFFICIENT_MS);
-        let more = (nodes.len() as u64).saturating_sub(2);
-        let token_ms = token_base_ms.saturating_add(more.saturating_mul(token_coefficient_ms));
+        let nodes_beyond_two = (nodes.len() as u64).saturating_sub(2);
+        let token_ms = token_base_ms.saturating_add(nodes_beyond_two.saturating_mul(token_coefficient_ms));
         let transport = totem("transport").and_then(Transport::parse).unwrap_or_default();
-        let secauth = totem("secauth").and_then(yes).unwrap_or(false);
+        let secauth = totem("secauth").and_then(parse_bool).unwrap_or(false);
         let crypto = |key: &str, secure: &str| {
             let default = if secauth { secure } else { "none" };
             totem(key).unwrap_or(default).to_owned()
@@ -257,8 +274,8 @@ fn nodes(conf: &Conf) -> Vec<Node> {
 
 /// The `nodeid` of an entry of the nodelist. The transports other than knet derive a missing one from `ring0_addr`.
 pub(crate) fn node_id(conf: &Conf, node: &Section) -> Option<u32> {
-    if let Some(given) = node.get("nodeid") {
-        return given.parse().ok().filter(|id| *id > 0);
+    if let Some(configured) = node.get("nodeid") {
+        return configured.parse().ok().filter(|id| *id > 0);
     }
     conf.get("totem", "transport")
         .and_then(Transport::parse)
@@ -269,8 +286,8 @@ pub(crate) fn node_id(conf: &Conf, node: &Section) -> Option<u32> {
         Ok(IpAddr::V6(_)) => return None,
         // FNV-1a of the name, not its address: all nodes must get the same ID, whatever their resolvers return.
         Err(_) => {
-            let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-            address.bytes().fold(0x811c_9dc5, step) & 0x7fff_ffff
+            let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(FNV_PRIME);
+            address.bytes().fold(FNV_OFFSET_BASIS, step) & !(1 << 31)
         }
     };
     (id > 0).then_some(id)
@@ -307,9 +324,9 @@ fn links(conf: &Conf, nodes: &[Node]) -> Vec<Link> {
 
 fn quorum(conf: &Conf, nodes: &[Node]) -> Quorum {
     let get = |key: &str| conf.get("quorum", key).filter(|v| !v.is_empty());
-    let flag = |key: &str| get(key).and_then(yes);
+    let flag = |key: &str| get(key).and_then(parse_bool);
     let votes = nodes.iter().fold(0u32, |sum, n| sum.saturating_add(n.votes));
-    let given = get("expected_votes").and_then(|v| v.parse().ok()).filter(|v| *v > 0);
+    let configured = get("expected_votes").and_then(|v| v.parse().ok()).filter(|v| *v > 0);
     // `two_node` is ignored with more than two nodes.
     let two_node = flag("two_node").unwrap_or(false) && nodes.len() <= 2;
     let breaker = get("auto_tie_breaker_node").unwrap_or("lowest");
@@ -320,20 +337,20 @@ fn quorum(conf: &Conf, nodes: &[Node]) -> Quorum {
     };
     let device = conf.root().sections("quorum").flat_map(|q| q.sections("device")).last().map(|device| {
         let model = device.get("model").unwrap_or("").to_owned();
-        let of_model = |key: &str| {
+        let model_option = |key: &str| {
             let sections = device.sections(&model);
             sections.filter_map(|m| m.get(key)).last().map(str::to_owned)
         };
         Device {
             votes: device.get("votes").and_then(|v| v.parse().ok()),
-            host: of_model("host"),
-            algorithm: of_model("algorithm"),
+            host: model_option("host"),
+            algorithm: model_option("algorithm"),
             model,
         }
     });
     Quorum {
         provider: get("provider").map(str::to_owned),
-        expected_votes: given.unwrap_or(votes),
+        expected_votes: configured.unwrap_or(votes),
         two_node,
         wait_for_all: flag("wait_for_all").unwrap_or(two_node),
         last_man_standing: flag("last_man_standing").unwrap_or(false),
@@ -348,16 +365,17 @@ fn quorum(conf: &Conf, nodes: &[Node]) -> Quorum {
 
 fn logging(conf: &Conf) -> Logging {
     let get = |key: &str| conf.get("logging", key).filter(|v| !v.is_empty());
-    let flag = |key: &str, default| get(key).and_then(yes).unwrap_or(default);
+    let flag = |key: &str, default| get(key).and_then(parse_bool).unwrap_or(default);
     let debug = matches!(get("debug"), Some("on" | "trace"));
     let level = |key: &str| {
-        let levels = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
-        let given = (0..).zip(levels).find(|(_, name)| get(key) == Some(name));
-        if debug { 7 } else { given.map_or(6, |(level, _)| level) }
+        let configured = (0..).zip(SYSLOG_LEVELS).find(|(_, name)| get(key) == Some(name));
+        if debug { LEVEL_DEBUG } else { configured.map_or(LEVEL_INFO, |(level, _)| level) }
     };
     let local = get("syslog_facility").and_then(|name| name.strip_prefix("local")?.parse::<u8>().ok());
     Logging {
-        syslog_facility: local.filter(|number| *number < 8).map_or(3, |number| 16 + number),
+        syslog_facility: local
+            .filter(|number| *number < 8)
+            .map_or(FACILITY_DAEMON, |number| FACILITY_LOCAL0 + number),
         syslog_priority: level("syslog_priority"),
         logfile_priority: level("logfile_priority"),
         to_logfile: flag("to_logfile", false),

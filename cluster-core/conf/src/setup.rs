@@ -40,9 +40,10 @@ pub fn link_key(transport: Transport, option: &str) -> String {
 }
 
 impl Setup {
+    /// Builds the file. Node ids are assigned in the order of `nodes`, from 1.
     pub fn build(&self) -> Conf {
         let mut conf = Conf::new();
-        self.totem(conf.root_mut().add_section("totem"));
+        self.fill_totem(conf.root_mut().add_section("totem"));
         let nodelist = conf.root_mut().add_section("nodelist");
         for (index, node) in self.nodes.iter().enumerate() {
             let section = nodelist.add_section("node");
@@ -67,7 +68,7 @@ impl Setup {
         conf
     }
 
-    fn totem(&self, totem: &mut Section) {
+    fn fill_totem(&self, totem: &mut Section) {
         totem.set("version", "2");
         totem.set("cluster_name", &self.cluster_name);
         if let Some(uuid) = &self.cluster_uuid {
@@ -75,11 +76,11 @@ impl Setup {
         }
         totem.set("transport", self.transport.as_str());
         let mut options = self.totem.clone();
-        if self.short_token && !has(&options, "token") {
+        if self.short_token && !has_option(&options, "token") {
             options.push(("token".into(), defaults::SETUP_TOKEN_MS.to_string()));
-            if !has(&options, "token_coefficient") {
-                let growth = defaults::SETUP_TOKEN_COEFFICIENT_MS.to_string();
-                options.push(("token_coefficient".into(), growth));
+            if !has_option(&options, "token_coefficient") {
+                let coefficient = defaults::SETUP_TOKEN_COEFFICIENT_MS.to_string();
+                options.push(("token_coefficient".into(), coefficient));
             }
         }
         set_sorted(totem, "", &options);
@@ -88,12 +89,12 @@ impl Setup {
         if self.transport == Transport::Knet {
             // Setting only the cipher or only the hash must not turn the other one off.
             let mut crypto = self.crypto.clone();
-            let unprotected = crypto.iter().any(|(k, v)| k == "hash" && v == "none");
-            if !has(&crypto, "cipher") {
-                let cipher = if unprotected { "none" } else { "aes256" };
+            let is_hash_off = crypto.iter().any(|(k, v)| k == "hash" && v == "none");
+            if !has_option(&crypto, "cipher") {
+                let cipher = if is_hash_off { "none" } else { "aes256" };
                 crypto.push(("cipher".into(), cipher.into()));
             }
-            if !has(&crypto, "hash") {
+            if !has_option(&crypto, "hash") {
                 crypto.push(("hash".into(), "sha256".into()));
             }
             set_sorted(totem, "crypto_", &crypto);
@@ -107,30 +108,30 @@ impl Setup {
         }
         links.sort_by_key(|(number, _)| *number);
         for (number, options) in links {
-            self.interface(totem.add_section("interface"), number, options);
+            self.fill_interface(totem.add_section("interface"), number, options);
         }
     }
 
-    fn interface(&self, interface: &mut Section, number: usize, options: &Options) {
-        let mut named: Options = Vec::new();
+    fn fill_interface(&self, interface: &mut Section, number: usize, options: &Options) {
+        let mut renamed: Options = Vec::new();
         for (key, value) in options.iter().filter(|(k, _)| k != "linknumber") {
             let value = match (key.as_str(), value.as_str()) {
                 ("broadcast", "1") => "yes",
                 ("broadcast", "0") => continue,
                 (_, value) => value,
             };
-            named.push((link_key(self.transport, key), value.to_owned()));
+            renamed.push((link_key(self.transport, key), value.to_owned()));
         }
-        named.push(("linknumber".into(), number.to_string()));
-        set_sorted(interface, "", &named);
+        renamed.push(("linknumber".into(), number.to_string()));
+        set_sorted(interface, "", &renamed);
     }
 }
 
-fn has(options: &Options, key: &str) -> bool {
+fn has_option(options: &Options, key: &str) -> bool {
     options.iter().any(|(k, _)| k == key)
 }
 
-/// Sets the options in alphabetical order, and skips those with an empty value.
+/// Sets the options in alphabetical order, with `prefix` before each key. Options with an empty value are skipped.
 fn set_sorted(section: &mut Section, prefix: &str, options: &Options) {
     let mut options: Vec<&(String, String)> = options.iter().filter(|(_, v)| !v.is_empty()).collect();
     options.sort();

@@ -1,6 +1,6 @@
 //! Finds the options in a file that have no effect on the embedded engine, from the table in `rhapsody-options`.
 
-use crate::settings::{interfaces, link_number, yes};
+use crate::settings::{interfaces, link_number, parse_bool};
 use crate::{Conf, Problem, Section, Settings, Severity};
 use rhapsody_options::{Setting, Support, corosync_option};
 
@@ -17,6 +17,7 @@ pub struct Ignored {
 }
 
 impl Ignored {
+    /// The message for the user: an error if the option affects safety, otherwise a warning.
     pub fn problem(&self) -> Problem {
         let name = self.path.trim_end_matches(".*");
         let message = match self.setting {
@@ -41,9 +42,10 @@ impl Conf {
         // If fewer votes are expected than are listed, a restart without tracking would forget that the cluster has
         // grown.
         let needs_tracking = u64::from(settings.quorum.expected_votes) < listed_votes;
+        // Nodes send corosync.conf to each other, so a key in the file needs encrypted links.
         let exposes_key =
             self.inline_key().is_some() && settings.crypto.cipher == "none" && !settings.crypto.is_none();
-        let mut found: Vec<Ignored> = Vec::new();
+        let mut ignored: Vec<Ignored> = Vec::new();
         for (path, value, line) in options(self.root(), "") {
             let setting = corosync_option(&path);
             let is_ignored = setting.is_none_or(|setting| match setting.support {
@@ -63,12 +65,12 @@ impl Conf {
                 _ => setting.support == Support::Unsafe,
             });
             let path = setting.map_or(path, |setting| setting.name.to_owned());
-            if is_ignored && found.iter().all(|known| known.path != path) {
-                found.push(Ignored { path, line, setting, affects_safety });
+            if is_ignored && ignored.iter().all(|earlier| earlier.path != path) {
+                ignored.push(Ignored { path, line, setting, affects_safety });
             }
         }
-        found.extend(self.link_without_addresses(&settings));
-        found
+        ignored.extend(self.link_without_addresses(&settings));
+        ignored
     }
 
     /// Finds an interface whose link has no addresses in the nodelist. Corosync 2 took a ring's addresses from
@@ -82,10 +84,11 @@ impl Conf {
         Some(Ignored { path: PATH.to_owned(), line, setting: corosync_option(PATH), affects_safety: false })
     }
 
-    /// The first option that forbids a start and that `before` does not have.
+    /// The first problem that forbids a start, unless the earlier file `before` already had it.
     pub fn unsafe_since(&self, before: &Conf) -> Option<Problem> {
-        let known = before.ignored();
-        let is_new = |new: &Ignored| !known.iter().any(|old| old.affects_safety && old.path == new.path);
+        let ignored_before = before.ignored();
+        let is_new =
+            |new: &Ignored| !ignored_before.iter().any(|old| old.affects_safety && old.path == new.path);
         let option =
             self.ignored().iter().find(|new| new.affects_safety && is_new(new)).map(Ignored::problem);
         option.or_else(|| self.witness_problem().filter(|_| before.witness_problem().is_none()))
@@ -97,19 +100,19 @@ pub(crate) fn is_legacy(path: &str) -> bool {
     corosync_option(path).is_some_and(|setting| setting.legacy)
 }
 
+/// Whether the value of an unsupported option asks for nothing. Booleans match in any spelling.
 fn is_neutral(setting: &Setting, value: &str) -> bool {
-    setting
-        .neutral
-        .iter()
-        .any(|neutral| *neutral == value || yes(value).is_some_and(|flag| yes(neutral) == Some(flag)))
+    setting.neutral.iter().any(|neutral| {
+        *neutral == value || parse_bool(value).is_some_and(|flag| parse_bool(neutral) == Some(flag))
+    })
 }
 
 /// Path, value and line of every option below a section. The parser bounds the depth.
 fn options<'a>(section: &'a Section, prefix: &str) -> Vec<(String, &'a str, usize)> {
-    let own = section.pairs_with_lines().map(|(key, value, line)| (format!("{prefix}{key}"), value, line));
+    let direct = section.pairs_with_lines().map(|(key, value, line)| (format!("{prefix}{key}"), value, line));
     let nested =
         section.all_sections().flat_map(|inner| options(inner, &format!("{prefix}{}.", inner.name())));
-    own.chain(nested).collect()
+    direct.chain(nested).collect()
 }
 
 #[cfg(test)]

@@ -27,9 +27,9 @@ impl Conf {
         let settings = self.settings();
         let mut conf = self.clone();
         for node in conf.root_mut().sections_mut("nodelist").flat_map(|list| list.sections_mut("node")) {
-            if let Some(known) = self.found_as(found, node) {
-                node.set("name", &known.name);
-                node.set("nodeid", &known.id.to_string());
+            if let Some(discovered) = self.discovered_node(found, node) {
+                node.set("name", &discovered.name);
+                node.set("nodeid", &discovered.id.to_string());
             }
         }
         conf.set("totem", "config_version", &(settings.config_version + found.version).to_string());
@@ -39,7 +39,8 @@ impl Conf {
         conf
     }
 
-    fn found_as<'a>(&self, found: &'a Found, entry: &Section) -> Option<&'a Node> {
+    /// The discovered node that has the id of this nodelist entry.
+    fn discovered_node<'a>(&self, found: &'a Found, entry: &Section) -> Option<&'a Node> {
         let id = node_id(self, entry)?;
         found.nodes.iter().find(|node| node.id == id)
     }
@@ -50,7 +51,7 @@ impl Conf {
         let settings = self.settings();
         let mut conf = self.with_names(found);
         for list in conf.root_mut().sections_mut("nodelist") {
-            list.remove_sections("node", |node| self.found_as(found, node).is_none());
+            list.remove_sections("node", |node| self.discovered_node(found, node).is_none());
         }
         conf.set("nodelist", FOUND, &found.version.to_string());
         // The missing entries still count, or each node would have quorum before it has met the others.
@@ -114,9 +115,9 @@ mod tests {
             let quorum = in_force.settings().quorum;
             assert_eq!((quorum.expected_votes, quorum.two_node), (4, false));
             assert!(is_valid(&in_force) && in_force.searches().is_empty());
-            let for_commands = Conf::parse(&crate::in_force(conf.to_text(), Some(&found.to_text()))).unwrap();
-            assert_eq!(for_commands.settings().nodes.len(), 3, "an edit must not lose an entry");
-            assert!(for_commands.settings().node(name).is_some());
+            let editable = Conf::parse(&crate::in_force(conf.to_text(), Some(&found.to_text()))).unwrap();
+            assert_eq!(editable.settings().nodes.len(), 3, "an edit must not lose an entry");
+            assert!(editable.settings().node(name).is_some());
             assert_eq!(Found::of(&in_force).as_ref(), Some(&found));
             assert_eq!(Found::of(&Conf::parse(&found.to_text()).unwrap()).as_ref(), Some(&found));
         }

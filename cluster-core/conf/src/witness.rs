@@ -5,11 +5,19 @@ use crate::{Conf, Problem, Section, Severity, TieBreaker};
 use std::ops::RangeInclusive;
 
 /// The heartbeat intervals that corosync-qnetd accepts. The shortest is our default.
-const HEARTBEAT_MS: RangeInclusive<u64> = 1000..=120_000;
-const TIME_MS: RangeInclusive<u64> = 1..=u32::MAX as u64;
+const HEARTBEAT_RANGE_MS: RangeInclusive<u64> = 1000..=120_000;
+const TIMEOUT_RANGE_MS: RangeInclusive<u64> = 1..=u32::MAX as u64;
 /// The time allowed for the witness's decision and the view that follows it.
 const DECISION_MS: u64 = 500;
+/// The limit of `exec_*` commands in the heuristics.
 const COMMANDS_MAX: usize = 32;
+const HEURISTICS_INTERVAL_MIN_MS: u64 = 1000;
+
+const DEFAULT_PORT: u16 = 5403;
+const DEFAULT_CONNECT_TIMEOUT_MS: u64 = 8000;
+const DEFAULT_SYNC_TIMEOUT_MS: u64 = 30_000;
+/// corosync-qdevice's default for `timeout`. Only the defaults of the heuristics are derived from it.
+const QDEVICE_TIMEOUT_MS: u64 = 10_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Algorithm {
@@ -25,6 +33,7 @@ pub enum Tls {
     Required,
 }
 
+/// The validated settings of the quorum device.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Witness {
     pub host: String,
@@ -37,6 +46,7 @@ pub struct Witness {
     pub algorithm: Algorithm,
     /// A `Nodes` list has exactly one entry.
     pub tie_breaker: TieBreaker,
+    /// `keep_active_partition_tie_breaker`: in a tie, the partition that has the vote keeps it.
     pub keep_active: bool,
     /// The witness drops a node that is silent for 1.5 times this.
     pub heartbeat_ms: u64,
@@ -45,6 +55,7 @@ pub struct Witness {
     pub heuristics: Option<Heuristics>,
 }
 
+/// Commands whose success makes the witness prefer this node's partition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heuristics {
     pub commands: Vec<String>,
@@ -96,35 +107,36 @@ impl Conf {
 struct Options<'a>(std::collections::BTreeMap<&'a str, &'a str>);
 
 impl<'a> Options<'a> {
-    fn of(sections: impl IntoIterator<Item = &'a Section>) -> Self {
+    fn collect_from(sections: impl IntoIterator<Item = &'a Section>) -> Self {
         Options(
             sections.into_iter().flat_map(Section::pairs).filter(|(_, value)| !value.is_empty()).collect(),
         )
     }
 
+    /// Parses an option; `Ok(None)` if it is not set. `expected` describes the valid values for the error message.
     fn get<T>(
         &self,
         key: &str,
-        wanted: &str,
+        expected: &str,
         parse: impl Fn(&str) -> Option<T>,
     ) -> Result<Option<T>, String> {
-        let wrong = |value: &str| format!("`{key}` must be {wanted}, it is `{}`", value.escape_debug());
-        self.0.get(key).map(|value| parse(value).ok_or_else(|| wrong(value))).transpose()
+        let invalid = |value: &str| format!("`{key}` must be {expected}, it is `{}`", value.escape_debug());
+        self.0.get(key).map(|value| parse(value).ok_or_else(|| invalid(value))).transpose()
     }
 
     fn number(&self, key: &str, range: RangeInclusive<u64>) -> Result<Option<u64>, String> {
-        let wanted = format!("a number from {} to {}", range.start(), range.end());
-        self.get(key, &wanted, |value| value.parse().ok().filter(|number| range.contains(number)))
+        let expected = format!("a number from {} to {}", range.start(), range.end());
+        self.get(key, &expected, |value| value.parse().ok().filter(|number| range.contains(number)))
     }
 }
 
 fn read(conf: &Conf, section: &Section) -> Result<Witness, String> {
     let settings = conf.settings();
-    let (device, net) = (Options::of([section]), Options::of(section.sections("net")));
+    let (device, net) = (Options::collect_from([section]), Options::collect_from(section.sections("net")));
     device.get("model", "`net`", |model| (model == "net").then_some(()))?.ok_or("`model` is missing")?;
     let host = net.0.get("host").ok_or("`host` is missing in its section `net`")?;
     let quorum = &settings.quorum;
-    for (is_wrong, text) in [
+    for (is_violated, text) in [
         (settings.cluster_name.is_none(), "it needs `cluster_name`"),
         (settings.nodes.is_empty(), "it needs a nodelist"),
         (quorum.provider.is_none(), "it needs `provider: corosync_votequorum`"),
@@ -132,7 +144,7 @@ fn read(conf: &Conf, section: &Section) -> Result<Witness, String> {
         (quorum.last_man_standing, "it conflicts with `last_man_standing`; remove one of the two"),
         (quorum.auto_tie_breaker.is_some(), "it conflicts with `auto_tie_breaker`; remove one of the two"),
     ] {
-        if is_wrong {
+        if is_violated {
             return Err(text.to_owned());
         }
     }
@@ -144,7 +156,7 @@ fn read(conf: &Conf, section: &Section) -> Result<Witness, String> {
     let algorithm = algorithm.unwrap_or(Algorithm::FiftyFiftySplit);
     let tls = net.get("tls", "`on`, `off` or `required`", |value| match value {
         "required" => Some(Tls::Required),
-        _ => yes(value).map(|on| if on { Tls::On } else { Tls::Off }),
+        _ => parse_bool(value).map(|on| if on { Tls::On } else { Tls::Off }),
     })?;
     let tie_breaker = net.get("tie_breaker", "`lowest`, `highest` or a node ID", |value| match value {
         "lowest" => Some(TieBreaker::Lowest),
@@ -153,37 +165,50 @@ fn read(conf: &Conf, section: &Section) -> Result<Witness, String> {
     })?;
     let ip_version = net
         .get("force_ip_version", "0, 4 or 6", |value| value.parse().ok().filter(|v| [0, 4, 6].contains(v)))?;
-    let most = settings.nodes.iter().fold(0u32, |sum, node| sum.saturating_add(node.votes)).saturating_sub(1);
-    let usual = if algorithm == Algorithm::FiftyFiftySplit { 1 } else { most };
-    let timeout = device.number("timeout", TIME_MS)?;
-    let sync_timeout = device.number("sync_timeout", TIME_MS)?.unwrap_or(30_000);
-    let heartbeat = |timeout: u64| (timeout * 4 / 5).clamp(*HEARTBEAT_MS.start(), *HEARTBEAT_MS.end());
+    let votes_max =
+        settings.nodes.iter().fold(0u32, |sum, node| sum.saturating_add(node.votes)).saturating_sub(1);
+    let default_votes = if algorithm == Algorithm::FiftyFiftySplit { 1 } else { votes_max };
+    let timeout = device.number("timeout", TIMEOUT_RANGE_MS)?;
+    let sync_timeout = device.number("sync_timeout", TIMEOUT_RANGE_MS)?.unwrap_or(DEFAULT_SYNC_TIMEOUT_MS);
+    // The inverse of `Witness::lease_ms`, so that the lease equals `timeout`.
+    let heartbeat =
+        |timeout: u64| (timeout * 4 / 5).clamp(*HEARTBEAT_RANGE_MS.start(), *HEARTBEAT_RANGE_MS.end());
     Ok(Witness {
         host: (*host).to_owned(),
-        port: net.number("port", 1..=65_535)?.map_or(5403, |port| port as u16),
+        port: net.number("port", 1..=65_535)?.map_or(DEFAULT_PORT, |port| port as u16),
         ip_version: ip_version.filter(|version| *version != 0),
         tls: tls.unwrap_or(Tls::On),
-        votes: device.number("votes", 0..=65_535)?.map_or(usual, |votes| votes as u32).min(most),
+        votes: device.number("votes", 0..=65_535)?.map_or(default_votes, |votes| votes as u32).min(votes_max),
         algorithm,
         tie_breaker: tie_breaker.unwrap_or_default(),
-        keep_active: net.get("keep_active_partition_tie_breaker", "`on` or `off`", yes)?.unwrap_or(true),
+        keep_active: net
+            .get("keep_active_partition_tie_breaker", "`on` or `off`", parse_bool)?
+            .unwrap_or(true),
         heartbeat_ms: heartbeat(timeout.unwrap_or(0)),
-        connect_timeout_ms: net.number("connect_timeout", HEARTBEAT_MS)?.unwrap_or(8000),
-        heuristics: heuristics(section, timeout.unwrap_or(10_000), sync_timeout)?,
+        connect_timeout_ms: net
+            .number("connect_timeout", HEARTBEAT_RANGE_MS)?
+            .unwrap_or(DEFAULT_CONNECT_TIMEOUT_MS),
+        heuristics: heuristics(section, timeout.unwrap_or(QDEVICE_TIMEOUT_MS), sync_timeout)?,
     })
 }
 
 fn heuristics(device: &Section, timeout: u64, sync_timeout: u64) -> Result<Option<Heuristics>, String> {
-    let options = Options::of(device.sections("heuristics"));
-    let mode = |mode: &str| if mode == "sync" { Some((true, false)) } else { yes(mode).map(|on| (on, on)) };
+    let options = Options::collect_from(device.sections("heuristics"));
+    // `sync` runs the heuristics only after membership changes; `on` also runs them regularly.
+    let mode =
+        |mode: &str| if mode == "sync" { Some((true, false)) } else { parse_bool(mode).map(|on| (on, on)) };
     let (is_on, is_regular) = options.get("mode", "`on`, `sync` or `off`", mode)?.unwrap_or_default();
     let commands = options.0.iter().filter(|(key, _)| key.starts_with("exec_"));
     let heuristics = Heuristics {
         commands: commands.map(|(_, command)| (*command).to_owned()).collect(),
-        sync_timeout_ms: options.number("sync_timeout", TIME_MS)?.unwrap_or(sync_timeout / 2),
-        timeout_ms: options.number("timeout", TIME_MS)?.unwrap_or(timeout / 2),
-        interval_ms: is_regular
-            .then_some(options.number("interval", TIME_MS)?.unwrap_or(3 * timeout).max(1000)),
+        sync_timeout_ms: options.number("sync_timeout", TIMEOUT_RANGE_MS)?.unwrap_or(sync_timeout / 2),
+        timeout_ms: options.number("timeout", TIMEOUT_RANGE_MS)?.unwrap_or(timeout / 2),
+        interval_ms: is_regular.then_some(
+            options
+                .number("interval", TIMEOUT_RANGE_MS)?
+                .unwrap_or(3 * timeout)
+                .max(HEURISTICS_INTERVAL_MIN_MS),
+        ),
     };
     if heuristics.commands.len() > COMMANDS_MAX {
         return Err(format!("it has more than {COMMANDS_MAX} heuristics"));
