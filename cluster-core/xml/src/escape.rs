@@ -1,5 +1,8 @@
 //! XML's character classes, and the escaping of special characters.
 
+/// The first byte of U+FFFE and U+FFFF in UTF-8.
+const NONCHARACTER_LEAD: u8 = 0xef;
+
 /// Characters that XML 1.0 can carry at all.
 pub(crate) fn is_xml_char(c: char) -> bool {
     !matches!(c,
@@ -77,10 +80,11 @@ static SPECIAL: [bool; 256] = {
     special[b'<' as usize] = true;
     special[b'>' as usize] = true;
     special[b'"' as usize] = true;
-    special[0xef] = true;
+    special[NONCHARACTER_LEAD as usize] = true;
     special
 };
 
+/// Appends `text` with `escape` applied. Characters that XML cannot carry become U+FFFD.
 fn push_escaped(out: &mut String, text: &str, escape: fn(u8) -> Option<&'static str>) {
     let bytes = text.as_bytes();
     let mut from = 0;
@@ -94,7 +98,9 @@ fn push_escaped(out: &mut String, text: &str, escape: fn(u8) -> Option<&'static 
         let (replacement, width) = match escape(b) {
             Some(r) => (r, 1),
             None if b < 0x20 && !is_space(b) => ("\u{fffd}", 1),
-            None if b == 0xef && text[at..].starts_with(['\u{fffe}', '\u{ffff}']) => ("\u{fffd}", 3),
+            None if b == NONCHARACTER_LEAD && text[at..].starts_with(['\u{fffe}', '\u{ffff}']) => {
+                ("\u{fffd}", 3)
+            }
             None => {
                 at += 1;
                 continue;

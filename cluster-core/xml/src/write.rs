@@ -6,7 +6,7 @@ use crate::escape::{is_blank, push_attr_value, push_text};
 #[derive(Clone, Copy, PartialEq)]
 enum Style {
     /// Preserves the source formatting.
-    Kept,
+    Preserved,
     /// Indents by two spaces per level, and ignores the source formatting.
     Pretty,
     /// No white space between elements.
@@ -18,7 +18,7 @@ impl Document {
     pub fn to_xml(&self) -> String {
         let mut out = String::with_capacity(self.text.len() + 256);
         out.push_str(&self.prolog);
-        self.write_tree(&mut out, self.root(), Style::Kept);
+        self.write_tree(&mut out, self.root(), Style::Preserved);
         out.push_str(&self.epilog);
         out
     }
@@ -44,7 +44,7 @@ impl Document {
         let mut depth = 0;
         loop {
             let node = &self.nodes[at as usize];
-            self.open(out, at, style);
+            self.write_start(out, at, style);
             if node.kind == Kind::Element && node.first != NONE {
                 depth += 1;
                 at = node.first;
@@ -66,14 +66,14 @@ impl Document {
                 depth -= 1;
                 let node = &self.nodes[at as usize];
                 match style {
-                    Style::Kept if node.tail.is_auto() => self.push_line(out, &self.indent(at)),
-                    Style::Kept => self.push_kept(out, node.tail),
+                    Style::Preserved if node.tail.is_auto() => self.push_line(out, &self.indent(at)),
+                    Style::Preserved => self.push_preserved(out, node.tail),
                     Style::Pretty if self.is_mixed(node) => push_text(out, self.span(node.tail)),
                     Style::Pretty => push_pretty_line(out, depth),
                     Style::Compact if is_blank(self.span(node.tail)) => {}
                     Style::Compact => push_text(out, self.span(node.tail)),
                 }
-                self.push_end(out, at, style);
+                self.write_end_tag(out, at, style);
             }
         }
     }
@@ -83,15 +83,15 @@ impl Document {
         out.push_str(indent);
     }
 
-    fn push_kept(&self, out: &mut String, text: Span) {
+    fn push_preserved(&self, out: &mut String, text: Span) {
         match self.source(text) {
             Some(source) => out.push_str(source),
             None => push_text(out, self.span(text)),
         }
     }
 
-    fn push_end(&self, out: &mut String, at: u32, style: Style) {
-        if let Some(end) = self.raw.ends.get(&at).filter(|_| style == Style::Kept) {
+    fn write_end_tag(&self, out: &mut String, at: u32, style: Style) {
+        if let Some(end) = self.raw.ends.get(&at).filter(|_| style == Style::Preserved) {
             return out.push_str(self.span(*end));
         }
         out.push_str("</");
@@ -100,10 +100,10 @@ impl Document {
     }
 
     /// Writes the start tag, or the whole node if it has no children.
-    fn open(&self, out: &mut String, at: u32, style: Style) {
+    fn write_start(&self, out: &mut String, at: u32, style: Style) {
         let node = &self.nodes[at as usize];
         let content = || match style {
-            Style::Kept => self.source(node.tail).unwrap_or(self.span(node.tail)),
+            Style::Preserved => self.source(node.tail).unwrap_or(self.span(node.tail)),
             Style::Pretty | Style::Compact => self.span(node.tail),
         };
         match node.kind {
@@ -122,9 +122,9 @@ impl Document {
         }
         let text = self.span(node.tail);
         let has_content = node.first != NONE
-            || (!text.is_empty() && (style == Style::Kept || !is_blank(text)))
-            || (node.explicit_end && style == Style::Kept);
-        if style == Style::Kept && node.tag != Span::EMPTY {
+            || (!text.is_empty() && (style == Style::Preserved || !is_blank(text)))
+            || (node.explicit_end && style == Style::Preserved);
+        if style == Style::Preserved && node.tag != Span::EMPTY {
             out.push_str(self.span(node.tag));
         } else {
             out.push('<');
@@ -145,10 +145,10 @@ impl Document {
         out.push('>');
         if node.first == NONE {
             match style {
-                Style::Kept => self.push_kept(out, node.tail),
+                Style::Preserved => self.push_preserved(out, node.tail),
                 Style::Pretty | Style::Compact => push_text(out, text),
             }
-            self.push_end(out, at, style);
+            self.write_end_tag(out, at, style);
         }
     }
 
@@ -156,8 +156,8 @@ impl Document {
         let node = &self.nodes[at as usize];
         let before = self.span(node.before);
         match style {
-            Style::Kept if node.before.is_auto() => self.push_line(out, &self.indent(at)),
-            Style::Kept => self.push_kept(out, node.before),
+            Style::Preserved if node.before.is_auto() => self.push_line(out, &self.indent(at)),
+            Style::Preserved => self.push_preserved(out, node.before),
             Style::Compact if is_blank(before) => {}
             Style::Compact => push_text(out, before),
             Style::Pretty => {

@@ -156,7 +156,7 @@ fn edits_do_what_a_model_does() {
                     let count = doc.children(target).count() - usize::from(doc.parent(e) == Some(target));
                     let position = random.below(count + 1);
                     doc.move_to(e, target, position);
-                    let (_, target_path) = (0, path_to(&doc, target));
+                    let target_path = path_to(&doc, target);
                     model.at(&target_path).children.insert(position, moved);
                 }
                 _ => {}

@@ -4,6 +4,7 @@
 use rustc_hash::FxHashMap;
 use smol_str::SmolStr;
 
+/// The index that stands for no node or attribute.
 pub(crate) const NONE: u32 = u32::MAX;
 
 /// A range of the document's string. 32 bits bound a document to 4 GiB.
@@ -34,16 +35,21 @@ pub(crate) enum Kind {
     Free,
 }
 
+/// An element, comment or processing instruction. Its links are indices into the arenas, or [`NONE`].
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Node {
     pub name: u32,
     pub parent: u32,
     pub prev: u32,
     pub next: u32,
+    /// The first and the last child.
     pub first: u32,
     pub last: u32,
+    /// The first attribute of a linked list.
     pub attrs: u32,
+    /// The text between the previous sibling, or the parent's start tag, and this node.
     pub before: Span,
+    /// The text before the end tag.
     pub tail: Span,
     /// The source text of the start tag up to its closing bracket, as in `<name a="b"`. If it is empty, the writer
     /// generates the tag.
@@ -72,6 +78,7 @@ impl Node {
     }
 }
 
+/// An attribute, linked to the next one of its element.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Attr {
     pub name: u32,

@@ -6,7 +6,7 @@ use crate::escape;
 impl Document {
     /// A deep copy of `e` of another document as the `position`-th element child of `parent`.
     pub fn copy_from(&mut self, parent: Element, position: usize, other: &Document, e: Element) -> Element {
-        let next = self.slot(parent, position);
+        let next = self.insertion_point(parent, position);
         self.copy_before(parent, next, other, e)
     }
 
@@ -21,7 +21,7 @@ impl Document {
     ) -> Element {
         let top = self.copy_node(other, e);
         self.link(top, parent, next);
-        self.copy_below(other, e, top);
+        self.copy_descendants(other, e, top);
         top
     }
 
@@ -52,10 +52,10 @@ impl Document {
         doc
     }
 
-    fn copy_below(&mut self, other: &Document, e: Element, top: Element) {
+    fn copy_descendants(&mut self, other: &Document, e: Element, top: Element) {
         // An explicit stack avoids overflow, because a tree built in code may be deeper than the parser allows.
-        let mut todo = vec![(e, top)];
-        while let Some((from, to)) = todo.pop() {
+        let mut stack = vec![(e, top)];
+        while let Some((from, to)) = stack.pop() {
             for child in other.nodes(from) {
                 let copy = self.copy_node(other, child);
                 self.link(copy, to, None);
@@ -63,11 +63,12 @@ impl Document {
                 if !escape::is_blank(before) {
                     self.node_mut(copy).before = self.push_text(before);
                 }
-                todo.push((child, copy));
+                stack.push((child, copy));
             }
         }
     }
 
+    /// Copies one node with its attributes and its own text, but without children. The copy is not linked yet.
     fn copy_node(&mut self, other: &Document, e: Element) -> Element {
         let from = *other.node(e);
         let name = if from.kind == Kind::Element {

@@ -5,28 +5,27 @@ use super::{Attr, Document, Element, Kind, NONE, Node, ROOT, Span};
 impl Document {
     /// Sets an attribute. A new attribute is added after the existing ones.
     pub fn set_attr(&mut self, e: Element, name: &str, value: &str) {
-        let text = name;
-        let name = self.names.intern(name);
+        let name_id = self.names.intern(name);
         let mut at = self.node(e).attrs;
-        let mut last = NONE;
+        let mut previous = NONE;
         while at != NONE {
             let attr = self.attrs[at as usize];
-            if attr.name == name {
+            if attr.name == name_id {
                 if self.span(attr.value) != value {
                     self.remove_from_index(e, at);
                     // Update the tag first, because `replace_text` may overwrite the old value, which can lie within
                     // the tag's source.
-                    self.retag(e, text, Some(value));
+                    self.update_tag_source(e, name, Some(value));
                     self.attrs[at as usize].value = self.replace_text(attr.value, value);
                     self.add_to_index(e, at);
                     self.compact_if_worthwhile();
                 }
                 return;
             }
-            last = at;
+            previous = at;
             at = attr.next;
         }
-        let attr = Attr { name, next: NONE, value: self.push_text(value) };
+        let attr = Attr { name: name_id, next: NONE, value: self.push_text(value) };
         let new = if self.free_attrs != NONE {
             let slot = self.free_attrs;
             self.free_attrs = self.attrs[slot as usize].next;
@@ -36,36 +35,35 @@ impl Document {
             self.attrs.push(attr);
             (self.attrs.len() - 1) as u32
         };
-        if last == NONE {
+        if previous == NONE {
             self.node_mut(e).attrs = new;
         } else {
-            self.attrs[last as usize].next = new;
+            self.attrs[previous as usize].next = new;
         }
         self.add_to_index(e, new);
-        self.retag(e, text, Some(value));
+        self.update_tag_source(e, name, Some(value));
     }
 
     /// Removes an attribute, and returns whether it existed.
     pub fn remove_attr(&mut self, e: Element, name: &str) -> bool {
-        let text = name;
-        let Some(name) = self.names.find(name) else {
+        let Some(name_id) = self.names.find(name) else {
             return false;
         };
         let mut at = self.node(e).attrs;
-        let mut last = NONE;
+        let mut previous = NONE;
         while at != NONE {
             let attr = self.attrs[at as usize];
-            if attr.name == name {
-                if last == NONE {
+            if attr.name == name_id {
+                if previous == NONE {
                     self.node_mut(e).attrs = attr.next;
                 } else {
-                    self.attrs[last as usize].next = attr.next;
+                    self.attrs[previous as usize].next = attr.next;
                 }
                 self.free_attr(e, at);
-                self.retag(e, text, None);
+                self.update_tag_source(e, name, None);
                 return true;
             }
-            last = at;
+            previous = at;
             at = attr.next;
         }
         false
@@ -102,7 +100,7 @@ impl Document {
     pub fn insert(&mut self, parent: Element, position: usize, name: &str) -> Element {
         let name = self.names.intern(name);
         let new = self.allocate(Node::new(Kind::Element, name));
-        let next = self.slot(parent, position);
+        let next = self.insertion_point(parent, position);
         self.link(new, parent, next);
         new
     }
@@ -144,7 +142,7 @@ impl Document {
         }
         self.unlink(e);
         self.reindent(e);
-        let next = self.slot(parent, position);
+        let next = self.insertion_point(parent, position);
         self.link(e, parent, next);
     }
 

@@ -50,15 +50,17 @@ impl Document {
         value: &'a str,
         keep: impl Fn(Element) -> bool + Copy + 'a,
     ) -> impl Iterator<Item = Element> + 'a {
-        let fits = move |e: &Element| self.attr(*e, name) == Some(value) && keep(*e);
+        let is_match = move |e: &Element| self.attr(*e, name) == Some(value) && keep(*e);
+        // `Some` if the index settles the lookup, with no match or with exactly one.
         let indexed = self.names.find(name).filter(|name| self.index.names.contains(name)).and_then(|name| {
             let key = FxBuildHasher.hash_one((name, value));
             let entries = self.index.entries.range((key, 0)..=(key, NONE));
-            let mut found = entries.map(|(_, e)| Element(*e)).filter(|e| fits(e) && self.is_within(*e, top));
+            let mut matches =
+                entries.map(|(_, e)| Element(*e)).filter(|e| is_match(e) && self.is_within(*e, top));
             // The index does not know the order of several matches; the walk below does.
-            Some(found.next()).filter(|_| found.next().is_none())
+            Some(matches.next()).filter(|_| matches.next().is_none())
         });
-        let walked = indexed.is_none().then(|| self.descendants(top).filter(fits));
+        let walked = indexed.is_none().then(|| self.descendants(top).filter(is_match));
         indexed.flatten().into_iter().chain(walked.into_iter().flatten())
     }
 

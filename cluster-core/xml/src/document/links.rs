@@ -3,10 +3,14 @@
 use super::{Attr, Document, Element, Kind, NONE, Node, Raw, Span};
 use crate::escape;
 
+/// The unused bytes from which the string is compacted: after an edit, and in [`Document::release_unused`].
+const COMPACT_AFTER_EDIT_BYTES: usize = 1 << 20;
+const COMPACT_ON_REQUEST_BYTES: usize = 1 << 12;
+
 impl Document {
     /// The node before which the `position`-th element child goes: directly after the element
     /// before it, so that a comment stays with the element it precedes.
-    pub(super) fn slot(&self, parent: Element, position: usize) -> Option<Element> {
+    pub(super) fn insertion_point(&self, parent: Element, position: usize) -> Option<Element> {
         let at = if position == 0 {
             self.node(parent).first
         } else if position == usize::MAX {
@@ -38,9 +42,10 @@ impl Document {
             Some(n) => self.node(n).prev,
             None => self.node(parent).last,
         };
-        let beside = if prev != NONE { prev } else { next.map_or(NONE, |n| n.0) };
-        let inline = if beside != NONE {
-            let before = self.nodes[beside as usize].before;
+        let sibling = if prev != NONE { prev } else { next.map_or(NONE, |n| n.0) };
+        // The node gets no line of its own if its sibling has none, or if the parent contains only text.
+        let inline = if sibling != NONE {
+            let before = self.nodes[sibling as usize].before;
             !before.is_auto() && !self.span(before).contains('\n')
         } else {
             !escape::is_blank(self.span(self.node(parent).tail))
@@ -59,18 +64,19 @@ impl Document {
             Some(n) => self.node_mut(n).prev = e.0,
             None => self.node_mut(parent).last = e.0,
         }
-        if beside == NONE {
+        if sibling == NONE {
             // `<a />` that gets content becomes `<a>`.
             let tag = self.node(parent).tag;
             self.node_mut(parent).tag.len = self.span(tag).trim_end().len() as u32;
         }
         let tail = self.node(parent).tail;
-        if !inline && beside == NONE {
+        if !inline && sibling == NONE {
             self.garbage += tail.len as usize;
             self.node_mut(parent).tail = Span::AUTO;
         }
     }
 
+    /// Detaches a node from its parent and siblings, without freeing it.
     pub(super) fn unlink(&mut self, e: Element) {
         let Node { parent, prev, next, before, .. } = *self.node(e);
         if parent == NONE {
@@ -78,13 +84,13 @@ impl Document {
         }
         // Text that precedes the element is not part of it, so it moves to the next node.
         if !escape::is_blank(self.span(before)) {
-            let kept = self.span(before).to_owned();
+            let preceding = self.span(before).to_owned();
             let following = if next == NONE {
                 self.nodes[parent as usize].tail
             } else {
                 self.nodes[next as usize].before
             };
-            let joined = kept + self.span(following);
+            let joined = preceding + self.span(following);
             let joined = self.push_text(&joined);
             if next == NONE {
                 self.nodes[parent as usize].tail = joined;
@@ -115,15 +121,15 @@ impl Document {
 
     /// Resets the white space of a subtree to automatic indentation, because its depth may have changed.
     pub(super) fn reindent(&mut self, top: Element) {
-        let mut todo = vec![top.0];
-        while let Some(at) = todo.pop() {
+        let mut stack = vec![top.0];
+        while let Some(at) = stack.pop() {
             let mut child = self.nodes[at as usize].first;
             while child != NONE {
                 let before = self.nodes[child as usize].before;
                 if before.len > 0 && escape::is_blank(self.span(before)) {
                     self.nodes[child as usize].before = Span::AUTO;
                 }
-                todo.push(child);
+                stack.push(child);
                 child = self.nodes[child as usize].next;
             }
             let node = self.nodes[at as usize];
@@ -138,12 +144,12 @@ impl Document {
     }
 
     pub(super) fn free_tree(&mut self, top: Element) {
-        let mut todo = vec![top.0];
-        while let Some(at) = todo.pop() {
+        let mut stack = vec![top.0];
+        while let Some(at) = stack.pop() {
             let node = self.nodes[at as usize];
             let mut child = node.first;
             while child != NONE {
-                todo.push(child);
+                stack.push(child);
                 child = self.nodes[child as usize].next;
             }
             let mut attr = node.attrs;
@@ -197,22 +203,23 @@ impl Document {
 
     /// Rebuilds the string when more than half of a large one is unused.
     pub(super) fn compact_if_worthwhile(&mut self) {
-        self.compact_from(1 << 20);
+        self.compact_above(COMPACT_AFTER_EDIT_BYTES);
     }
 
     /// Frees the text of removed elements, for a long-lived document. This may lose the spelling of tags and
     /// entities, so it should not be used on a user's file.
     pub fn release_unused(&mut self) {
-        self.compact_from(1 << 12);
+        self.compact_above(COMPACT_ON_REQUEST_BYTES);
     }
 
-    fn compact_from(&mut self, unused_bytes: usize) {
+    /// Copies the texts in use into a new string, if at least `unused_bytes` and half of the old one are unused.
+    fn compact_above(&mut self, unused_bytes: usize) {
         if self.garbage < unused_bytes || self.garbage * 2 < self.text.len() {
             return;
         }
         let old = std::mem::take(&mut self.text);
         let mut text = String::with_capacity(old.len() / 2);
-        let mut keep = |span: &mut Span| {
+        let mut relocate = |span: &mut Span| {
             if span.len == 0 {
                 return;
             }
@@ -222,12 +229,12 @@ impl Document {
             span.off = off;
         };
         for node in self.nodes.iter_mut().filter(|n| n.kind != Kind::Free) {
-            keep(&mut node.before);
-            keep(&mut node.tail);
+            relocate(&mut node.before);
+            relocate(&mut node.tail);
             node.tag = Span::EMPTY;
         }
         for attr in self.attrs.iter_mut().filter(|a| a.name != NONE) {
-            keep(&mut attr.value);
+            relocate(&mut attr.value);
         }
         self.text = text;
         self.raw = Raw::default();

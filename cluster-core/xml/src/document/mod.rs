@@ -22,6 +22,7 @@ pub struct Element(pub(crate) u32);
 
 const ROOT: u32 = 0;
 
+/// An XML document that can be edited, and that preserves the formatting of its source.
 #[derive(Debug, Clone)]
 pub struct Document {
     pub(crate) text: String,
@@ -34,6 +35,7 @@ pub struct Document {
     /// The line ending of the first line, which is also used for added lines.
     pub(crate) line_end: &'static str,
     pub(crate) raw: Raw,
+    /// The heads of the free lists in `nodes` and `attrs`.
     pub(crate) free_nodes: u32,
     pub(crate) free_attrs: u32,
     /// The number of unused bytes in `text`.

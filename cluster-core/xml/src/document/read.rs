@@ -39,8 +39,8 @@ impl Document {
     }
 
     pub fn children_named<'a>(&'a self, e: Element, name: &str) -> impl Iterator<Item = Element> + use<'a> {
-        let wanted = self.names.find(name);
-        self.children(e).filter(move |c| Some(self.node(*c).name) == wanted)
+        let name_id = self.names.find(name);
+        self.children(e).filter(move |c| Some(self.node(*c).name) == name_id)
     }
 
     pub fn child(&self, e: Element, name: &str) -> Option<Element> {
@@ -87,11 +87,11 @@ impl Document {
     /// Whether `e` is `ancestor` or one of its descendants.
     pub fn is_within(&self, e: Element, ancestor: Element) -> bool {
         let mut at = Some(e);
-        while let Some(x) = at {
-            if x == ancestor {
+        while let Some(current) = at {
+            if current == ancestor {
                 return true;
             }
-            at = self.parent(x);
+            at = self.parent(current);
         }
         false
     }
@@ -99,10 +99,10 @@ impl Document {
     /// The first element in document order whose `id` is this.
     pub fn by_id(&self, id: &str) -> Option<Element> {
         let id_name = self.names.find("id")?;
-        self.descendants(self.root()).find(|e| self.attr_by(*e, id_name) == Some(id))
+        self.descendants(self.root()).find(|e| self.attr_by_name_id(*e, id_name) == Some(id))
     }
 
-    fn attr_by(&self, e: Element, name: u32) -> Option<&str> {
+    fn attr_by_name_id(&self, e: Element, name: u32) -> Option<&str> {
         let mut at = self.node(e).attrs;
         while let Some(attr) = self.attrs.get(at as usize) {
             if attr.name == name {
@@ -140,9 +140,9 @@ impl Document {
     pub fn nodes(&self, e: Element) -> impl Iterator<Item = Element> {
         let mut at = self.node(e).first;
         std::iter::from_fn(move || {
-            let here = (at != NONE).then_some(Element(at))?;
+            let current = (at != NONE).then_some(Element(at))?;
             at = self.nodes[at as usize].next;
-            Some(here)
+            Some(current)
         })
     }
 
@@ -175,11 +175,11 @@ impl Iterator for Children<'_> {
 
     fn next(&mut self) -> Option<Element> {
         while self.next != NONE {
-            let here = self.next;
-            let node = &self.doc.nodes[here as usize];
+            let current = self.next;
+            let node = &self.doc.nodes[current as usize];
             self.next = node.next;
             if node.kind == Kind::Element {
-                return Some(Element(here));
+                return Some(Element(current));
             }
         }
         None
@@ -199,15 +199,15 @@ impl Iterator for Descendants<'_> {
 
     fn next(&mut self) -> Option<Element> {
         while self.next != NONE {
-            let here = self.next;
+            let current = self.next;
             let nodes = &self.doc.nodes;
-            let node = &nodes[here as usize];
+            let node = &nodes[current as usize];
             // Preorder traversal: go to the first child, or else to the next sibling of the nearest node that has
             // one.
             self.next = if node.first != NONE {
                 node.first
             } else {
-                let mut at = here;
+                let mut at = current;
                 loop {
                     if at == self.top {
                         break NONE;
@@ -223,7 +223,7 @@ impl Iterator for Descendants<'_> {
                 }
             };
             if node.kind == Kind::Element {
-                return Some(Element(here));
+                return Some(Element(current));
             }
         }
         None

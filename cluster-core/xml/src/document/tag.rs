@@ -7,13 +7,13 @@ use std::ops::Range;
 
 impl Document {
     /// Updates an attribute in the source of the start tag. `None` removes it.
-    pub(super) fn retag(&mut self, e: Element, name: &str, value: Option<&str>) {
+    pub(super) fn update_tag_source(&mut self, e: Element, name: &str, value: Option<&str>) {
         self.revision += 1;
         let tag = self.node(e).tag;
         if tag == Span::EMPTY {
             return;
         }
-        let new = edited(self.span(tag), name, value);
+        let new = edit_tag(self.span(tag), name, value);
         self.garbage += tag.len as usize;
         self.node_mut(e).tag = match new {
             Some(new) => self.push_text(&new),
@@ -23,21 +23,21 @@ impl Document {
 }
 
 /// Returns the edited tag, or `None` if the attribute to remove is not in it.
-fn edited(tag: &str, name: &str, value: Option<&str>) -> Option<String> {
-    let found = attributes(tag).find(|found| &tag[found.name.clone()] == name);
-    let (before, written, after) = match (found, value) {
-        (Some(found), Some(value)) => {
-            let quote = tag[..found.value.start].chars().next_back()?;
+fn edit_tag(tag: &str, name: &str, value: Option<&str>) -> Option<String> {
+    let attribute = attributes(tag).find(|attribute| &tag[attribute.name.clone()] == name);
+    let (before, written, after) = match (attribute, value) {
+        (Some(attribute), Some(value)) => {
+            let quote = tag[..attribute.value.start].chars().next_back()?;
             let mut written = String::new();
             push_attr_value(&mut written, value);
             if quote == '\'' {
                 written = written.replace('\'', "&apos;");
             }
-            (&tag[..found.value.start], written, &tag[found.value.end..])
+            (&tag[..attribute.value.start], written, &tag[attribute.value.end..])
         }
-        (Some(found), None) => {
-            let before = tag[..found.name.start].trim_end();
-            (before, String::new(), &tag[found.value.end + 1..])
+        (Some(attribute), None) => {
+            let before = tag[..attribute.name.start].trim_end();
+            (before, String::new(), &tag[attribute.value.end + 1..])
         }
         (None, Some(value)) => {
             let mut written = format!(" {name}=\"");
@@ -50,38 +50,38 @@ fn edited(tag: &str, name: &str, value: Option<&str>) -> Option<String> {
     Some([before, &written, after.trim_end()].concat())
 }
 
-struct Found {
+struct AttributeRanges {
     name: Range<usize>,
     /// The range of the value, without the quotes.
     value: Range<usize>,
 }
 
 /// The attributes in the source of a start tag. The tag has been parsed, so it is known to be well formed.
-fn attributes(tag: &str) -> impl Iterator<Item = Found> {
+fn attributes(tag: &str) -> impl Iterator<Item = AttributeRanges> {
     let bytes = tag.as_bytes();
-    let past = |from: usize, is: fn(u8) -> bool| {
-        bytes[from..].iter().position(|b| !is(*b)).map_or(bytes.len(), |n| from + n)
+    let skip_while = |from: usize, predicate: fn(u8) -> bool| {
+        bytes[from..].iter().position(|b| !predicate(*b)).map_or(bytes.len(), |n| from + n)
     };
     let is_part_of_name = |b: u8| !is_space(b) && b != b'=';
-    let mut at = past(0, |b| !is_space(b));
+    let mut at = skip_while(0, |b| !is_space(b));
     std::iter::from_fn(move || {
-        let name = past(at, is_space);
-        let name = name..past(name, is_part_of_name);
-        let quote = past(name.end, |b| is_space(b) || b == b'=');
+        let name = skip_while(at, is_space);
+        let name = name..skip_while(name, is_part_of_name);
+        let quote = skip_while(name.end, |b| is_space(b) || b == b'=');
         let close = *bytes.get(quote)?;
         let value = quote + 1;
         let len = bytes.get(value..)?.iter().position(|b| *b == close)?;
         at = value + len + 1;
-        Some(Found { name, value: value..value + len })
+        Some(AttributeRanges { name, value: value..value + len })
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::edited;
+    use super::edit_tag;
 
     fn check(tag: &str, name: &str, value: Option<&str>, expected: &str) {
-        assert_eq!(edited(tag, name, value).as_deref(), Some(expected), "{tag}");
+        assert_eq!(edit_tag(tag, name, value).as_deref(), Some(expected), "{tag}");
     }
 
     #[test]
@@ -95,6 +95,6 @@ mod tests {
         check(tag, "c", Some("<"), "<cib  a='1'\n  b = \"&#65;'\" ab='x>=y' c=\"&lt;\"");
         check("<a ", "b", Some(""), "<a b=\"\"");
         check("<é è='1'", "è", Some("ü"), "<é è='ü'");
-        assert_eq!(edited("<a", "b", None), None);
+        assert_eq!(edit_tag("<a", "b", None), None);
     }
 }

@@ -106,12 +106,15 @@ impl<'a> Parser<'a> {
         self.pos > from
     }
 
+    /// Parses the whole source. Returns the text before and after the root element.
     fn document(&mut self) -> Result<(SmolStr, SmolStr), Fail> {
         self.check_characters()?;
         if self.rest().starts_with('\u{feff}') {
-            self.pos = 3;
+            self.pos = '\u{feff}'.len_utf8();
         }
-        if self.rest().starts_with("<?xml") && self.rest()[5..].starts_with([' ', '\t', '\n', '\r']) {
+        if self.rest().starts_with("<?xml")
+            && self.rest()["<?xml".len()..].starts_with([' ', '\t', '\n', '\r'])
+        {
             match self.rest().find("?>") {
                 Some(end) => {
                     if let Some(other) = other_encoding(&self.rest()[..end]) {
@@ -122,7 +125,7 @@ impl<'a> Parser<'a> {
                 None => return self.fail("the XML declaration does not end"),
             }
         }
-        self.misc()?;
+        self.skip_misc()?;
         let prolog = SmolStr::new(&self.src[..self.pos]);
         match self.peek() {
             Some(b'<') => {}
@@ -131,34 +134,38 @@ impl<'a> Parser<'a> {
         }
         self.tree()?;
         let end = self.pos;
-        self.misc()?;
+        self.skip_misc()?;
         if self.pos < self.src.len() {
             return self.fail("something follows the end of the root element");
         }
         Ok((prolog, SmolStr::new(&self.src[end..])))
     }
 
+    /// Refuses characters that XML forbids, and reserves space for the nodes and attributes.
     fn check_characters(&mut self) -> Result<(), Fail> {
         let bytes = self.src.as_bytes();
-        let bad = |i: usize, b: u8| {
+        // Control characters, and the UTF-8 encodings of U+FFFE and U+FFFF.
+        let is_forbidden = |i: usize, b: u8| {
             (b < 0x20 && !is_space(b))
                 || (b == 0xef && matches!(bytes.get(i + 1..i + 3), Some([0xbf, 0xbe | 0xbf])))
         };
         // A branch-free pass decides whether the exact check is needed. It also counts upper bounds for nodes and
         // attributes, so that the arenas rarely have to grow.
         let (mut suspicious, mut tags, mut equals) = (false, 0, 0);
+        // The chunks are short enough for `u8` counters.
         for chunk in bytes.chunks(128) {
-            let (mut odd, mut less, mut equal) = (0u8, 0u8, 0u8);
+            let (mut has_suspect, mut chunk_tags, mut chunk_equals) = (0u8, 0u8, 0u8);
             for &b in chunk {
-                odd |= u8::from(b == 0xef) | u8::from(b < 0x20 && b != b'\n' && b != b'\t' && b != b'\r');
-                less += u8::from(b == b'<');
-                equal += u8::from(b == b'=');
+                has_suspect |=
+                    u8::from(b == 0xef) | u8::from(b < 0x20 && b != b'\n' && b != b'\t' && b != b'\r');
+                chunk_tags += u8::from(b == b'<');
+                chunk_equals += u8::from(b == b'=');
             }
-            suspicious |= odd != 0;
-            tags += usize::from(less);
-            equals += usize::from(equal);
+            suspicious |= has_suspect != 0;
+            tags += usize::from(chunk_tags);
+            equals += usize::from(chunk_equals);
         }
-        if suspicious && let Some(i) = bytes.iter().enumerate().position(|(i, &b)| bad(i, b)) {
+        if suspicious && let Some(i) = bytes.iter().enumerate().position(|(i, &b)| is_forbidden(i, b)) {
             self.pos = i;
             return self.fail("a character that XML does not allow");
         }
@@ -169,7 +176,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Skips white space, comments and processing instructions outside of the root.
-    fn misc(&mut self) -> Result<(), Fail> {
+    fn skip_misc(&mut self) -> Result<(), Fail> {
         loop {
             self.skip_space();
             if self.rest().starts_with("<!--") {
@@ -186,10 +193,10 @@ impl<'a> Parser<'a> {
 
     /// Consumes `<!-- ... -->`, and returns the content.
     fn comment(&mut self) -> Result<Span, Fail> {
-        let from = self.pos + 4;
+        let from = self.pos + "<!--".len();
         match self.src.get(from..).and_then(|s| s.find("--")) {
             Some(len) if self.src[from + len..].starts_with("-->") => {
-                self.pos = from + len + 3;
+                self.pos = from + len + "-->".len();
                 Ok(span(from, len))
             }
             Some(len) => {
@@ -252,6 +259,7 @@ fn other_encoding(declaration: &str) -> Option<&str> {
     let value = declaration.split_once("encoding")?.1.trim_start().strip_prefix('=')?.trim_start();
     let quote = value.chars().next().filter(|c| matches!(c, '"' | '\''))?;
     let name = value[1..].split(quote).next()?;
-    let fits = ["utf-8", "utf8", "us-ascii", "ascii"].iter().any(|known| name.eq_ignore_ascii_case(known));
-    (!fits).then_some(name)
+    let is_utf_8 =
+        ["utf-8", "utf8", "us-ascii", "ascii"].iter().any(|known| name.eq_ignore_ascii_case(known));
+    (!is_utf_8).then_some(name)
 }

@@ -1,5 +1,6 @@
 //! Parses start tags and their attributes.
 
+use super::decode::TextKind;
 use super::{Fail, MAX_ATTRIBUTES, Parser, span};
 use crate::document::{Attr, Kind, NONE, Node, Span};
 
@@ -13,20 +14,20 @@ impl Parser<'_> {
         let mut node = Node::new(Kind::Element, element_name);
         let mut last = NONE;
         let first = self.attrs.len();
-        let mut guess = self.last_attrs_by_name.get(element_name as usize).copied().unwrap_or(NONE);
+        let mut predicted = self.last_attrs_by_name.get(element_name as usize).copied().unwrap_or(NONE);
         loop {
             let spaced = self.skip_space();
             match self.peek() {
                 Some(b'>') => {
                     node.tag = span(from, self.pos - from);
                     self.pos += 1;
-                    self.remember(element_name, node.attrs);
+                    self.remember_attributes(element_name, node.attrs);
                     return Ok((node, false));
                 }
                 Some(b'/') => {
                     node.tag = span(from, self.pos - from);
                     self.pos += 1;
-                    self.remember(element_name, node.attrs);
+                    self.remember_attributes(element_name, node.attrs);
                     if self.peek() != Some(b'>') {
                         return self.fail("`>` is expected here");
                     }
@@ -38,15 +39,15 @@ impl Parser<'_> {
                 Some(_) => {}
             }
             let at = self.pos;
-            let name = match self.guessed(guess) {
+            let name = match self.take_predicted_name(predicted) {
                 // While the predictions hold, the names are those of an earlier element, so they need no check for
                 // duplicates.
                 Some((name, next)) => {
-                    guess = next;
+                    predicted = next;
                     name
                 }
                 None => {
-                    guess = NONE;
+                    predicted = NONE;
                     let raw_name = self.name()?;
                     let name = self.names.intern(raw_name);
                     if self.attrs[first..].iter().any(|a| a.name == name) {
@@ -77,18 +78,19 @@ impl Parser<'_> {
     }
 
     /// Consumes the predicted attribute name if it is next in the source. Returns the name and the next prediction.
-    fn guessed(&mut self, guess: u32) -> Option<(u32, u32)> {
-        let attr = self.attrs.get(guess as usize)?;
+    fn take_predicted_name(&mut self, predicted: u32) -> Option<(u32, u32)> {
+        let attr = self.attrs.get(predicted as usize)?;
         let name = self.names.get(attr.name).as_bytes();
         let rest = self.src.as_bytes().get(self.pos..)?;
-        let found = rest.get(name.len()) == Some(&b'=') && rest.starts_with(name);
-        found.then(|| {
+        let is_next = rest.get(name.len()) == Some(&b'=') && rest.starts_with(name);
+        is_next.then(|| {
             self.pos += name.len();
             (attr.name, attr.next)
         })
     }
 
-    fn remember(&mut self, name: u32, attrs: u32) {
+    /// Stores an element's first attribute as the prediction for the next element of this name.
+    fn remember_attributes(&mut self, name: u32, attrs: u32) {
         let at = name as usize;
         if at >= self.last_attrs_by_name.len() {
             self.last_attrs_by_name.resize(at + 1, NONE);
@@ -129,7 +131,7 @@ impl Parser<'_> {
             return Ok(if len == 0 { Span::EMPTY } else { span(from, len) });
         }
         let off = self.extra.len();
-        self.decode(from, len, true, true)?;
+        self.decode(from, len, TextKind::AttributeValue)?;
         let len = self.extra.len() - off;
         Ok(if len == 0 { Span::EMPTY } else { span(self.src.len() + off, len) })
     }

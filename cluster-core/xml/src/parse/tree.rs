@@ -1,5 +1,6 @@
 //! Parses nested elements and the text between them.
 
+use super::decode::TextKind;
 use super::{Fail, MAX_DEPTH, Parser, span};
 use crate::document::{Kind, NONE, Node, Span};
 use crate::escape::is_blank;
@@ -9,6 +10,7 @@ impl Parser<'_> {
     pub(super) fn tree(&mut self) -> Result<(), Fail> {
         let mut current = NONE;
         let mut depth = 0;
+        // The text since the last node, which becomes the next node's `before` or the open element's `tail`.
         let mut pending = Span::EMPTY;
         // The offset at which the source of `pending` begins.
         let mut source = None;
@@ -23,7 +25,7 @@ impl Parser<'_> {
                 Some(b'/') if current != NONE => {
                     self.pos += 2;
                     let from = self.pos;
-                    self.keep(pending, source.take(), from - 2);
+                    self.record_source(pending, source.take(), from - 2);
                     let name = self.name()?;
                     let node = &mut self.nodes[current as usize];
                     let expected = self.names.get(node.name);
@@ -49,25 +51,27 @@ impl Parser<'_> {
                     }
                 }
                 Some(b'!') if rest.starts_with("<!--") => {
-                    self.keep(pending, source.take(), self.pos);
+                    self.record_source(pending, source.take(), self.pos);
                     let content = self.comment()?;
-                    let node = Node { tail: self.lines(content), ..Node::new(Kind::Comment, 0) };
+                    let node =
+                        Node { tail: self.normalize_line_ends(content), ..Node::new(Kind::Comment, 0) };
                     self.link(node, current, pending);
                     pending = Span::EMPTY;
                 }
                 Some(b'!') if rest.starts_with("<![CDATA[") => {
-                    let from = self.pos + 9;
+                    let from = self.pos + "<![CDATA[".len();
                     let Some(len) = self.src[from..].find("]]>") else {
                         return self.fail("the CDATA section does not end");
                     };
-                    pending = self.join(pending, from, len, false)?;
-                    self.pos = from + len + 3;
+                    pending = self.append_decoded(pending, from, len, TextKind::Cdata)?;
+                    self.pos = from + len + "]]>".len();
                 }
                 Some(b'!') => return self.fail("declarations are not accepted here"),
                 Some(b'?') => {
-                    self.keep(pending, source.take(), self.pos);
+                    self.record_source(pending, source.take(), self.pos);
                     let content = self.instruction()?;
-                    let node = Node { tail: self.lines(content), ..Node::new(Kind::Instruction, 0) };
+                    let node =
+                        Node { tail: self.normalize_line_ends(content), ..Node::new(Kind::Instruction, 0) };
                     self.link(node, current, pending);
                     pending = Span::EMPTY;
                 }
@@ -75,7 +79,7 @@ impl Parser<'_> {
                     if depth == MAX_DEPTH {
                         return self.fail(format!("elements nested deeper than {MAX_DEPTH}"));
                     }
-                    self.keep(pending, source.take(), self.pos);
+                    self.record_source(pending, source.take(), self.pos);
                     let (node, empty) = self.start_tag()?;
                     let index = self.link(node, current, pending);
                     pending = Span::EMPTY;
@@ -91,7 +95,7 @@ impl Parser<'_> {
     }
 
     /// Records the source of a text if the writer would spell it differently.
-    fn keep(&mut self, text: Span, from: Option<usize>, end: usize) {
+    fn record_source(&mut self, text: Span, from: Option<usize>, end: usize) {
         let Some(from) = from.filter(|_| text.len > 0) else { return };
         let plain = text == span(from, end - from);
         if !plain || self.src[from..end].contains('>') {
@@ -136,10 +140,17 @@ impl Parser<'_> {
         if pending.len == 0 && (is_blank(raw) || !raw.contains('&')) && !raw.contains('\r') {
             return Ok(span(from, len));
         }
-        self.join(pending, from, len, true)
+        self.append_decoded(pending, from, len, TextKind::CharacterData)
     }
 
-    fn join(&mut self, pending: Span, from: usize, len: usize, references: bool) -> Result<Span, Fail> {
+    /// Decodes a range of the source, and returns a span in `extra` that has `pending` followed by the result.
+    fn append_decoded(
+        &mut self,
+        pending: Span,
+        from: usize,
+        len: usize,
+        kind: TextKind,
+    ) -> Result<Span, Fail> {
         if len == 0 {
             return Ok(pending);
         }
@@ -154,12 +165,12 @@ impl Parser<'_> {
             self.extra.push_str(text);
             off
         };
-        self.decode(from, len, references, false)?;
+        self.decode(from, len, kind)?;
         Ok(span(base + off, self.extra.len() - off))
     }
 
     /// Normalizes the line endings of a comment or processing instruction.
-    fn lines(&mut self, content: Span) -> Span {
+    fn normalize_line_ends(&mut self, content: Span) -> Span {
         let from = content.off as usize;
         let raw = &self.src[from..from + content.len as usize];
         if !raw.contains('\r') {

@@ -76,7 +76,7 @@ pub struct Xpath {
 }
 
 /// A context node. `None` is the document node above the root element.
-type Place = Option<Element>;
+type Context = Option<Element>;
 
 /// The selected elements in document order.
 pub fn select(doc: &Document, path: &str) -> Result<Vec<Element>, XpathError> {
@@ -87,12 +87,12 @@ pub fn select(doc: &Document, path: &str) -> Result<Vec<Element>, XpathError> {
 pub fn path_of(doc: &Document, e: Element) -> String {
     let mut parts = Vec::new();
     let mut at = Some(e);
-    while let Some(x) = at {
-        parts.push(match doc.attr(x, "id") {
-            Some(id) => format!("{}[@id='{id}']", doc.name(x)),
-            None => doc.name(x).to_owned(),
+    while let Some(element) = at {
+        parts.push(match doc.attr(element, "id") {
+            Some(id) => format!("{}[@id='{id}']", doc.name(element)),
+            None => doc.name(element).to_owned(),
         });
-        at = doc.parent(x);
+        at = doc.parent(element);
     }
     parts.reverse();
     format!("/{}", parts.join("/"))
@@ -106,30 +106,32 @@ impl Xpath {
     }
 
     pub fn select(&self, doc: &Document) -> Vec<Element> {
-        let found = self.paths.iter().flat_map(|path| follow(doc, None, path)).flatten();
+        let found = self.paths.iter().flat_map(|path| evaluate_path(doc, None, path)).flatten();
         let deep_steps = self.paths.iter().flatten().filter(|step| step.deep).count();
         if self.paths.len() == 1 && deep_steps <= 1 && self.only_descends {
             return found.collect();
         }
-        let wanted: FxHashSet<Element> = found.collect();
-        doc.descendants(doc.root()).filter(|e| wanted.contains(e)).collect()
+        let selected: FxHashSet<Element> = found.collect();
+        doc.descendants(doc.root()).filter(|e| selected.contains(e)).collect()
     }
 }
 
-fn follow(doc: &Document, from: Place, path: &[Step]) -> Vec<Place> {
+fn evaluate_path(doc: &Document, from: Context, path: &[Step]) -> Vec<Context> {
     let mut current = vec![from];
     for step in path {
         let mut next = Vec::new();
         for context in current {
             // `//x[1]` is the first x of each parent: the step is taken from each descendant.
-            for place in along(doc, context, if step.deep { Axis::DescendantOrSelf } else { Axis::Itself }) {
-                next.extend(take_step(doc, place, step));
+            for node in
+                axis_nodes(doc, context, if step.deep { Axis::DescendantOrSelf } else { Axis::Itself })
+            {
+                next.extend(take_step(doc, node, step));
             }
         }
         if step.deep || step.axis != Axis::Child {
             // Several contexts may reach the same element.
             let mut seen = FxHashSet::default();
-            next.retain(|place| seen.insert(*place));
+            next.retain(|node| seen.insert(*node));
         }
         current = next;
     }
@@ -137,52 +139,58 @@ fn follow(doc: &Document, from: Place, path: &[Step]) -> Vec<Place> {
 }
 
 /// The nodes on an axis, nearest first, which is the order in which positions are counted.
-fn along(doc: &Document, from: Place, axis: Axis) -> Vec<Place> {
-    let above = || successors(Some(from), |place| place.map(|e| doc.parent(e)));
-    let below = || {
+fn axis_nodes(doc: &Document, from: Context, axis: Axis) -> Vec<Context> {
+    let ancestors_or_self = || successors(Some(from), |node| node.map(|e| doc.parent(e)));
+    let descendants_or_self = || {
         let all = doc.descendants(from.unwrap_or(doc.root())).map(Some);
         from.is_none().then_some(None).into_iter().chain(all)
     };
     match axis {
         Axis::Child => from.map_or(vec![Some(doc.root())], |e| doc.children(e).map(Some).collect()),
         Axis::Itself => vec![from],
-        Axis::Parent => above().skip(1).take(1).collect(),
-        Axis::Ancestor => above().skip(1).collect(),
-        Axis::AncestorOrSelf => above().collect(),
-        Axis::Descendant => below().skip(1).collect(),
-        Axis::DescendantOrSelf => below().collect(),
+        Axis::Parent => ancestors_or_self().skip(1).take(1).collect(),
+        Axis::Ancestor => ancestors_or_self().skip(1).collect(),
+        Axis::AncestorOrSelf => ancestors_or_self().collect(),
+        Axis::Descendant => descendants_or_self().skip(1).collect(),
+        Axis::DescendantOrSelf => descendants_or_self().collect(),
         Axis::FollowingSibling => successors(from, |e| doc.next_sibling(*e)).skip(1).map(Some).collect(),
         Axis::PrecedingSibling => successors(from, |e| doc.previous_sibling(*e)).skip(1).map(Some).collect(),
     }
 }
 
-fn take_step(doc: &Document, from: Place, step: &Step) -> Vec<Place> {
-    let mut found = along(doc, from, step.axis);
+fn take_step(doc: &Document, from: Context, step: &Step) -> Vec<Context> {
+    let mut selected = axis_nodes(doc, from, step.axis);
     let is_named = |e: Element| step.name.as_deref().is_none_or(|name| doc.name(e) == name);
     // Only `.` and `..` lead to the document.
-    let may_be_above = matches!(step.axis, Axis::Itself | Axis::Parent) && step.name.is_none();
-    found.retain(|place| place.map_or(may_be_above, is_named));
+    let may_be_document = matches!(step.axis, Axis::Itself | Axis::Parent) && step.name.is_none();
+    selected.retain(|node| node.map_or(may_be_document, is_named));
     for test in &step.tests {
-        let (last, mut position) = (found.len(), 0);
-        found.retain(|place| {
+        let (last, mut position) = (selected.len(), 0);
+        selected.retain(|node| {
             position += 1;
-            place.is_some_and(|e| holds(doc, e, test, position, last))
+            node.is_some_and(|e| holds(doc, e, test, position, last))
         });
     }
-    found
+    selected
 }
 
 fn holds(doc: &Document, e: Element, test: &Test, position: usize, last: usize) -> bool {
     match test {
-        Test::Has(path, value, wanted) => {
-            let fits = |e| {
+        Test::Has(path, value, expected) => {
+            let passes = |e| {
                 let value = match value {
                     Value::Name => Some(doc.name(e)),
                     Value::Attribute(name) => doc.attr(e, name),
                 };
-                value.is_some_and(|value| wanted.as_ref().is_none_or(|(how, text)| how.holds(value, text)))
+                value.is_some_and(|value| {
+                    expected.as_ref().is_none_or(|(comparison, text)| comparison.holds(value, text))
+                })
             };
-            if path.is_empty() { fits(e) } else { follow(doc, Some(e), path).into_iter().flatten().any(fits) }
+            if path.is_empty() {
+                passes(e)
+            } else {
+                evaluate_path(doc, Some(e), path).into_iter().flatten().any(passes)
+            }
         }
         Test::Position(n) => position == *n,
         Test::Last => position == last,

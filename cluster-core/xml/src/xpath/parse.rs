@@ -15,15 +15,17 @@ const AXES: [(&str, Axis); 9] = [
 ];
 /// The maximum nesting of paths within predicates. Each level multiplies the work.
 const PATHS_DEEP_MAX: usize = 2;
+/// The maximum nesting of conditions, which bounds the parser's recursion.
+const CONDITION_DEPTH_MAX: usize = 32;
 
 impl Xpath {
     pub fn parse(path: &str) -> Result<Xpath, XpathError> {
-        let mut parser = Parser { path, pos: 0, depth: 0, paths_deep: 0, only_descends: true };
+        let mut parser = Parser { path, pos: 0, depth: 0, path_depth: 0, only_descends: true };
         let mut paths = vec![parser.absolute_path()?];
         while parser.eat("|") {
             paths.push(parser.absolute_path()?);
         }
-        parser.space();
+        parser.skip_space();
         if parser.pos < path.len() {
             return parser.fail("something unexpected");
         }
@@ -35,7 +37,7 @@ struct Parser<'a> {
     path: &'a str,
     pos: usize,
     depth: usize,
-    paths_deep: usize,
+    path_depth: usize,
     only_descends: bool,
 }
 
@@ -48,12 +50,13 @@ impl<'a> Parser<'a> {
         &self.path[self.pos..]
     }
 
-    fn space(&mut self) {
+    fn skip_space(&mut self) {
         self.pos += self.rest().len() - self.rest().trim_start().len();
     }
 
+    /// Skips white space, and consumes `token` if it is next.
     fn eat(&mut self, token: &str) -> bool {
-        self.space();
+        self.skip_space();
         let found = self.rest().starts_with(token);
         if found {
             self.pos += token.len();
@@ -61,12 +64,12 @@ impl<'a> Parser<'a> {
         found
     }
 
-    fn expect(&mut self, token: &str, otherwise: &'static str) -> Result<(), XpathError> {
-        if self.eat(token) { Ok(()) } else { self.fail(otherwise) }
+    fn expect(&mut self, token: &str, message: &'static str) -> Result<(), XpathError> {
+        if self.eat(token) { Ok(()) } else { self.fail(message) }
     }
 
     fn word(&mut self) -> Result<String, XpathError> {
-        self.space();
+        self.skip_space();
         let rest = self.rest();
         let end = rest
             .find(|c: char| !(c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | ':')))
@@ -139,30 +142,31 @@ impl<'a> Parser<'a> {
         self.only_descends &= axis == Axis::Child;
         let mut tests = Vec::new();
         while self.eat("[") {
-            tests.push(self.any()?);
+            tests.push(self.or_expression()?);
             self.expect("]", "`]` is expected")?;
         }
         Ok(Step { deep, axis, name, tests })
     }
 
-    fn any(&mut self) -> Result<Test, XpathError> {
-        let mut tests = vec![self.all()?];
+    fn or_expression(&mut self) -> Result<Test, XpathError> {
+        let mut tests = vec![self.and_expression()?];
         while self.keyword("or") {
-            tests.push(self.all()?);
+            tests.push(self.and_expression()?);
         }
         Ok(if tests.len() == 1 { tests.remove(0) } else { Test::Any(tests) })
     }
 
-    fn all(&mut self) -> Result<Test, XpathError> {
-        let mut tests = vec![self.one()?];
+    fn and_expression(&mut self) -> Result<Test, XpathError> {
+        let mut tests = vec![self.condition()?];
         while self.keyword("and") {
-            tests.push(self.one()?);
+            tests.push(self.condition()?);
         }
         Ok(if tests.len() == 1 { tests.remove(0) } else { Test::All(tests) })
     }
 
+    /// Like `eat`, but `word` must not be the start of a longer name.
     fn keyword(&mut self, word: &str) -> bool {
-        self.space();
+        self.skip_space();
         let follows = self.rest().strip_prefix(word);
         let found =
             follows.is_some_and(|r| !r.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '-' | '_')));
@@ -172,19 +176,20 @@ impl<'a> Parser<'a> {
         found
     }
 
-    fn one(&mut self) -> Result<Test, XpathError> {
-        if self.depth == 32 {
+    /// Parses one operand of `and`, within the limit of nesting.
+    fn condition(&mut self) -> Result<Test, XpathError> {
+        if self.depth == CONDITION_DEPTH_MAX {
             return self.fail("nested too deep");
         }
         self.depth += 1;
-        let test = self.one_inner();
+        let test = self.unbounded_condition();
         self.depth -= 1;
         test
     }
 
-    fn one_inner(&mut self) -> Result<Test, XpathError> {
+    fn unbounded_condition(&mut self) -> Result<Test, XpathError> {
         if self.eat("(") {
-            let test = self.any()?;
+            let test = self.or_expression()?;
             return self.expect(")", "`)` is expected").map(|()| test);
         }
         if self.eat("last()") {
@@ -192,20 +197,21 @@ impl<'a> Parser<'a> {
         }
         if self.keyword("not") {
             self.expect("(", "`(` is expected")?;
-            let test = Test::Not(Box::new(self.any()?));
+            let test = Test::Not(Box::new(self.or_expression()?));
             return self.expect(")", "`)` is expected").map(|()| test);
         }
-        for (function, how) in [("contains(", Comparison::Contains), ("starts-with(", Comparison::StartsWith)]
+        for (function, comparison) in
+            [("contains(", Comparison::Contains), ("starts-with(", Comparison::StartsWith)]
         {
             if self.eat(function) {
-                return self.call(how);
+                return self.string_function(comparison);
             }
         }
         let has_position = self.eat("position()");
         if has_position {
             self.expect("=", "`=` is expected")?;
         }
-        self.space();
+        self.skip_space();
         if has_position || self.rest().starts_with(|c: char| c.is_ascii_digit()) {
             return self
                 .word()?
@@ -215,15 +221,16 @@ impl<'a> Parser<'a> {
         }
         let (path, value) = self.value()?;
         let Some(value) = value else { return Ok(Test::Has(path, Value::Name, None)) };
-        let how =
+        let comparison =
             self.eat("!=").then_some(Comparison::IsNot).or_else(|| self.eat("=").then_some(Comparison::Is));
-        let wanted = how.map(|how| self.literal().map(|text| (how, text))).transpose()?;
-        Ok(Test::Has(path, value, wanted))
+        let expected =
+            comparison.map(|comparison| self.literal().map(|text| (comparison, text))).transpose()?;
+        Ok(Test::Has(path, value, expected))
     }
 
     /// Parses the arguments of `contains` or `starts-with`. Paths are refused, because XPath would test only their
     /// first match.
-    fn call(&mut self, how: Comparison) -> Result<Test, XpathError> {
+    fn string_function(&mut self, comparison: Comparison) -> Result<Test, XpathError> {
         let (path, value) = self.value()?;
         let Some(value) = value.filter(|_| path.is_empty()) else {
             return self.fail("an attribute of the element or `name()` is expected");
@@ -232,7 +239,11 @@ impl<'a> Parser<'a> {
         let text = self.literal()?;
         self.expect(")", "`)` is expected")?;
         // Every text contains the empty string, even the value of a missing attribute.
-        Ok(if text.is_empty() { Test::All(Vec::new()) } else { Test::Has(path, value, Some((how, text))) })
+        Ok(if text.is_empty() {
+            Test::All(Vec::new())
+        } else {
+            Test::Has(path, value, Some((comparison, text)))
+        })
     }
 
     /// Parses a relative path, and the name or attribute that is tested at its end.
@@ -240,18 +251,18 @@ impl<'a> Parser<'a> {
         if self.eat("name()") || self.eat("local-name()") {
             return Ok((Vec::new(), Some(Value::Name)));
         }
-        if self.paths_deep == PATHS_DEEP_MAX && !self.rest().starts_with('@') {
+        if self.path_depth == PATHS_DEEP_MAX && !self.rest().starts_with('@') {
             return self.fail("nested too deep");
         }
-        self.paths_deep += 1;
+        self.path_depth += 1;
         let (path, attribute) = self.steps(false)?;
-        self.paths_deep -= 1;
+        self.path_depth -= 1;
         self.only_descends &= path.is_empty();
         Ok((path, attribute.map(Value::Attribute)))
     }
 
     fn literal(&mut self) -> Result<String, XpathError> {
-        self.space();
+        self.skip_space();
         let rest = self.rest();
         let Some(quote) = rest.chars().next().filter(|c| matches!(c, '\'' | '"')) else {
             return self.fail("a quoted text is expected");
