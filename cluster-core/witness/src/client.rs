@@ -10,13 +10,15 @@ use serde::Serialize;
 use std::collections::VecDeque;
 
 /// The first and the longest pause between two attempts to connect.
-const RETRY_MS: (u64, u64) = (50, 400);
+const RETRY_MIN_MS: u64 = 50;
+const RETRY_MAX_MS: u64 = 400;
 const ECHOES_PER_HEARTBEAT: u64 = 4;
 /// The limit of unrequested reads and messages between two echoes, so that a flood cannot keep the node busy.
-const UNASKED_MAX: u32 = 200;
+const UNSOLICITED_MAX: u32 = 200;
 /// A witness must not be able to exhaust the view numbers.
 const VIEWS_AHEAD_MAX: u64 = 1 << 32;
 
+/// An event for [`Client::handle`]. `connection` and `run` are the numbers from the [`Output`] that it results from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Input {
     Received { connection: u64, bytes: Vec<u8> },
@@ -64,12 +66,14 @@ pub enum Answer {
     Unreachable,
 }
 
+/// The state of the connection and the vote, for display.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Status {
     pub connected: bool,
     pub tls: bool,
     /// The witness persists the latest change.
     pub remembers: bool,
+    /// `undecided`, `granted`, `refused` or `none`.
     pub vote: &'static str,
     pub heuristics_passed: Option<bool>,
     /// The reason why there is no vote, if an administrator should know of it.
@@ -84,7 +88,8 @@ pub struct Client {
     partition: Option<Partition>,
     position: Position,
     connection: Option<Connection>,
-    connections: u64,
+    /// The number of the current or last connection. Inputs from earlier connections are ignored.
+    connection_number: u64,
     retry_at: u64,
     retry_ms: u64,
     /// Why the last connection ended.
@@ -100,6 +105,7 @@ pub struct Client {
 struct HeuristicsRuns {
     /// `None` until they have run for the current partition and connection.
     result: Option<Health>,
+    /// The number of the last run that was started.
     last: u64,
     running: bool,
     /// The timeout of the run under way, or else the next regular run.
@@ -120,6 +126,7 @@ struct Connection {
     decoder: Decoder,
     sequence: u32,
     tls: bool,
+    /// The witness supports the extension that persists changes.
     extended: bool,
     /// The connection is closed at this time, unless an echo is answered first.
     expires: u64,
@@ -127,14 +134,17 @@ struct Connection {
     has_lease: bool,
     /// The state of the witness's disk in the last reply to an echo.
     disk_is_failing: bool,
+    /// A vote on this connection counts only from this time on; see the module documentation.
     trusted_from: u64,
     next_echo: u64,
     /// Sequence numbers of unanswered echoes, and when they were sent.
     echoes: VecDeque<(u32, u64)>,
-    unasked: u32,
+    /// See [`UNSOLICITED_MAX`].
+    unsolicited: u32,
     /// The current partition was described on this connection.
     reported: bool,
     answer: Answer,
+    /// An administrator has called [`Client::force`] for the current partition.
     forced: bool,
     /// The last change sent, and whether the witness has confirmed it.
     record: Option<(Revision, bool)>,
@@ -152,7 +162,7 @@ impl Client {
         }
         (self.settings, self.identity, self.partition) = (settings.cloned(), identity, None);
         self.heuristics = HeuristicsRuns { last: self.heuristics.last, ..HeuristicsRuns::default() };
-        self.forget_answer();
+        self.reset_answer();
         if self.is_connected() {
             self.send_nodes(List::ChangedConfiguration);
         }
@@ -169,7 +179,7 @@ impl Client {
         if self.contact_until == 0 {
             self.contact_until = now + self.lease_ms();
         }
-        self.forget_answer();
+        self.reset_answer();
         if self.is_connected() {
             self.begin_report();
         }
@@ -229,13 +239,14 @@ impl Client {
         self.connection.as_ref().is_some_and(|connection| connection.disk_is_failing)
     }
 
+    /// Whether the witness has confirmed that it has persisted `revision`.
     pub fn has_recorded(&self, revision: Revision) -> bool {
         self.connection.as_ref().is_some_and(|connection| connection.record == Some((revision, true)))
     }
 
     pub fn handle(&mut self, now: u64, input: Input) {
         self.tick(now);
-        let current = self.connection.as_ref().map(|_| self.connections);
+        let current = self.connection.as_ref().map(|_| self.connection_number);
         match input {
             Input::Received { connection, bytes } if Some(connection) == current => {
                 if let Err(reason) = self.receive(&bytes) {
@@ -250,6 +261,7 @@ impl Client {
         }
     }
 
+    /// Advances the time: connects, sends echoes, and expires the connection and the heuristics.
     pub fn tick(&mut self, now: u64) {
         // Silence during a stall of this process says nothing about the witness. The lease ends nevertheless.
         let has_stalled = self.deadline().is_some_and(|due| now > due + self.lease_ms() / 2);
@@ -262,7 +274,7 @@ impl Client {
             Some(connection) if now >= connection.expires => {
                 self.close(Some("it does not answer".to_owned()))
             }
-            Some(connection) if self.is_connected() && now >= connection.next_echo => self.echo(),
+            Some(connection) if self.is_connected() && now >= connection.next_echo => self.send_echo(),
             _ => {}
         }
         match self.heuristics {
@@ -272,6 +284,7 @@ impl Client {
         }
     }
 
+    /// The time at which [`tick`](Self::tick) must next be called.
     pub fn deadline(&self) -> Option<u64> {
         let future = |at: u64| (at > self.now).then_some(at);
         let next = match &self.connection {
@@ -324,7 +337,7 @@ impl Client {
         self.connection.as_ref().is_some_and(|connection| connection.stage == Stage::Established)
     }
 
-    fn forget_answer(&mut self) {
+    fn reset_answer(&mut self) {
         if let Some(connection) = &mut self.connection {
             (connection.answer, connection.reported, connection.forced) = (Answer::Undecided, false, false);
         }
@@ -332,10 +345,11 @@ impl Client {
 
     fn connect(&mut self) {
         let Some(settings) = self.settings.clone() else { return };
-        self.connections += 1;
+        self.connection_number += 1;
         self.connection =
             Some(Connection { expires: self.now + settings.connect_timeout_ms, ..Connection::default() });
-        self.outputs.push(Output::Connect { connection: self.connections, settings: Box::new(settings) });
+        self.outputs
+            .push(Output::Connect { connection: self.connection_number, settings: Box::new(settings) });
         self.send(Message {
             cluster: Some(self.identity.cluster.clone()),
             known_options: Some(message::known_options(true)),
@@ -345,31 +359,32 @@ impl Client {
 
     fn close(&mut self, reason: Option<String>) {
         self.outputs.extend(self.connection.take().map(|_| Output::Close));
-        self.retry_ms = (2 * self.retry_ms).clamp(RETRY_MS.0, RETRY_MS.1);
+        self.retry_ms = (2 * self.retry_ms).clamp(RETRY_MIN_MS, RETRY_MAX_MS);
         (self.retry_at, self.failure) = (self.now + self.retry_ms, reason);
     }
 
     fn send(&mut self, message: Message) {
         let Some(connection) = &mut self.connection else { return };
         connection.sequence = connection.sequence.wrapping_add(1);
-        connection.unasked = connection.unasked.saturating_sub(2);
+        // A request may be followed by one read and one reply, which are not unsolicited.
+        connection.unsolicited = connection.unsolicited.saturating_sub(2);
         if message.kind == Kind::Echo {
             connection.echoes.push_back((connection.sequence, self.now));
         }
         self.outputs.push(Output::Send(Message { sequence: Some(connection.sequence), ..message }.encode()));
     }
 
-    fn echo(&mut self) {
+    fn send_echo(&mut self) {
         let (Some(connection), Some(settings)) = (&mut self.connection, &self.settings) else { return };
-        (connection.next_echo, connection.unasked) =
+        (connection.next_echo, connection.unsolicited) =
             (self.now + settings.heartbeat_ms / ECHOES_PER_HEARTBEAT, 0);
         // With this algorithm, corosync-qnetd reconsiders its vote only on request.
-        let asks = settings.algorithm == Algorithm::LastManStanding
+        let must_request_vote = settings.algorithm == Algorithm::LastManStanding
             && connection.reported
             && !connection.extended
             && !matches!(connection.answer, Answer::Granted(_));
         self.send(Message::new(Kind::Echo));
-        if asks {
+        if must_request_vote {
             self.send(Message::new(Kind::AskForVote));
         }
     }
@@ -377,8 +392,8 @@ impl Client {
     fn receive(&mut self, bytes: &[u8]) -> Result<(), String> {
         self.connection.iter_mut().for_each(|connection| connection.decoder.push(bytes));
         while let Some(connection) = &mut self.connection {
-            connection.unasked += 1;
-            if connection.unasked > UNASKED_MAX {
+            connection.unsolicited += 1;
+            if connection.unsolicited > UNSOLICITED_MAX {
                 return Err("it sends too much".to_owned());
             }
             let Some(message) = connection.decoder.next_message(message::BYTES_MAX)? else { break };
@@ -407,7 +422,7 @@ impl Client {
                         ..Message::new(Kind::SetOption)
                     });
                 }
-                self.echo();
+                self.send_echo();
                 self.send_nodes(List::FirstConfiguration);
                 self.begin_report();
             }
@@ -445,7 +460,7 @@ impl Client {
         connection.tls = match (settings.tls, offered) {
             (Tls::Required, Tls::Off) => return Err("it does not offer TLS".to_owned()),
             (Tls::Off, Tls::Required) => return Err("it requires TLS".to_owned()),
-            (own, _) => own != Tls::Off && offered != Tls::Off,
+            (local, _) => local != Tls::Off && offered != Tls::Off,
         };
         // Bytes that are already buffered would be mistaken for data that TLS has protected.
         if !connection.decoder.take_rest().is_empty() {
@@ -502,26 +517,30 @@ impl Client {
         });
     }
 
-    /// An earlier result of the heuristics may be from before the fault that changed the members.
+    /// Runs the heuristics again, after which the partition is reported. An earlier result may be from before the fault
+    /// that changed the membership.
     fn begin_report(&mut self) {
         self.heuristics.result = None;
         self.run_heuristics();
     }
 
     fn run_heuristics(&mut self) {
-        let Some(wanted) = self.settings.as_ref().and_then(|settings| settings.heuristics.as_ref()) else {
+        let Some(configured) = self.settings.as_ref().and_then(|settings| settings.heuristics.as_ref())
+        else {
             return self.finish_heuristics(Health::Undefined);
         };
         let runs = &mut self.heuristics;
-        let timeout_ms = if runs.result.is_some() { wanted.timeout_ms } else { wanted.sync_timeout_ms };
+        let timeout_ms =
+            if runs.result.is_some() { configured.timeout_ms } else { configured.sync_timeout_ms };
         (runs.last, runs.running, runs.due) = (runs.last + 1, true, Some(self.now + timeout_ms));
         self.outputs.push(Output::RunHeuristics {
             run: runs.last,
-            commands: wanted.commands.clone(),
+            commands: configured.commands.clone(),
             timeout_ms,
         });
     }
 
+    /// Stores the result. Then reports the partition if that is still due, or else a changed result.
     fn finish_heuristics(&mut self, result: Health) {
         let interval = self.settings.as_ref().and_then(|settings| settings.heuristics.as_ref()?.interval_ms);
         (self.heuristics.running, self.heuristics.due) =

@@ -86,9 +86,11 @@ pub enum TieBreaker {
 /// A version of the cluster's configuration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revision {
+    /// The view in which the change was made.
     pub made_in: Ring,
     /// (admin_epoch, epoch); zero on a node that has no configuration.
     pub version: (u64, u64),
+    /// A hash of the configuration, which tells apart changes with the same version.
     pub digest: u64,
 }
 
@@ -101,8 +103,8 @@ pub struct Position {
 }
 
 impl Position {
-    /// A later quorate view began with every earlier change. Within one view, a rolled-back change may have had the
-    /// same version.
+    /// Whether this configuration contains `change`. A later quorate view began with every earlier change. Within one
+    /// view an equal version is not enough, because a rolled-back change may have had it.
     pub fn includes(&self, change: &Revision) -> bool {
         self.revision == *change || (self.since, self.revision.version) > (change.made_in, change.version)
     }
@@ -114,6 +116,7 @@ pub enum Need {
     /// It has no quorum even with the vote.
     #[default]
     Insufficient,
+    /// It has quorum only with the vote.
     Decisive,
     /// It has quorum without the vote.
     Redundant,
@@ -136,6 +139,7 @@ pub struct Grant {
 }
 
 impl Grant {
+    /// Whether the view with this number may count the vote.
     pub fn covers(&self, view: u64) -> bool {
         self.views.is_none_or(|(first, last)| (first..=last).contains(&view))
     }

@@ -6,8 +6,11 @@
 
 use crate::{Algorithm, Need, NodeId, Position, Revision, Ring, TieBreaker, Tls};
 
+/// The size limit of a message.
 pub const BYTES_MAX: usize = 32_768;
+/// The limit of entries in a node list.
 pub const NODES_MAX: usize = 256;
+/// The first option number of Rhapsody's extension. A peer that lists it as known supports the extension.
 pub const EXTENSION: u16 = 0x5200;
 const NAME_BYTES_MAX: usize = 255;
 const HEADER_BYTES: usize = 6;
@@ -32,6 +35,7 @@ pub mod error {
     }
 }
 
+/// The type of a message.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Kind {
     #[default]
@@ -58,6 +62,7 @@ pub enum Kind {
     RecordReply,
 }
 
+/// The content of a `NodeList` message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum List {
     FirstConfiguration,
@@ -84,19 +89,21 @@ pub enum Health {
     Fail,
 }
 
-trait Value: Sized {
-    fn put(&self, out: &mut Vec<u8>);
-    fn take(bytes: &mut &[u8]) -> Option<Self>;
+/// A type with an encoding in the protocol. `decode_from` advances `bytes` past the value.
+trait Wire: Sized {
+    fn encode_to(&self, out: &mut Vec<u8>);
+    fn decode_from(bytes: &mut &[u8]) -> Option<Self>;
 }
 
+/// Implements [`Wire`] for integers.
 macro_rules! numbers {
     ($($type:ty)*) => {$(
-        impl Value for $type {
-            fn put(&self, out: &mut Vec<u8>) {
+        impl Wire for $type {
+            fn encode_to(&self, out: &mut Vec<u8>) {
                 out.extend(self.to_be_bytes());
             }
 
-            fn take(bytes: &mut &[u8]) -> Option<Self> {
+            fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
                 Some(Self::from_be_bytes(bytes.split_off(..size_of::<Self>())?.try_into().ok()?))
             }
         }
@@ -104,15 +111,16 @@ macro_rules! numbers {
 }
 numbers!(u8 u16 u32 u64);
 
+/// Implements [`Wire`] for an enum, with the code of each variant.
 macro_rules! codes {
     ($type:ident as $number:ident: $($name:ident $code:literal),*) => {
-        impl Value for $type {
-            fn put(&self, out: &mut Vec<u8>) {
-                $number::put(&match self { $($type::$name => $code),* }, out);
+        impl Wire for $type {
+            fn encode_to(&self, out: &mut Vec<u8>) {
+                $number::encode_to(&match self { $($type::$name => $code),* }, out);
             }
 
-            fn take(bytes: &mut &[u8]) -> Option<Self> {
-                match $number::take(bytes)? {
+            fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
+                match $number::decode_from(bytes)? {
                     $($code => Some($type::$name),)*
                     _ => None,
                 }
@@ -130,15 +138,16 @@ codes!(Tls as u8: Off 0, On 1, Required 2);
 codes!(Algorithm as u16: FiftyFiftySplit 1, LastManStanding 3);
 codes!(Need as u8: Insufficient 0, Decisive 1, Redundant 2);
 
+/// Implements [`Wire`] for a struct, as its fields in the given order.
 macro_rules! fields {
     ($type:ident: $($field:ident)*) => {
-        impl Value for $type {
-            fn put(&self, out: &mut Vec<u8>) {
-                $(self.$field.put(out);)*
+        impl Wire for $type {
+            fn encode_to(&self, out: &mut Vec<u8>) {
+                $(self.$field.encode_to(out);)*
             }
 
-            fn take(bytes: &mut &[u8]) -> Option<Self> {
-                Some($type { $($field: Value::take(bytes)?),* })
+            fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
+                Some($type { $($field: Wire::decode_from(bytes)?),* })
             }
         }
     };
@@ -146,52 +155,52 @@ macro_rules! fields {
 fields!(Revision: made_in version digest);
 fields!(Position: since revision);
 
-impl Value for bool {
-    fn put(&self, out: &mut Vec<u8>) {
+impl Wire for bool {
+    fn encode_to(&self, out: &mut Vec<u8>) {
         out.push(u8::from(*self));
     }
 
-    fn take(bytes: &mut &[u8]) -> Option<Self> {
-        Some(u8::take(bytes)? != 0)
+    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
+        Some(u8::decode_from(bytes)? != 0)
     }
 }
 
-impl Value for Ring {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.1.put(out);
-        self.0.put(out);
+impl Wire for Ring {
+    fn encode_to(&self, out: &mut Vec<u8>) {
+        self.1.encode_to(out);
+        self.0.encode_to(out);
     }
 
-    fn take(bytes: &mut &[u8]) -> Option<Self> {
-        let node = u32::take(bytes)?;
-        Some((u64::take(bytes)?, node))
-    }
-}
-
-impl Value for (u64, u64) {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.0.put(out);
-        self.1.put(out);
-    }
-
-    fn take(bytes: &mut &[u8]) -> Option<Self> {
-        Some((u64::take(bytes)?, u64::take(bytes)?))
+    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
+        let node = u32::decode_from(bytes)?;
+        Some((u64::decode_from(bytes)?, node))
     }
 }
 
-impl Value for TieBreaker {
-    fn put(&self, out: &mut Vec<u8>) {
+impl Wire for (u64, u64) {
+    fn encode_to(&self, out: &mut Vec<u8>) {
+        self.0.encode_to(out);
+        self.1.encode_to(out);
+    }
+
+    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
+        Some((u64::decode_from(bytes)?, u64::decode_from(bytes)?))
+    }
+}
+
+impl Wire for TieBreaker {
+    fn encode_to(&self, out: &mut Vec<u8>) {
         let (mode, node) = match *self {
             TieBreaker::Lowest => (1, 0),
             TieBreaker::Highest => (2, 0),
             TieBreaker::Node(node) => (3, node),
         };
         out.push(mode);
-        node.put(out);
+        node.encode_to(out);
     }
 
-    fn take(bytes: &mut &[u8]) -> Option<Self> {
-        match (u8::take(bytes)?, u32::take(bytes)?) {
+    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
+        match (u8::decode_from(bytes)?, u32::decode_from(bytes)?) {
             (1, _) => Some(TieBreaker::Lowest),
             (2, _) => Some(TieBreaker::Highest),
             (3, node) => Some(TieBreaker::Node(node)),
@@ -200,65 +209,68 @@ impl Value for TieBreaker {
     }
 }
 
-impl Value for String {
-    fn put(&self, out: &mut Vec<u8>) {
+impl Wire for String {
+    fn encode_to(&self, out: &mut Vec<u8>) {
         out.extend(self.as_bytes());
     }
 
-    fn take(bytes: &mut &[u8]) -> Option<Self> {
+    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
         let text = str::from_utf8(std::mem::take(bytes)).ok()?;
         (1..=NAME_BYTES_MAX).contains(&text.len()).then(|| text.to_owned())
     }
 }
 
-impl Value for Vec<u16> {
-    fn put(&self, out: &mut Vec<u8>) {
-        self.iter().for_each(|number| number.put(out));
+impl Wire for Vec<u16> {
+    fn encode_to(&self, out: &mut Vec<u8>) {
+        self.iter().for_each(|number| number.encode_to(out));
     }
 
-    fn take(bytes: &mut &[u8]) -> Option<Self> {
-        Some(std::iter::from_fn(|| u16::take(bytes)).collect())
+    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
+        Some(std::iter::from_fn(|| u16::decode_from(bytes)).collect())
     }
 }
 
 /// An entry of a node list, which nests options.
 struct ListedNode(NodeId);
+/// The numbers of the options for an entry of a node list, and for the node id within it.
 const NODE: u16 = 17;
 const NODE_ID: u16 = 9;
 
-impl Value for ListedNode {
-    fn put(&self, out: &mut Vec<u8>) {
+impl Wire for ListedNode {
+    fn encode_to(&self, out: &mut Vec<u8>) {
         put_option(out, NODE_ID, &self.0);
     }
 
-    fn take(bytes: &mut &[u8]) -> Option<Self> {
+    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
         let mut id = None;
         while !bytes.is_empty() {
             if let (NODE_ID, value) = take_option(bytes)? {
-                id = whole(value);
+                id = decode_exact(value);
             }
         }
         id.map(ListedNode)
     }
 }
 
-fn put_option(out: &mut Vec<u8>, number: u16, value: &impl Value) {
+fn put_option(out: &mut Vec<u8>, number: u16, value: &impl Wire) {
     let mut bytes = Vec::new();
-    value.put(&mut bytes);
-    number.put(out);
-    (bytes.len() as u16).put(out);
+    value.encode_to(&mut bytes);
+    number.encode_to(out);
+    (bytes.len() as u16).encode_to(out);
     out.extend(bytes);
 }
 
 fn take_option<'a>(bytes: &mut &'a [u8]) -> Option<(u16, &'a [u8])> {
-    let (number, length) = (u16::take(bytes)?, u16::take(bytes)?);
+    let (number, length) = (u16::decode_from(bytes)?, u16::decode_from(bytes)?);
     Some((number, bytes.split_off(..usize::from(length))?))
 }
 
-fn whole<T: Value>(mut bytes: &[u8]) -> Option<T> {
-    T::take(&mut bytes).filter(|_| bytes.is_empty())
+/// Decodes a value that must fill all of `bytes`.
+fn decode_exact<T: Wire>(mut bytes: &[u8]) -> Option<T> {
+    T::decode_from(&mut bytes).filter(|_| bytes.is_empty())
 }
 
+/// Declares [`Message`], with one optional field for each option number.
 macro_rules! options {
     ($($(#[$doc:meta])* $number:literal $name:ident: $type:ty,)*) => {
         /// A message with its options. The receiver must check that those it needs are present.
@@ -277,9 +289,9 @@ macro_rules! options {
 
             fn set_option(&mut self, number: u16, value: &[u8]) -> Option<()> {
                 match number {
-                    $($number => self.$name = Some(whole(value)?),)*
+                    $($number => self.$name = Some(decode_exact(value)?),)*
                     NODE if self.nodes.len() == NODES_MAX => return None,
-                    NODE => self.nodes.push(whole::<ListedNode>(value)?.0),
+                    NODE => self.nodes.push(decode_exact::<ListedNode>(value)?.0),
                     _ => {}
                 }
                 Some(())
@@ -318,12 +330,15 @@ options! {
     0x5204 revision: Revision,
 }
 
+/// The number of the option `keep_active`, which is the highest in corosync-qnetd's protocol.
 pub const KEEP_ACTIVE: u16 = 23;
 
+/// The codes of corosync-qnetd's message types, from `Hello` to `HeuristicsReply`.
 pub fn known_messages() -> Vec<u16> {
     (0..=17).collect()
 }
 
+/// The numbers of corosync-qnetd's options, and with `extended` also [`EXTENSION`].
 pub fn known_options(extended: bool) -> Vec<u16> {
     (0..=KEEP_ACTIVE).chain(extended.then_some(EXTENSION)).collect()
 }
@@ -333,10 +348,12 @@ impl Message {
         Message { kind, ..Message::default() }
     }
 
+    /// An empty message with the sequence number of this one.
     pub fn reply(&self, kind: Kind) -> Message {
         Message { sequence: self.sequence, ..Message::new(kind) }
     }
 
+    /// Whether the sender has listed this option as known.
     pub fn knows(&self, option: u16) -> bool {
         self.known_options.as_ref().is_some_and(|known| known.contains(&option))
     }
@@ -344,8 +361,8 @@ impl Message {
     pub fn encode(&self) -> Vec<u8> {
         let (mut out, mut options) = (Vec::new(), Vec::new());
         self.put_options(&mut options);
-        self.kind.put(&mut out);
-        (options.len() as u32).put(&mut out);
+        self.kind.encode_to(&mut out);
+        (options.len() as u32).encode_to(&mut out);
         out.extend(options);
         out
     }
@@ -368,7 +385,9 @@ impl Decoder {
     /// `None` until a whole message has arrived. After an error the stream is unusable.
     pub fn next_message(&mut self, bytes_max: usize) -> Result<Option<Message>, String> {
         let mut bytes = &self.0[..];
-        let (kind, Some(length)) = (Kind::take(&mut bytes), u32::take(&mut bytes)) else { return Ok(None) };
+        let (kind, Some(length)) = (Kind::decode_from(&mut bytes), u32::decode_from(&mut bytes)) else {
+            return Ok(None);
+        };
         let mut message = Message::new(kind.ok_or("a message has an unknown type")?);
         let length = length as usize;
         if length.saturating_add(HEADER_BYTES) > bytes_max {

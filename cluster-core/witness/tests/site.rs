@@ -82,7 +82,7 @@ impl Site {
     pub fn holders(&self) -> Vec<NodeId> {
         self.clients
             .iter()
-            .filter(|(_, it)| matches!(it.answer(), Answer::Granted(_)))
+            .filter(|(_, client)| matches!(client.answer(), Answer::Granted(_)))
             .map(|(id, _)| *id)
             .collect()
     }
@@ -119,6 +119,7 @@ impl Site {
             if let client::Output::Connect { connection, .. } = output {
                 self.connections.insert(node, connection);
             }
+            // The server's connection id has the client's connection number above the node id.
             let id = self.connections[&node] << 32 | u64::from(node);
             match output {
                 _ if self.cut.contains(&node) => {}

@@ -18,7 +18,7 @@ const VIEWS_PER_GRANT: u64 = 8;
 #[derive(Debug, Default)]
 pub struct Cluster {
     id: ClusterId,
-    remembers: bool,
+    is_persistent: bool,
     memory: Memory,
     pub disk: Disk,
     clients: BTreeMap<NodeId, Client>,
@@ -36,6 +36,7 @@ pub struct Client {
     pub tie_breaker: TieBreaker,
     pub keep_active: bool,
     pub heartbeat_ms: u64,
+    /// The nodes in the client's corosync.conf.
     pub configured: BTreeSet<NodeId>,
     pub config_version: u64,
     pub ring: Ring,
@@ -46,13 +47,13 @@ pub struct Client {
     pub forced: bool,
     /// The decision that was sent for its current partition.
     pub decision: Option<Decision>,
-    heard_at: u64,
+    last_message_at: u64,
     /// The sequence number of the last vote that was sent.
     sequence: u32,
     /// It got the vote, and has not confirmed a refusal since.
     may_hold: bool,
     /// The reply to its last `Record`, held back until the change is on disk.
-    receipt: Option<Vec<u8>>,
+    pending_reply: Option<Vec<u8>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,13 +63,14 @@ pub enum Decision {
     Stale(Revision),
 }
 
-fn silence_ms(heartbeat_ms: u64) -> u64 {
+/// The silence after which a client is dropped: 1.5 heartbeats.
+fn silence_timeout_ms(heartbeat_ms: u64) -> u64 {
     heartbeat_ms.min((*HEARTBEAT_MS.end()).into()) * 3 / 2
 }
 
 impl Client {
     pub fn expires(&self) -> u64 {
-        self.heard_at + silence_ms(self.heartbeat_ms)
+        self.last_message_at + silence_timeout_ms(self.heartbeat_ms)
     }
 
     fn send(&mut self, decision: Decision, out: &mut Vec<Output>) {
@@ -120,11 +122,12 @@ impl Client {
 }
 
 impl Cluster {
-    /// Without a `memory` nothing is stored.
+    /// Restores a cluster from its persisted state. With `None`, the cluster persists nothing.
     pub fn new(now: u64, id: ClusterId, memory: Option<Memory>) -> Cluster {
-        let (remembers, memory) = (memory.is_some(), memory.unwrap_or_default());
-        let reserved_until = (!memory.holders.is_empty()).then(|| now + silence_ms(memory.heartbeat_ms));
-        Cluster { id, remembers, memory, reserved_until, ..Cluster::default() }
+        let (is_persistent, memory) = (memory.is_some(), memory.unwrap_or_default());
+        let reserved_until =
+            (!memory.holders.is_empty()).then(|| now + silence_timeout_ms(memory.heartbeat_ms));
+        Cluster { id, is_persistent, memory, reserved_until, ..Cluster::default() }
     }
 
     pub fn clients(&self) -> &BTreeMap<NodeId, Client> {
@@ -136,9 +139,10 @@ impl Cluster {
     }
 
     pub fn is_unused(&self) -> bool {
-        self.clients.is_empty() && (!self.remembers || self.memory == Memory::default())
+        self.clients.is_empty() && (!self.is_persistent || self.memory == Memory::default())
     }
 
+    /// Admits a client by its `Init` message. Returns its node id, or an [`error`] code.
     pub fn join(
         &mut self,
         now: u64,
@@ -171,7 +175,7 @@ impl Cluster {
             tie_breaker,
             heartbeat_ms,
             ring,
-            heard_at: now,
+            last_message_at: now,
             ..Client::default()
         };
         self.clients.insert(node, client);
@@ -179,15 +183,15 @@ impl Cluster {
     }
 
     pub fn leave(&mut self, now: u64, node: NodeId, out: &mut Vec<Output>) {
-        let holder = self.clients.remove(&node).filter(|client| client.may_hold && self.remembers);
+        let holder = self.clients.remove(&node).filter(|client| client.may_hold && self.is_persistent);
         self.reserved_until = self.reserved_until.max(holder.map(|client| client.expires()));
         self.decide(now, out);
     }
 
-    /// `None` if the message is unexpected, or lacks an option.
+    /// Handles a message from an admitted client. Returns `None` if the message is unexpected or lacks an option.
     pub fn handle(&mut self, now: u64, node: NodeId, message: &Message, out: &mut Vec<Output>) -> Option<()> {
         let client = self.clients.get_mut(&node)?;
-        client.heard_at = now;
+        client.last_message_at = now;
         let with_vote =
             |kind, ring, vote| Message { ring: Some(ring), vote: Some(vote), ..message.reply(kind) };
         let reply = match message.kind {
@@ -232,16 +236,18 @@ impl Cluster {
         Some(())
     }
 
-    /// A change counts only while all members hold the vote. The client's own timeout covers the other cases.
+    /// Persists a change, but only while all members of the winner hold the vote. Otherwise there is no reply, and the
+    /// client's request times out.
     fn record(&mut self, now: u64, node: NodeId, message: &Message, out: &mut Vec<Output>) -> Option<()> {
         let revision = message.revision?;
-        let holds =
-            |id| self.clients.get(id).is_some_and(|it| matches!(it.decision, Some(Decision::Granted(_))));
+        let holds_vote = |id| {
+            self.clients.get(id).is_some_and(|client| matches!(client.decision, Some(Decision::Granted(_))))
+        };
         let members = self.winner.as_ref().map(|(winner, _)| &winner.members);
-        if members.is_some_and(|members| members.contains(&node) && members.iter().all(holds)) {
+        if members.is_some_and(|members| members.contains(&node) && members.iter().all(holds_vote)) {
             let client = self.clients.get_mut(&node)?;
             client.position = Some(Position { since: revision.made_in, revision });
-            client.receipt =
+            client.pending_reply =
                 Some(Message { revision: Some(revision), ..message.reply(Kind::RecordReply) }.encode());
             self.store(now, Memory { revision, ..self.memory.clone() }, out);
         }
@@ -250,16 +256,17 @@ impl Cluster {
 
     fn store(&mut self, now: u64, memory: Memory, out: &mut Vec<Output>) {
         self.memory = memory.clone();
-        if self.remembers {
+        if self.is_persistent {
             let (number, memory) = self.disk.begin_write(now, memory);
             out.push(Output::Store { cluster: self.id.clone(), number, memory });
         }
     }
 
+    /// Handles the completion of the write with this number.
     pub fn stored(&mut self, now: u64, number: u64, out: &mut Vec<Output>) {
         self.disk.handle_written(now, number);
         for client in self.clients.values_mut().filter(|_| self.disk.is_current()) {
-            out.extend(client.receipt.take().map(|receipt| Output::Send(client.connection, receipt)));
+            out.extend(client.pending_reply.take().map(|reply| Output::Send(client.connection, reply)));
         }
         self.decide(now, out);
     }
@@ -275,6 +282,7 @@ impl Cluster {
         }
     }
 
+    /// Holds an election, refuses the losers, and grants the vote once no loser can still hold it.
     fn decide(&mut self, now: u64, out: &mut Vec<Output>) {
         self.reserved_until.take_if(|until| now >= *until);
         let Some(candidates) = election::candidates(&self.clients, &self.memory) else { return };
@@ -283,8 +291,9 @@ impl Cluster {
             return;
         }
         let mut is_contested = false;
-        for loser in
-            candidates.iter().filter(|it| winner.is_none_or(|winner| winner.partition != it.partition))
+        for loser in candidates
+            .iter()
+            .filter(|candidate| winner.is_none_or(|winner| winner.partition != candidate.partition))
         {
             let decision =
                 if loser.is_stale { Decision::Stale(self.memory.revision) } else { Decision::Refused };
@@ -301,6 +310,7 @@ impl Cluster {
         }
     }
 
+    /// Assigns view numbers to the winner and persists them. The vote is sent when the disk allows it.
     fn grant(&mut self, now: u64, winner: &Candidate, out: &mut Vec<Output>) {
         let (partition, mut memory) = (&winner.partition, self.memory.clone());
         let views = match &self.winner {

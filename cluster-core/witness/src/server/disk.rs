@@ -7,10 +7,11 @@ use super::Memory;
 /// The view numbers that each write reserves, enough for several hundred votes.
 const VIEWS_AHEAD: u64 = 4096;
 /// A vote waits this long for a write that is not required.
-const WAIT_MS: u64 = 300;
+const OPTIONAL_WRITE_TIMEOUT_MS: u64 = 300;
 /// A write that takes this long is reported.
-const FAILING_MS: u64 = 3000;
+const FAILING_AFTER_MS: u64 = 3000;
 
+/// The progress of one cluster's writes.
 #[derive(Debug, Default)]
 pub struct Disk {
     /// Write numbers: the last one requested, the last one that a vote requires, and the last one completed.
@@ -22,6 +23,7 @@ pub struct Disk {
     written_views: u64,
     /// The time since which a write has been pending without progress.
     busy_since: Option<u64>,
+    /// The pending write has taken longer than [`OPTIONAL_WRITE_TIMEOUT_MS`].
     is_overdue: bool,
     /// The disk was found to be full or read-only.
     pub is_unwritable: bool,
@@ -36,6 +38,7 @@ impl Disk {
         (self.requested, Memory { views: self.requested_views, ..memory })
     }
 
+    /// Withholds votes until the last requested write has completed, however long it takes.
     pub fn require_last_write(&mut self) {
         self.required = self.requested;
     }
@@ -53,21 +56,24 @@ impl Disk {
         self.requested == 0
     }
 
+    /// Whether all requested writes have completed.
     pub fn is_current(&self) -> bool {
         self.written == self.requested
     }
 
+    /// Whether a vote for the views up to `last_view` may be sent. If a write is overdue, it is enough that the
+    /// required writes have completed and have reserved those view numbers.
     pub fn allows_vote(&self, last_view: u64) -> bool {
         self.is_current()
             || (self.is_overdue && self.written >= self.required && last_view <= self.written_views)
     }
 
     pub fn is_failing(&self, now: u64) -> bool {
-        self.is_unwritable || self.busy_since.is_some_and(|since| now >= since + FAILING_MS)
+        self.is_unwritable || self.busy_since.is_some_and(|since| now >= since + FAILING_AFTER_MS)
     }
 
     pub fn deadline(&self) -> Option<u64> {
-        self.busy_since.filter(|_| !self.is_overdue).map(|since| since + WAIT_MS)
+        self.busy_since.filter(|_| !self.is_overdue).map(|since| since + OPTIONAL_WRITE_TIMEOUT_MS)
     }
 
     pub fn tick(&mut self, now: u64) {

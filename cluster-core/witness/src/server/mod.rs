@@ -11,17 +11,19 @@ use cluster::Cluster;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Clients without a certificate may take half of these.
+/// The limit of admitted clients. Those without a certificate may take half of it.
 pub const CLIENTS_MAX: usize = 256;
 /// The limit of connections that have not finished the handshake.
 pub const HANDSHAKES_MAX: usize = 32;
 /// The limit of clusters with certificates, and separately of those without.
 const CLUSTERS_MAX: usize = 512;
-const HANDSHAKE_MS: u64 = 10_000;
+const HANDSHAKE_TIMEOUT_MS: u64 = 10_000;
 /// A handshake that has taken this long makes room for a new one.
 const SLOW_HANDSHAKE_MS: u64 = 1000;
 /// corosync-qdevice insists on being offered [`message::BYTES_MAX`], but the longest valid node list is shorter than this.
 const REQUEST_BYTES_MAX: usize = 8192;
+/// The protocol's codes for `ffsplit` and `lms`.
+const KNOWN_ALGORITHMS: [u16; 2] = [1, 3];
 
 pub type ConnectionId = u64;
 
@@ -50,7 +52,9 @@ pub struct Memory {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Output {
     Send(ConnectionId, Vec<u8>),
-    /// Pass on further data only from a client with a certificate for `cluster`. `received` begins the handshake.
+    /// Starts TLS, after which the caller passes on data only if the client has a certificate for `cluster`. `received`
+    /// has the first bytes of the handshake. `own_client` is true for Rhapsody's client, and false for
+    /// corosync-qdevice.
     StartTls {
         connection: ConnectionId,
         cluster: String,
@@ -67,10 +71,11 @@ pub enum Output {
     Log(String),
 }
 
+/// The witness's state machine. The caller passes in connections, bytes and the time, and carries out each [`Output`].
 #[derive(Debug, Default)]
 pub struct Server {
-    /// The extension is offered.
-    remembers: bool,
+    /// The witness stores each cluster's [`Memory`], and offers the protocol extension.
+    is_persistent: bool,
     connections: BTreeMap<ConnectionId, Connection>,
     clusters: BTreeMap<ClusterId, Cluster>,
     outputs: Vec<Output>,
@@ -91,7 +96,11 @@ struct Connection {
 impl Server {
     pub fn new(now: u64, stored: impl IntoIterator<Item = (ClusterId, Memory)>) -> Server {
         let restore = |(id, memory): (ClusterId, Memory)| (id.clone(), Cluster::new(now, id, Some(memory)));
-        Server { remembers: true, clusters: stored.into_iter().map(restore).collect(), ..Server::default() }
+        Server {
+            is_persistent: true,
+            clusters: stored.into_iter().map(restore).collect(),
+            ..Server::default()
+        }
     }
 
     /// A witness that has only the plain protocol and stores nothing, like corosync-qnetd.
@@ -160,14 +169,16 @@ impl Server {
         std::mem::take(&mut self.outputs)
     }
 
+    /// The connections that have not finished the handshake, each with the time at which it was accepted.
     fn handshakes(&self) -> impl Iterator<Item = (u64, ConnectionId)> {
         let open = self.connections.iter().filter(|(_, connection)| connection.node.is_none());
         open.map(|(id, connection)| (connection.accepted_at, *id))
     }
 
+    /// Every connection, with the time at which it expires.
     fn timeouts(&self) -> impl Iterator<Item = (u64, ConnectionId)> {
         let clients = self.clusters.values().flat_map(|cluster| cluster.clients().values());
-        let handshakes = self.handshakes().map(|(since, id)| (since + HANDSHAKE_MS, id));
+        let handshakes = self.handshakes().map(|(since, id)| (since + HANDSHAKE_TIMEOUT_MS, id));
         handshakes.chain(clients.map(|client| (client.expires(), client.connection)))
     }
 
@@ -203,7 +214,7 @@ impl Server {
             (Some(cluster), Some(node), _) => {
                 let cluster = self.clusters.get_mut(cluster);
                 cluster
-                    .and_then(|it| it.handle(now, node, message, &mut self.outputs))
+                    .and_then(|cluster| cluster.handle(now, node, message, &mut self.outputs))
                     .ok_or_else(unexpected)?;
             }
             _ => return Err(unexpected()),
@@ -211,11 +222,13 @@ impl Server {
         Ok(())
     }
 
+    /// Checks the limits before a client joins the cluster `id`. If the client has a certificate, this disconnects
+    /// clients of the same cluster name that have none.
     fn make_room(&mut self, now: u64, id: &ClusterId) -> Result<(), String> {
         // Otherwise a cluster whose nodes disagree about TLS would have two votes.
         const MIXED: &str = "other nodes of this cluster use TLS";
-        let namesake = self.clusters.get(&ClusterId { authenticated: !id.authenticated, ..id.clone() });
-        let rivals = namesake.into_iter().flat_map(|cluster| cluster.clients().values());
+        let same_name = self.clusters.get(&ClusterId { authenticated: !id.authenticated, ..id.clone() });
+        let rivals = same_name.into_iter().flat_map(|cluster| cluster.clients().values());
         for rival in rivals.map(|client| client.connection).collect::<Vec<_>>() {
             if !id.authenticated {
                 return Err(MIXED.to_owned());
@@ -223,29 +236,30 @@ impl Server {
             self.close(now, rival, MIXED);
         }
         self.clusters.retain(|_, cluster| !cluster.is_unused());
-        let alike = || self.clusters.iter().filter(|(other, _)| other.authenticated == id.authenticated);
-        let clients_alike: usize = alike().map(|(_, cluster)| cluster.clients().len()).sum();
+        let same_kind = || self.clusters.iter().filter(|(other, _)| other.authenticated == id.authenticated);
+        let same_kind_clients: usize = same_kind().map(|(_, cluster)| cluster.clients().len()).sum();
         if self.connections.len() - self.handshakes().count() >= CLIENTS_MAX
-            || (!id.authenticated && clients_alike >= CLIENTS_MAX / 2)
+            || (!id.authenticated && same_kind_clients >= CLIENTS_MAX / 2)
         {
             return Err("too many clients".to_owned());
         }
-        if alike().count() >= CLUSTERS_MAX && !self.clusters.contains_key(id) {
+        if same_kind().count() >= CLUSTERS_MAX && !self.clusters.contains_key(id) {
             return Err("too many clusters".to_owned());
         }
         Ok(())
     }
 
+    /// Replies to an `Init` message, and adds the client to its cluster.
     fn admit(&mut self, now: u64, id: ConnectionId, name: ClusterId, init: &Message) -> Result<(), String> {
         let Some(connection) = self.connections.get_mut(&id) else { return Ok(()) };
-        let extended = self.remembers && init.knows(message::EXTENSION);
-        let new = || Cluster::new(now, name.clone(), self.remembers.then(Memory::default));
+        let extended = self.is_persistent && init.knows(message::EXTENSION);
+        let new = || Cluster::new(now, name.clone(), self.is_persistent.then(Memory::default));
         let joined = self.clusters.entry(name.clone()).or_insert_with(new).join(now, id, init, extended);
         let reply = Message {
             error: Some(joined.err().unwrap_or(error::NONE)),
             known_messages: Some(message::known_messages()),
             known_options: Some(message::known_options(extended)),
-            known_algorithms: Some(vec![1, 3]),
+            known_algorithms: Some(KNOWN_ALGORITHMS.to_vec()),
             request_bytes_max: Some(message::BYTES_MAX as u32),
             reply_bytes_max: Some(message::BYTES_MAX as u32),
             ..init.reply(Kind::InitReply)

@@ -6,17 +6,23 @@ use crate::message::Health;
 use crate::{Algorithm, NodeId, TieBreaker};
 use std::collections::BTreeSet;
 
+/// A line with an indented label, padded so that the values form a column.
 fn row(depth: usize, label: &str, value: impl std::fmt::Display) -> String {
     format!("{:31} {value}\n", format!("{}{label}:", "    ".repeat(depth)))
 }
 
 impl Server {
-    /// `only` limits the list to one cluster.
+    /// Lists the connected clusters and clients. `address` is the witness's own, and `only` selects one cluster by
+    /// name.
     pub fn status(&self, address: &str, verbose: bool, only: Option<&str>) -> String {
         let clusters = || self.clusters.iter().filter(|(_, cluster)| !cluster.clients().is_empty());
         let mut text = row(0, "QNetd address", address);
         text += &row(0, "TLS", "Supported (client certificate required)");
-        text += &row(0, "Connected clients", clusters().map(|(_, it)| it.clients().len()).sum::<usize>());
+        text += &row(
+            0,
+            "Connected clients",
+            clusters().map(|(_, cluster)| cluster.clients().len()).sum::<usize>(),
+        );
         text += &row(0, "Connected clusters", clusters().count());
         if self.clusters.values().any(|cluster| cluster.disk.is_unwritable) {
             text += &row(0, "Disk", "Full or read-only");
@@ -44,13 +50,13 @@ impl Server {
     }
 
     fn client_status(&self, cluster: &ClusterId, client: &Client, verbose: bool) -> String {
-        let list =
+        let join_ids =
             |nodes: &BTreeSet<NodeId>| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ");
         let address = self.connections.get(&client.connection).map_or("", |connection| &connection.address);
         let mut text =
-            row(2, "Client address", address) + &row(2, "Configured node list", list(&client.configured));
+            row(2, "Client address", address) + &row(2, "Configured node list", join_ids(&client.configured));
         if let Some(partition) = &client.partition {
-            text += &row(2, "Membership node list", list(&partition.members));
+            text += &row(2, "Membership node list", join_ids(&partition.members));
         }
         if client.health != Health::Undefined {
             text += &row(2, "Heuristics", format!("{:?}", client.health));
