@@ -11,21 +11,27 @@ use std::path::{Path, PathBuf};
 
 /// `struct watchdog_info`: options, firmware version and 32 bytes of identity.
 type Info = [u32; 10];
+// The `WDIOC_*` requests and their flags, from linux/watchdog.h.
 const GET_SUPPORT: Opcode = opcode::read::<Info>(b'W', 0);
 const SET_OPTIONS: Opcode = opcode::read::<i32>(b'W', 4);
 const SET_TIMEOUT: Opcode = opcode::read_write::<i32>(b'W', 6);
 const GET_TIMEOUT: Opcode = opcode::read::<i32>(b'W', 7);
 const DISABLE_CARD: i32 = 1;
 const MAGIC_CLOSE: u32 = 0x0100;
+/// The major and minor number of /dev/watchdog, which is another name of the first watchdog.
+const DEV_WATCHDOG: (u32, u32) = (10, 130);
+/// The indices in [`Info`] of the option flags, and of the first four bytes of the identity.
+const INFO_OPTIONS: usize = 0;
+const INFO_IDENTITY: usize = 2;
 
+/// An open, and therefore armed, watchdog.
 pub struct Device(File);
 
 /// Where sysfs describes a watchdog of this kernel; `None` for any other file.
 pub(crate) fn sysfs_directory(file: &Metadata) -> Option<PathBuf> {
     match (rustix::fs::major(file.rdev()), rustix::fs::minor(file.rdev())) {
         _ if !file.file_type().is_char_device() => None,
-        // /dev/watchdog is another name of the first one.
-        (10, 130) => Some("/sys/class/watchdog/watchdog0".into()),
+        DEV_WATCHDOG => Some("/sys/class/watchdog/watchdog0".into()),
         (major, minor) => Some(PathBuf::from(format!("/sys/dev/char/{major}:{minor}"))).filter(|directory| {
             directory.join("subsystem").read_link().is_ok_and(|class| class.ends_with("watchdog"))
         }),
@@ -34,7 +40,7 @@ pub(crate) fn sysfs_directory(file: &Metadata) -> Option<PathBuf> {
 
 /// `ipmi_watchdog` has magic close without reporting it, and is not in sysfs's class of watchdogs.
 fn is_ipmi(info: &Info) -> bool {
-    info[2].to_ne_bytes() == *b"IPMI"
+    info[INFO_IDENTITY].to_ne_bytes() == *b"IPMI"
 }
 
 impl From<OwnedFd> for Device {
@@ -57,7 +63,7 @@ impl Device {
             OpenOptions::new().write(true).custom_flags(libc::O_NONBLOCK | libc::O_NOCTTY).open(path)?;
         let device = Device(file);
         let info = device.info().map_err(|_| Error::other("it is not a watchdog"))?;
-        if info[0] & MAGIC_CLOSE == 0 && !is_ipmi(&info) && device.can_be_disarmed() {
+        if info[INFO_OPTIONS] & MAGIC_CLOSE == 0 && !is_ipmi(&info) && device.can_be_disarmed() {
             device.disarm()?;
             return Err(Error::other("its driver has no magic close, so a crash would disarm it"));
         }
@@ -78,7 +84,7 @@ impl Device {
         Ok(unsafe { ioctl(&self.0, Updater::<SET_OPTIONS, i32>::new(&mut option)) }?)
     }
 
-    /// Returns the timeout that is in force, because a driver may round it or have a fixed one.
+    /// Sets the timeout, and returns the one in force, because a driver may round it or have a fixed one.
     pub fn set_timeout(&self, seconds: u32) -> Result<u32> {
         let mut value = i32::try_from(seconds).unwrap_or(i32::MAX);
         // SAFETY: both requests take a pointer to an int.
@@ -92,10 +98,12 @@ impl Device {
             .ok_or_else(|| Error::other("it reports no timeout"))
     }
 
+    /// Restarts the timer. Any byte but `V` does that.
     pub fn feed(&self) -> Result<()> {
         (&self.0).write_all(b".")
     }
 
+    /// Writes the magic character `V` and closes the device, which stops the timer.
     pub fn disarm(mut self) -> Result<()> {
         self.0.write_all(b"V")
     }
@@ -107,9 +115,10 @@ impl Device {
 
     /// False if the driver was loaded with `nowayout`.
     pub fn can_be_disarmed(&self) -> bool {
-        let directory = match self.info().is_ok_and(|info| is_ipmi(&info)) {
-            true => Some("/sys/module/ipmi_watchdog/parameters".into()),
-            false => self.0.metadata().ok().as_ref().and_then(sysfs_directory),
+        let directory = if self.info().is_ok_and(|info| is_ipmi(&info)) {
+            Some("/sys/module/ipmi_watchdog/parameters".into())
+        } else {
+            self.0.metadata().ok().as_ref().and_then(sysfs_directory)
         };
         let flag = directory.and_then(|directory| std::fs::read(directory.join("nowayout")).ok());
         !matches!(flag.as_deref(), Some([b'1' | b'Y', ..]))

@@ -7,7 +7,12 @@ use std::os::unix::fs::{FileExt, FileTypeExt, OpenOptionsExt};
 
 /// Direct I/O needs aligned memory.
 const ALIGNMENT: usize = 4096;
+/// The sector size of the regular files that tests use as disks.
+const IMAGE_SECTOR_BYTES: usize = 512;
+/// The first byte of the owner sector of an allocated slot.
+const SLOT_IN_USE: u8 = 1;
 
+/// An open sbd disk; [`crate::format`] describes its sectors.
 pub struct Disk {
     file: File,
     sector_bytes: usize,
@@ -38,7 +43,8 @@ impl Disk {
         // The page cache would hide what other nodes write.
         let flags = if is_image { 0 } else { flags | libc::O_DIRECT | libc::O_SYNC };
         let file = OpenOptions::new().read(true).write(true).custom_flags(flags).open(path)?;
-        let sector_bytes = if is_image { 512 } else { rustix::fs::ioctl_blksszget(&file)? as usize };
+        let sector_bytes =
+            if is_image { IMAGE_SECTOR_BYTES } else { rustix::fs::ioctl_blksszget(&file)? as usize };
         Ok(Disk { file, sector_bytes })
     }
 
@@ -51,8 +57,10 @@ impl Disk {
     pub fn header(&self) -> Result<Header> {
         let header = Header::parse(&self.read(0, 1)?).map_err(Error::other)?;
         if header.sector_bytes as usize != self.sector_bytes {
-            let (then, now) = (header.sector_bytes, self.sector_bytes);
-            return Err(Error::other(format!("it was set up with sectors of {then} bytes, and has {now}")));
+            let (formatted, actual) = (header.sector_bytes, self.sector_bytes);
+            return Err(Error::other(format!(
+                "it was set up with sectors of {formatted} bytes, and has {actual}"
+            )));
         }
         Ok(header)
     }
@@ -65,6 +73,7 @@ impl Disk {
         Ok(pairs.filter_map(|(index, pair)| Slot::parse(index, pair)).collect())
     }
 
+    /// Reads one slot; `None` if it is free.
     pub fn slot(&self, index: u8) -> Result<Option<Slot>> {
         Ok(Slot::parse(index, &self.read(owner_sector(index), 2)?))
     }
@@ -77,16 +86,17 @@ impl Disk {
             return Err(Error::other(format!("the name of a slot has at most {NAME_BYTES_MAX} bytes")));
         }
         let (count, used) = (self.header()?.slots, self.slots()?);
-        if let Some(own) = used.iter().find(|slot| slot.belongs_to(node)) {
-            return Ok(own.index);
+        if let Some(existing) = used.iter().find(|slot| slot.belongs_to(node)) {
+            return Ok(existing.index);
         }
         let free =
             (preferred..count).chain(0..count).find(|index| used.iter().all(|slot| slot.index != *index));
         let index = free.ok_or_else(|| Error::other("it has no free slot"))?;
-        self.write(owner_sector(index), 2, &format::record(1, node))?;
+        self.write(owner_sector(index), 2, &format::record(SLOT_IN_USE, node))?;
         Ok(index)
     }
 
+    /// Writes a message into every slot that belongs to `node`.
     pub fn send(&self, node: &str, command: Command, sender: &str) -> Result<()> {
         let mut slots = self.slots()?;
         slots.retain(|slot| slot.belongs_to(node));
@@ -97,6 +107,7 @@ impl Disk {
         slots.iter().try_for_each(|slot| self.write(owner_sector(slot.index) + 1, 1, &message))
     }
 
+    /// Erases the message in a slot, and keeps its owner.
     pub fn clear(&self, index: u8) -> Result<()> {
         self.write(owner_sector(index) + 1, 1, &[])
     }
@@ -108,7 +119,7 @@ impl Disk {
         })
     }
 
-    /// Pads the bytes with zeros.
+    /// Writes `sectors` sectors from sector `first` on: `bytes`, padded with zeros.
     fn write(&self, first: usize, sectors: usize, bytes: &[u8]) -> Result<()> {
         self.with_buffer(sectors, |buffer| {
             buffer[..bytes.len()].copy_from_slice(bytes);
@@ -116,6 +127,7 @@ impl Disk {
         })
     }
 
+    /// Calls `work` with a zeroed buffer that is aligned for direct I/O.
     fn with_buffer<T>(&self, sectors: usize, work: impl FnOnce(&mut [u8]) -> T) -> T {
         let length = sectors * self.sector_bytes;
         let mut memory = vec![0_u8; length + ALIGNMENT];

@@ -1,6 +1,6 @@
 //! Decides whether the watchdog is fed. Times are milliseconds on the machine's monotonic clock.
 //!
-//! Every reason to feed has a deadline, so a part that fails or stalls leads to a reset without having to act.
+//! Every reason to feed has a deadline, so a component that fails or stalls leads to a reset without having to act.
 
 use crate::format::Command;
 use crate::{Announcement, disks_to_read, timing};
@@ -27,6 +27,7 @@ impl Lease {
     pub const RELEASED: Lease = Lease { alive_until: u64::MAX, quorate_until: 0, idle: true, reset: false };
 }
 
+/// What the caller must do with the watchdog device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
     Feed,
@@ -39,6 +40,7 @@ pub enum Action {
     Disarm,
 }
 
+/// The reason why the watchdog is not fed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     Fenced,
@@ -71,9 +73,11 @@ pub enum Reset {
 pub struct Memory {
     /// Disks that were missing at the start, and do not count yet. Their first read clears the slot.
     pub late_disks: BTreeSet<usize>,
+    /// The time of the last feeding, while the watchdog is being starved.
     pub starved_since: Option<u64>,
 }
 
+/// The state machine that decides on each feeding. It does no I/O.
 #[derive(Debug, Clone)]
 pub struct Feeder {
     timeout_s: u32,
@@ -83,19 +87,22 @@ pub struct Feeder {
     cleared_at: BTreeMap<usize, u64>,
     memory: Memory,
     fed_at: Option<u64>,
+    /// The poison pill that was received. It is never withdrawn.
     pill: Option<Command>,
+    /// [`Action::Hasten`] has been returned, which happens at most once.
     hastened: bool,
 }
 
 impl Feeder {
-    pub fn new(armed: &Announcement) -> Feeder {
-        Feeder::resume(armed, Memory::default())
+    pub fn new(announcement: &Announcement) -> Feeder {
+        Feeder::resume(announcement, Memory::default())
     }
 
-    pub fn resume(armed: &Announcement, memory: Memory) -> Feeder {
+    /// Continues from the state that a crashed feeder has left.
+    pub fn resume(announcement: &Announcement, memory: Memory) -> Feeder {
         Feeder {
-            timeout_s: armed.timeout_s,
-            clear_until: vec![0; armed.disks],
+            timeout_s: announcement.timeout_s,
+            clear_until: vec![0; announcement.disks],
             cleared_at: BTreeMap::new(),
             memory,
             fed_at: None,
@@ -137,10 +144,11 @@ impl Feeder {
 
     /// The reset that is due at this time, based on the last [`decide`](Self::decide).
     pub fn reset_due(&self, at: u64) -> Option<Reset> {
-        let is_over = |since: &u64| at >= since + 1000 * u64::from(self.timeout_s);
-        self.pill.map(Reset::Pill).or(self.memory.starved_since.filter(is_over).map(|_| Reset::Timeout))
+        let has_timed_out = |since: &u64| at >= since + 1000 * u64::from(self.timeout_s);
+        self.pill.map(Reset::Pill).or(self.memory.starved_since.filter(has_timed_out).map(|_| Reset::Timeout))
     }
 
+    /// Whether the disk has had no successful read within its lease.
     pub fn is_disk_lost(&self, disk: usize, now: u64) -> bool {
         self.clear_until.get(disk).is_none_or(|until| now >= *until)
     }
@@ -148,10 +156,11 @@ impl Feeder {
     /// Decides the next action. Call it every [`timing::TICK_MS`], and act at once.
     pub fn decide(&mut self, now: u64, lease: &Lease, node_process_exists: bool) -> Action {
         self.pill = self.pill.or(lease.reset.then_some(Command::Reset));
-        let obstacle = self.obstacle(now, lease, node_process_exists);
-        self.memory.starved_since = obstacle.and(self.memory.starved_since.or(self.fed_at).or(Some(now)));
-        self.fed_at = obstacle.is_none().then_some(now);
-        match (self.pill, obstacle) {
+        let cause = self.starvation_cause(now, lease, node_process_exists);
+        // Starvation counts from the last feeding, or from now if this feeder has never fed.
+        self.memory.starved_since = cause.and(self.memory.starved_since.or(self.fed_at).or(Some(now)));
+        self.fed_at = cause.is_none().then_some(now);
+        match (self.pill, cause) {
             (Some(pill), None) if !self.hastened => {
                 self.hastened = true;
                 Action::Hasten(pill)
@@ -163,7 +172,8 @@ impl Feeder {
         }
     }
 
-    fn obstacle(&self, at: u64, lease: &Lease, node_process_exists: bool) -> Option<Cause> {
+    /// The reason not to feed the watchdog at the time `at`, apart from a poison pill.
+    fn starvation_cause(&self, at: u64, lease: &Lease, node_process_exists: bool) -> Option<Cause> {
         let disks = self.clear_until.len();
         let readable = (0..disks).filter(|disk| !self.is_disk_lost(*disk, at)).count();
         if node_process_exists && at >= lease.alive_until {

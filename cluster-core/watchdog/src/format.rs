@@ -2,12 +2,18 @@
 
 const MAGIC: &[u8] = b"SBD_SBD_";
 const VERSION: u8 = 2;
+/// Minor version 1 has a UUID, which follows it in the header.
+const MINOR_VERSION: u8 = 1;
+// Byte offsets in the header. The numbers are five big-endian `u32`: the sector size and the timeouts.
+const VERSION_AT: usize = 8;
+const SLOTS_AT: usize = 9;
 const NUMBERS_AT: usize = 12;
 const MINOR_VERSION_AT: usize = 32;
 const HEADER_BYTES: usize = 49;
 /// The longest name, without its terminating zero.
 pub const NAME_BYTES_MAX: usize = 63;
 
+/// The timeouts in the header, in seconds, under sbd's names: `watchdog`, `allocate`, `loop` and `msgwait`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timeouts {
     pub watchdog_s: u32,
@@ -29,14 +35,14 @@ impl Header {
         if sector.len() < HEADER_BYTES || !sector.starts_with(MAGIC) {
             return Err("it is not an sbd disk; see 'rhapsody stonith sbd device setup'".to_owned());
         }
-        if sector[8] != VERSION {
-            return Err(format!("version {} of sbd's format is not supported", sector[8]));
+        if sector[VERSION_AT] != VERSION {
+            return Err(format!("version {} of sbd's format is not supported", sector[VERSION_AT]));
         }
         let [sector_bytes, watchdog_s, allocate_s, loop_s, msgwait_s] = std::array::from_fn(|field| {
             u32::from_be_bytes(std::array::from_fn(|byte| sector[NUMBERS_AT + 4 * field + byte]))
         });
         Ok(Header {
-            slots: sector[9],
+            slots: sector[SLOTS_AT],
             sector_bytes,
             timeouts: Timeouts { watchdog_s, allocate_s, loop_s, msgwait_s },
             uuid: std::array::from_fn(|byte| sector[MINOR_VERSION_AT + 1 + byte]),
@@ -46,10 +52,11 @@ impl Header {
     pub fn to_bytes(&self) -> Vec<u8> {
         let Timeouts { watchdog_s, allocate_s, loop_s, msgwait_s } = self.timeouts;
         let numbers = [self.sector_bytes, watchdog_s, allocate_s, loop_s, msgwait_s].map(u32::to_be_bytes);
-        [MAGIC, &[VERSION, self.slots, 0, 0], numbers.as_flattened(), &[1], &self.uuid].concat()
+        [MAGIC, &[VERSION, self.slots, 0, 0], numbers.as_flattened(), &[MINOR_VERSION], &self.uuid].concat()
     }
 }
 
+/// The message in a slot. The discriminant is its code on the disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Command {
     Clear,
@@ -69,6 +76,7 @@ impl Command {
         ["clear", "test", "reset", "off", "exit", "crashdump"][self as usize]
     }
 
+    /// Parses a command by its name in `sbd message`.
     pub fn named(name: &str) -> Option<Command> {
         Command::ALL.into_iter().find(|command| command.name() == name)
     }

@@ -15,15 +15,22 @@ use std::time::Duration;
 
 /// The fixed inode of the machine's own PID namespace.
 const INITIAL_PID_NAMESPACE: u64 = 0xEFFF_FFFC;
-/// A power-off shuts drivers down first, which can hang.
-const POWER_OFF_TIME: Duration = Duration::from_secs(2);
+/// The wait for a power-off before rebooting instead. A power-off shuts drivers down first, which can hang.
+const POWER_OFF_TIMEOUT: Duration = Duration::from_secs(2);
 
+// Keys of /proc/sysrq-trigger.
+const SYSRQ_SYNC: u8 = b's';
+const SYSRQ_POWER_OFF: u8 = b'o';
+const SYSRQ_CRASH: u8 = b'c';
+const SYSRQ_REBOOT: u8 = b'b';
+
+/// The permission and the means to take this machine down.
 pub struct Kernel {
     /// Opened beforehand, because memory may be short later. `None` in a kernel without sysrq.
     sysrq: Option<File>,
 }
 
-fn is_of_the_kernel(watchdog: &Path) -> bool {
+fn is_kernel_watchdog(watchdog: &Path) -> bool {
     watchdog.metadata().is_ok_and(|file| device::sysfs_directory(&file).is_some())
 }
 
@@ -36,20 +43,20 @@ impl Kernel {
     /// `RHAPSODY_ROOT` nor in a PID namespace.
     pub fn behind(paths: &Paths, armed_watchdog: &Path) -> Option<Kernel> {
         let pid_namespace = std::fs::metadata("/proc/self/ns/pid").ok().map(|file| file.ino());
-        (is_of_the_kernel(armed_watchdog) && is_whole_machine(paths, pid_namespace))
+        (is_kernel_watchdog(armed_watchdog) && is_whole_machine(paths, pid_namespace))
             .then(|| Kernel { sysrq: File::options().write(true).open("/proc/sysrq-trigger").ok() })
     }
 
     /// Begins to write cached data, and does not wait for a disk.
     pub fn flush(&self) {
-        self.sysrq(b's');
+        self.sysrq(SYSRQ_SYNC);
     }
 
-    /// Reboots if `action` fails, and returns only if that fails too. For a crash dump the watchdog gets
-    /// `dump_timeout_s`, or is stopped if that is 0.
+    /// Powers off, crashes or reboots the machine, as `action` says. It falls back to a reboot, and returns only if
+    /// that fails too. For a crash dump the watchdog gets `dump_timeout_s`, or is stopped if that is 0.
     pub fn go_down(&self, action: Command, watchdog: Option<&Device>, dump_timeout_s: u32) {
         match action {
-            Command::Off if self.sysrq(b'o') => std::thread::sleep(POWER_OFF_TIME),
+            Command::Off if self.sysrq(SYSRQ_POWER_OFF) => std::thread::sleep(POWER_OFF_TIMEOUT),
             Command::Off => _ = reboot(RebootCommand::PowerOff),
             Command::Crashdump if self.sysrq.is_some() => {
                 match (watchdog, dump_timeout_s) {
@@ -57,11 +64,11 @@ impl Kernel {
                     (Some(device), seconds) => _ = device.set_timeout(seconds),
                     (None, _) => {}
                 }
-                self.sysrq(b'c');
+                self.sysrq(SYSRQ_CRASH);
             }
             _ => {}
         }
-        self.sysrq(b'b');
+        self.sysrq(SYSRQ_REBOOT);
         let _ = reboot(RebootCommand::Restart);
     }
 
@@ -88,8 +95,8 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("watchdog");
         std::fs::write(&path, "").unwrap();
-        assert!(!is_of_the_kernel(&path));
+        assert!(!is_kernel_watchdog(&path));
         std::fs::remove_file(&path).unwrap();
-        assert!(!is_of_the_kernel(&path));
+        assert!(!is_kernel_watchdog(&path));
     }
 }

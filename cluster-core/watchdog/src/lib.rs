@@ -36,6 +36,7 @@ pub struct Announcement {
 }
 
 impl Announcement {
+    /// Parses the value of [`ATTRIBUTE`], as `Display` writes it.
     pub fn parse(text: &str) -> Option<Announcement> {
         let (fields, slot) = text.split_once(" slot=")?;
         let field = |name: &str| fields.split(' ').find_map(|field| field.strip_prefix(name));
@@ -50,12 +51,13 @@ impl Announcement {
         self.disks == 0
     }
 
-    /// Whether the other disks are enough to see every pill.
+    /// Whether the node still sees every poison pill after it has lost this many disks.
     pub fn runs_without(&self, lost_disks: usize) -> bool {
         self.disks.saturating_sub(lost_disks) >= disks_to_read(self.disks)
     }
 
-    /// Whether the node finds every pill that is on a majority of `written` disks, of which it reads `shared`.
+    /// Whether the node is certain to see a pill from a fence device that has `written` disks, of which the node reads
+    /// `shared`. The device succeeds once the pill is on a majority of its disks.
     pub fn receives(&self, written: usize, shared: usize) -> bool {
         let surely_written = (shared + majority(written)).saturating_sub(written);
         !self.is_diskless() && surely_written + disks_to_read(self.disks) > self.disks
@@ -68,6 +70,7 @@ impl fmt::Display for Announcement {
     }
 }
 
+/// The number of disks to which a poison pill must be written.
 pub fn majority(disks: usize) -> usize {
     disks / 2 + 1
 }

@@ -11,9 +11,11 @@ use rhapsody_text::input::{self, Kind};
 const IGNORED_MAX: usize = 16;
 const IGNORED_CHARS_MAX: usize = 80;
 
+/// The value of `SBD_DELAY_START`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Delay {
     Seconds(u32),
+    /// As long as the `msgwait` timeout.
     Msgwait,
 }
 
@@ -23,6 +25,7 @@ pub struct Policy {
     pub start_delay: Delay,
     /// The action at a timeout, as the pill with the same effect.
     pub timeout_action: Command,
+    /// Whether cached data is written to disk before the timeout action.
     pub flushes: bool,
     /// The watchdog's timeout during a crash dump; 0 stops it.
     pub dump_timeout_s: u32,
@@ -46,13 +49,13 @@ impl Policy {
         };
         let variables = sysconfig::variables(text);
         for (name, value) in variables.iter().filter(|(name, _)| name.starts_with("SBD_")) {
-            let taken = match (name.as_str(), value.trim()) {
+            let accepted = match (name.as_str(), value.trim()) {
                 (_, "") => Some(()),
-                ("SBD_DELAY_START", value) => delay(value).map(|delay| policy.start_delay = delay),
+                ("SBD_DELAY_START", value) => parse_delay(value).map(|delay| policy.start_delay = delay),
                 ("SBD_TIMEOUT_ACTION", value) => policy.set_action(value),
                 _ => rhapsody_options::SBD.iter().find(|row| row.name == name).map(drop),
             };
-            if taken.is_none() {
+            if accepted.is_none() {
                 policy.ignore(&format!("{name}={value}"));
             }
         }
@@ -61,6 +64,7 @@ impl Policy {
         policy
     }
 
+    /// Applies a value of `SBD_TIMEOUT_ACTION`. Returns `None`, and changes nothing, if it is invalid.
     fn set_action(&mut self, value: &str) -> Option<()> {
         let (mut action, mut flushes) = (Command::Reset, true);
         for word in value.split(',').map(str::trim) {
@@ -76,33 +80,36 @@ impl Policy {
         Some(())
     }
 
+    /// Applies `SBD_OPTS`. An option's value may be attached (`-C60`) or be the next word.
     fn set_options(&mut self, options: &str) {
         let mut words = options.split_whitespace().peekable();
         while let Some(word) = words.next() {
             let (option, attached) = word.split_at_checked(2).unwrap_or((word, ""));
             let value =
                 words.next_if(|next| attached.is_empty() && !next.starts_with('-')).unwrap_or(attached);
-            let taken = match option {
+            let accepted = match option {
+                // `sysconfig` reads the slot name of `-n`, and `-v` only makes sbd verbose.
                 "-n" | "-v" => Some(()),
                 "-r" => self.set_action(value),
                 "-C" => value.parse().ok().map(|seconds| self.dump_timeout_s = seconds),
                 _ => None,
             };
-            if taken.is_none() {
+            if accepted.is_none() {
                 self.ignore(&format!("{word} in SBD_OPTS"));
             }
         }
     }
 
-    fn ignore(&mut self, what: &str) {
+    /// Records an ignored setting in a form that fits into a node attribute, where `;` is the separator.
+    fn ignore(&mut self, setting: &str) {
         if self.ignored.len() < IGNORED_MAX {
-            let printable = what.chars().map(|c| if c.is_ascii_graphic() && c != ';' { c } else { ' ' });
+            let printable = setting.chars().map(|c| if c.is_ascii_graphic() && c != ';' { c } else { ' ' });
             self.ignored.push(printable.take(IGNORED_CHARS_MAX).collect());
         }
     }
 }
 
-fn delay(value: &str) -> Option<Delay> {
+fn parse_delay(value: &str) -> Option<Delay> {
     match value.to_ascii_lowercase().as_str() {
         word if sysconfig::YES.contains(&word) => Some(Delay::Msgwait),
         word if sysconfig::NO.contains(&word) => Some(Delay::Seconds(0)),
@@ -116,19 +123,21 @@ mod tests {
 
     #[test]
     fn a_delay_of_one_means_yes() {
-        let delays =
-            ["1", "Yes", "no", "40"].map(|it| Policy::parse(&format!("SBD_DELAY_START={it}")).start_delay);
+        let delays = ["1", "Yes", "no", "40"]
+            .map(|value| Policy::parse(&format!("SBD_DELAY_START={value}")).start_delay);
         assert_eq!(delays, [Delay::Msgwait, Delay::Msgwait, Delay::Seconds(0), Delay::Seconds(40)]);
     }
 
     #[test]
     fn options_take_precedence() {
-        let of =
-            |text| Some(Policy::parse(text)).map(|it| (it.timeout_action, it.flushes, it.dump_timeout_s));
-        assert_eq!(of("SBD_TIMEOUT_ACTION=off,noflush"), Some((Command::Off, false, 0)));
+        let parsed = |text| {
+            let policy = Policy::parse(text);
+            (policy.timeout_action, policy.flushes, policy.dump_timeout_s)
+        };
+        assert_eq!(parsed("SBD_TIMEOUT_ACTION=off,noflush"), (Command::Off, false, 0));
         assert_eq!(
-            of("SBD_OPTS='-C60 -r crashdump'\nSBD_TIMEOUT_ACTION=off"),
-            Some((Command::Crashdump, true, 60))
+            parsed("SBD_OPTS='-C60 -r crashdump'\nSBD_TIMEOUT_ACTION=off"),
+            (Command::Crashdump, true, 60)
         );
     }
 

@@ -7,16 +7,20 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+/// sbd supports at most three disks.
 pub const DISKS_MAX: usize = 3;
 pub(crate) const YES: &[&str] = &["yes", "true", "on", "y", "1"];
 pub(crate) const NO: &[&str] = &["no", "false", "off", "n", "0"];
 
+/// The variables that fencing relies on. Unlike in [`crate::policy`], an invalid value is an error.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
+    /// `SBD_WATCHDOG_DEV`: the path of the watchdog device.
     pub watchdog: String,
-    /// With disks, their header has the timeout instead.
+    /// `SBD_WATCHDOG_TIMEOUT`. With disks, their header has the timeout instead.
     pub timeout_s: u32,
+    /// `SBD_DEVICE`: the paths of the shared disks.
     pub disks: Vec<String>,
     /// `-n` in `SBD_OPTS`; `None` for the node's name.
     pub slot: Option<String>,
@@ -47,13 +51,14 @@ impl Settings {
         let invalid = |name: &str, expected: &str| {
             format!("{name} must be {expected}, not '{}'", get(name).unwrap_or_default().escape_debug())
         };
-        let choice = |name: &str, default: bool, yes: &[&str], no: &[&str]| match get(name)
-            .map(str::to_ascii_lowercase)
-            .as_deref()
-        {
-            None => Ok(default),
-            Some(value) if yes.contains(&value) || no.contains(&value) => Ok(yes.contains(&value)),
-            Some(_) => Err(invalid(name, &format!("{} or {}", yes[0], no[0]))),
+        // Reads a variable with two meanings, each of which has a list of spellings.
+        let parse_choice = |name: &str, default: bool, yes: &[&str], no: &[&str]| {
+            let value = get(name).map(str::to_ascii_lowercase);
+            match value.as_deref() {
+                None => Ok(default),
+                Some(value) if yes.contains(&value) || no.contains(&value) => Ok(yes.contains(&value)),
+                Some(_) => Err(invalid(name, &format!("{} or {}", yes[0], no[0]))),
+            }
         };
         let disks = disks(get("SBD_DEVICE").unwrap_or_default());
         let is_valid = |(i, disk): (usize, &String)| disk.starts_with('/') && !disks[..i].contains(disk);
@@ -73,12 +78,13 @@ impl Settings {
                 .ok_or_else(|| invalid("SBD_WATCHDOG_TIMEOUT", "a positive number of seconds"))?,
             disks,
             slot: get("SBD_OPTS").and_then(slot_name).map(str::to_owned),
-            trusts_quorum: choice("SBD_PACEMAKER", true, YES, NO)?,
-            needs_clear_slot: choice("SBD_STARTMODE", false, &["clean"], &["always"])?,
+            trusts_quorum: parse_choice("SBD_PACEMAKER", true, YES, NO)?,
+            needs_clear_slot: parse_choice("SBD_STARTMODE", false, &["clean"], &["always"])?,
         })
     }
 }
 
+/// The value of `-n` in `SBD_OPTS`.
 fn slot_name(options: &str) -> Option<&str> {
     let mut words = options.split_whitespace();
     let attached = words.find_map(|word| word.strip_prefix("-n"))?;
@@ -94,7 +100,7 @@ pub fn variables(text: &str) -> BTreeMap<String, String> {
     pairs.map(|(name, value)| (name.trim().to_owned(), unquote(value).to_owned())).collect()
 }
 
-/// Also drops a comment after the value.
+/// Removes the quotes around a value, and a comment after it.
 fn unquote(value: &str) -> &str {
     let quoted =
         ['"', '\''].into_iter().find_map(|quote| value.trim().strip_prefix(quote)?.split(quote).next());

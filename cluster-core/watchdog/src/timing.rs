@@ -1,5 +1,6 @@
 //! Derives the other timeouts from the watchdog's, and checks configured ones. Each error suggests a value that fits.
 
+/// The default of `SBD_WATCHDOG_TIMEOUT`.
 pub const TIMEOUT_DEFAULT_S: u32 = 5;
 /// The time between two decisions of the feeder.
 pub const TICK_MS: u64 = 100;
@@ -20,6 +21,7 @@ pub fn disk_lease_ms(timeout_s: u32) -> u64 {
     ms(timeout_s) / 2
 }
 
+/// The time between two reads of the node's slot.
 pub fn disk_interval_ms(timeout_s: u32) -> u64 {
     (ms(timeout_s) / 5).min(1000)
 }
@@ -50,6 +52,7 @@ pub fn timeout_min_s(token_ms: u64, vote_ms: u64) -> u32 {
     u32::try_from(token_ms.saturating_add(vote_ms) / 1000 + 1).unwrap_or(u32::MAX)
 }
 
+/// Checks that the watchdog's timeout lets a surviving node regain quorum; see [`timeout_min_s`].
 pub fn check_recovery(timeout_s: u32, token_ms: u64, vote_ms: u64) -> Result<(), String> {
     let needed_s = timeout_min_s(token_ms, vote_ms);
     if timeout_s >= needed_s {
@@ -74,6 +77,7 @@ pub fn check_wait(configured_ms: u64, timeout_s: u32) -> Result<(), String> {
     ))
 }
 
+/// Checks that a disk's `msgwait` is at least twice the watchdog's timeout.
 pub fn check_msgwait(msgwait_s: u32, timeout_s: u32) -> Result<(), String> {
     if ms(msgwait_s) >= msgwait_ms(timeout_s) {
         return Ok(());
