@@ -8,7 +8,9 @@ const TABLE: &str = include_str!("../../../packaging/distributions");
 struct Row {
     /// Values of `ID` or `ID_LIKE`, separated by commas.
     ids: &'static str,
+    /// The directory of Corosync's log.
     corosync_logs: &'static str,
+    /// The directory in which pcs installs its pcsd.
     pcsd: &'static str,
 }
 
@@ -19,6 +21,7 @@ fn rows() -> impl Iterator<Item = Row> {
     })
 }
 
+/// The row for the distribution that an `os-release` file describes: by `ID`, then by `ID_LIKE`, then `other`.
 fn row_of(os_release: &str) -> Option<Row> {
     let words = |key: &'static str| {
         let value = os_release.lines().filter_map(|line| line.strip_prefix(key)).next_back();

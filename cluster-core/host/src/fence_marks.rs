@@ -1,4 +1,5 @@
-//! `pcsd/fence-history.json`: up to which time this node hides the fencing history of each target.
+//! Reads and writes `pcsd/fence-history.json`. The file has a mark for each fencing target: the time up to which this
+//! node hides that target's fencing history.
 //!
 //! In format 0, every `stonith history cleanup` is recorded here. In later formats, only
 //! `rhapsody.stonith.history_forget` writes it.
@@ -8,9 +9,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 /// The key of the mark that applies to all targets.
-const ALL: &str = "*";
+const ALL_TARGETS: &str = "*";
 
-/// Milliseconds since 1970, by target.
+/// The marks by target, in milliseconds since 1970.
 #[derive(Debug, Default)]
 pub struct FenceMarks(BTreeMap<String, u64>);
 
@@ -19,7 +20,7 @@ fn path(paths: &Paths) -> PathBuf {
 }
 
 impl FenceMarks {
-    /// A missing or damaged file hides nothing.
+    /// Reads the marks. A missing or damaged file hides nothing.
     pub fn read(paths: &Paths) -> FenceMarks {
         let bytes = files::read_optional(&path(paths)).ok().flatten().unwrap_or_default();
         FenceMarks(serde_json::from_slice(&bytes).unwrap_or_default())
@@ -31,11 +32,12 @@ impl FenceMarks {
         if target.is_none() {
             marks.clear();
         }
-        marks.insert(target.unwrap_or(ALL).to_owned(), until_ms);
+        marks.insert(target.unwrap_or(ALL_TARGETS).to_owned(), until_ms);
         files::write_whole(&path(paths), &serde_json::to_vec_pretty(&marks)?, 0o600)
     }
 
+    /// Whether a fencing of `target` at the time `wall_ms` is hidden.
     pub fn hides(&self, target: &str, wall_ms: u64) -> bool {
-        [ALL, target].iter().any(|key| self.0.get(*key).is_some_and(|until| wall_ms <= *until))
+        [ALL_TARGETS, target].iter().any(|key| self.0.get(*key).is_some_and(|until| wall_ms <= *until))
     }
 }

@@ -6,6 +6,12 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Durability {
+    Synced,
+    Volatile,
+}
+
 /// The size limit for state files, such as keys, tokens, corosync.conf and known hosts.
 pub const FILE_BYTES_MAX: u64 = 64 << 20;
 
@@ -13,17 +19,19 @@ pub const FILE_BYTES_MAX: u64 = 64 << 20;
 /// the old file is unchanged, and no temporary file is left. A missing directory is created. The content is on the
 /// disk when this returns.
 pub fn write_whole(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    write(path, bytes, mode, true)
+    write(path, bytes, mode, Durability::Synced)
 }
 
 /// Like [`write_whole`], but without sync, for /run and caches. The file survives a crash of the process, but not a
 /// power cut.
 pub fn write_volatile(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    write(path, bytes, mode, false)
+    write(path, bytes, mode, Durability::Volatile)
 }
 
-fn write(path: &Path, bytes: &[u8], mode: u32, durable: bool) -> io::Result<()> {
+fn write(path: &Path, bytes: &[u8], mode: u32, durability: Durability) -> io::Result<()> {
+    // Keeps the temporary names of concurrent writes in this process apart.
     static NUMBER: AtomicU64 = AtomicU64::new(0);
+    let durable = durability == Durability::Synced;
     let directory =
         path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
     if !directory.is_dir() {
@@ -34,6 +42,7 @@ fn write(path: &Path, bytes: &[u8], mode: u32, durable: bool) -> io::Result<()> 
     let temporary = directory.join(format!(".{name}.{}-{number}.new", std::process::id()));
     let write_and_rename = || -> io::Result<()> {
         let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
+        // The umask has restricted the mode that `open` was given.
         file.set_permissions(Permissions::from_mode(mode))?;
         file.write_all(bytes)?;
         if durable {
@@ -92,7 +101,8 @@ pub fn private_folder(path: &Path) -> io::Result<()> {
     create_directories(path, 0o750)
 }
 
-/// A synced file is lost with its directory, unless the directory's own entry is synced too.
+/// Creates a directory and its missing parents, and syncs each new entry. Otherwise a power cut could lose a synced
+/// file together with its directory.
 fn create_directories(path: &Path, mode: u32) -> io::Result<()> {
     let missing: Vec<&Path> = path.ancestors().take_while(|directory| !directory.exists()).collect();
     DirBuilder::new().recursive(true).mode(mode).create(path)?;

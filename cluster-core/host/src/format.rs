@@ -40,24 +40,25 @@ fn directories(paths: &Paths) -> [PathBuf; 3] {
     [paths.state(), paths.log(), paths.run()]
 }
 
-fn marker(directory: &std::path::Path) -> Option<u32> {
+fn read_marker(directory: &std::path::Path) -> Option<u32> {
     std::fs::read_to_string(directory.join("format")).ok()?.trim().parse().ok()
 }
 
 /// Fails if a newer version has written the state, log or runtime directory.
 pub fn check_directories(paths: &Paths) -> Result<()> {
     for directory in directories(paths) {
-        check(marker(&directory).unwrap_or(0), CURRENT).map_err(|error| {
+        check(read_marker(&directory).unwrap_or(0), CURRENT).map_err(|error| {
             Error::new(error.kind(), format!("cannot use {}: {error}", directory.display()))
         })?;
     }
     Ok(())
 }
 
-/// Marks those of the directories that exist. Errors are ignored: a full disk must not keep a node from starting.
+/// Writes the `format` file into each of the state, log and runtime directories that exists. Errors are ignored: a full
+/// disk must not keep a node from starting.
 pub fn mark_directories(paths: &Paths) {
     for directory in directories(paths) {
-        if directory.is_dir() && marker(&directory) < Some(CURRENT) {
+        if directory.is_dir() && read_marker(&directory) < Some(CURRENT) {
             let _ =
                 files::write_volatile(&directory.join("format"), format!("{CURRENT}\n").as_bytes(), 0o644);
         }
@@ -86,7 +87,7 @@ mod tests {
         files::private_folder(&paths.log()).unwrap();
         check_directories(&paths).unwrap();
         mark_directories(&paths);
-        assert_eq!((marker(&paths.log()), paths.state().exists()), (Some(CURRENT), false));
+        assert_eq!((read_marker(&paths.log()), paths.state().exists()), (Some(CURRENT), false));
         std::fs::write(paths.log().join("format"), "7\n").unwrap();
         mark_directories(&paths);
         let error = check_directories(&paths).unwrap_err().to_string();

@@ -15,6 +15,8 @@ use std::path::Path;
 pub const DEFAULT_PORT: u16 = 2224;
 /// The limit of hosts in a file, which may come from the network. It is far above the size of any cluster.
 pub const HOSTS_MAX: usize = 1024;
+/// The version of pcs's file format.
+const FORMAT_VERSION: u32 = 1;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Destination {
@@ -55,14 +57,14 @@ impl Host {
         if self.dest_list.is_empty() {
             return vec![Destination { addr: name.to_owned(), port: DEFAULT_PORT }];
         }
-        let or_name = |destination: &Destination| {
+        let with_address = |destination: &Destination| {
             let mut destination = destination.clone();
             if destination.addr.is_empty() {
                 destination.addr = name.to_owned();
             }
             destination
         };
-        self.dest_list.iter().map(or_name).collect()
+        self.dest_list.iter().map(with_address).collect()
     }
 }
 
@@ -80,7 +82,12 @@ pub struct HostsFile {
 
 impl Default for HostsFile {
     fn default() -> Self {
-        HostsFile { format_version: 1, data_version: 0, known_hosts: BTreeMap::new(), rest: Map::new() }
+        HostsFile {
+            format_version: FORMAT_VERSION,
+            data_version: 0,
+            known_hosts: BTreeMap::new(),
+            rest: Map::new(),
+        }
     }
 }
 
@@ -95,16 +102,16 @@ impl HostsFile {
     }
 
     pub fn parse(text: &str) -> Result<HostsFile> {
-        crate::format::check_json(text.as_bytes(), 1)?;
+        crate::format::check_json(text.as_bytes(), FORMAT_VERSION)?;
         let file: HostsFile = serde_json::from_str(text)?;
-        let wrong = |text: String| Err(Error::new(ErrorKind::InvalidData, text));
-        match () {
-            () if file.format_version != 1 => {
-                wrong(format!("format_version {} is not known", file.format_version))
-            }
-            () if file.known_hosts.len() > HOSTS_MAX => wrong(format!("more than {HOSTS_MAX} hosts")),
-            () => Ok(file),
+        let invalid = |text: String| Err(Error::new(ErrorKind::InvalidData, text));
+        if file.format_version != FORMAT_VERSION {
+            return invalid(format!("format_version {} is not known", file.format_version));
         }
+        if file.known_hosts.len() > HOSTS_MAX {
+            return invalid(format!("more than {HOSTS_MAX} hosts"));
+        }
+        Ok(file)
     }
 
     /// Writes the file, readable only by its owner.
@@ -119,8 +126,10 @@ impl HostsFile {
 
     /// Finds a host by name, or else by address (`192.0.2.1`, `192.0.2.1:2224`).
     pub fn find(&self, name: &str) -> Option<&Host> {
-        let is_at = |at: &Destination| at.addr == name || format!("{}:{}", at.addr, at.port) == name;
-        let has_address = |host: &&Host| host.dest_list.iter().any(is_at);
+        let matches_name = |destination: &Destination| {
+            destination.addr == name || format!("{}:{}", destination.addr, destination.port) == name
+        };
+        let has_address = |host: &&Host| host.dest_list.iter().any(matches_name);
         self.known_hosts.get(name).or_else(|| self.known_hosts.values().find(has_address))
     }
 }

@@ -17,6 +17,7 @@ impl Paths {
         }
     }
 
+    /// The paths moved below `root`.
     pub fn below(root: impl Into<PathBuf>) -> Paths {
         Paths { root: Some(root.into()) }
     }
@@ -130,7 +131,7 @@ impl Paths {
     pub fn added(&self) -> PathBuf {
         self.cib().join("added")
     }
-    /// A copy of corosync.conf as a command last changed it. If the real file differs, it was edited manually.
+    /// A copy of corosync.conf as a command last wrote it. If the real file differs, it was edited manually.
     pub fn corosync_conf_changed(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/corosync.conf")
     }
@@ -153,6 +154,7 @@ impl Paths {
     pub fn known_hosts(&self) -> PathBuf {
         self.pcsd("known-hosts")
     }
+    /// The directory of the stored scheduler inputs.
     pub fn transitions(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/transitions")
     }
@@ -180,6 +182,7 @@ impl Paths {
     pub fn executor_socket(&self) -> PathBuf {
         self.at("/run/rhapsody/executor.sock")
     }
+    /// The socket on which pcsd and the CLI get the core's permission to run an agent outside of a transition.
     pub fn permit_socket(&self) -> PathBuf {
         self.at("/run/rhapsody/permits.sock")
     }

@@ -8,11 +8,13 @@ use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 /// The unit of the times in /proc, which does not depend on the kernel's own tick rate.
-const TICKS_A_SECOND: f64 = 100.0;
+const TICKS_PER_SECOND: f64 = 100.0;
 
+/// A process that can be told apart from a later one with the same pid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Process {
     pub pid: u32,
+    /// The start time in clock ticks since boot.
     pub started: u64,
 }
 
@@ -21,8 +23,8 @@ impl Process {
         Process::of(std::process::id()).unwrap_or(Process { pid: std::process::id(), started: 0 })
     }
 
-    /// The process that has this pid, unless it is a zombie. If a zombie was the init of a namespace, all its
-    /// processes are dead.
+    /// The process that has this pid; `None` if there is none or it is a zombie. A zombie counts as dead even if it is
+    /// the init of a PID namespace, because all other processes of that namespace have then exited.
     pub fn of(pid: u32) -> Option<Process> {
         let (process, zombie) = Process::read_stat(pid)?;
         (!zombie).then_some(process)
@@ -32,7 +34,7 @@ impl Process {
     /// already, because its pid is not reused until it is reaped.
     pub fn child(pid: u32) -> Option<(Process, OwnedFd)> {
         let (process, _) = Process::read_stat(pid)?;
-        Some((process, process.open()?))
+        Some((process, process.open_pidfd()?))
     }
 
     /// Reads a process from /proc. Also returns whether it is a zombie.
@@ -47,29 +49,29 @@ impl Process {
         Some((Process { pid, started }, matches!(state, "Z" | "X")))
     }
 
-    fn id(self) -> Option<Pid> {
+    fn raw_pid(self) -> Option<Pid> {
         Pid::from_raw(i32::try_from(self.pid).ok()?)
     }
 
-    fn open(self) -> Option<OwnedFd> {
-        pidfd_open(self.id()?, PidfdFlags::empty()).ok()
+    fn open_pidfd(self) -> Option<OwnedFd> {
+        pidfd_open(self.raw_pid()?, PidfdFlags::empty()).ok()
     }
 
     pub fn is_alive(self) -> bool {
         Process::of(self.pid) == Some(self)
     }
 
-    /// How long ago it was started.
+    /// The time since the process started.
     pub fn age(self) -> Option<Duration> {
         let uptime = std::fs::read_to_string("/proc/uptime").ok()?;
         let uptime: f64 = uptime.split_ascii_whitespace().next()?.parse().ok()?;
-        let started = self.started as f64 / TICKS_A_SECOND;
+        let started = self.started as f64 / TICKS_PER_SECOND;
         Duration::try_from_secs_f64((uptime - started).max(0.0)).ok()
     }
 
     /// A descriptor that becomes readable when the process exits. `None` if it has exited already.
     pub fn watch(self) -> Option<OwnedFd> {
-        let fd = self.open()?;
+        let fd = self.open_pidfd()?;
         // The check follows the open, because the pid could be reused between an earlier check and the open.
         self.is_alive().then_some(fd)
     }
@@ -81,18 +83,18 @@ impl Process {
         }
     }
 
-    /// Signals the process group it leads.
+    /// Signals the process group that this process leads.
     pub fn signal_group(self, signal: Signal) {
-        if let Some(group) = self.id() {
+        if let Some(group) = self.raw_pid() {
             let _ = kill_process_group(group, signal);
         }
     }
 
     /// Waits for the process to exit. Returns false after the timeout.
     pub fn wait_dead(self, timeout: Duration) -> bool {
-        let end = Instant::now() + timeout;
+        let deadline = Instant::now() + timeout;
         while self.is_alive() {
-            if Instant::now() >= end {
+            if Instant::now() >= deadline {
                 return false;
             }
             std::thread::sleep(Duration::from_millis(1));

@@ -20,14 +20,14 @@ pub fn read_settings(path: impl AsRef<Path>) -> Result<String> {
 /// Writes a temporary file and renames it, so that no reader sees a partial text. A file that cannot be replaced this
 /// way, because of permissions or hard links, is written in place.
 pub fn replace(path: &Path, text: &str) -> Result<()> {
-    let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-    let old = fs::metadata(&real).ok();
+    let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    let old = fs::metadata(&target).ok();
     if old.as_ref().is_some_and(|old| !old.is_file() || old.nlink() > 1) {
-        return in_place(&real, text);
+        return write_in_place(&target, text);
     }
-    let mut name = real.file_name().unwrap_or_default().to_os_string();
+    let mut name = target.file_name().unwrap_or_default().to_os_string();
     name.push(format!(".{}.new", std::process::id()));
-    let temporary = real.with_file_name(name);
+    let temporary = target.with_file_name(name);
     let write_and_rename = || -> Result<()> {
         let mut file = create_temporary(&temporary, old.is_some())?;
         file.write_all(text.as_bytes())?;
@@ -38,14 +38,14 @@ pub fn replace(path: &Path, text: &str) -> Result<()> {
             }
             file.set_permissions(old.permissions())?;
         }
-        fs::rename(&temporary, &real)
+        fs::rename(&temporary, &target)
     };
     match write_and_rename() {
         Ok(()) => Ok(()),
         Err(error) => {
             let _ = fs::remove_file(&temporary);
             match error.kind() {
-                ErrorKind::PermissionDenied => in_place(&real, text),
+                ErrorKind::PermissionDenied => write_in_place(&target, text),
                 _ => Err(error),
             }
         }
@@ -60,7 +60,7 @@ fn create_temporary(path: &Path, replaces_file: bool) -> Result<File> {
 }
 
 /// Overwrites a file. The old content is restored if that fails, as on a full disk.
-fn in_place(path: &Path, text: &str) -> Result<()> {
+fn write_in_place(path: &Path, text: &str) -> Result<()> {
     let old = fs::metadata(path).is_ok_and(|old| old.is_file()).then(|| fs::read(path)).transpose()?;
     fs::write(path, text).inspect_err(|_| {
         if let Some(old) = &old {
@@ -79,8 +79,8 @@ impl Lock {
     /// Waits for the lock. If locking is impossible, as with an unreadable directory or a file system without locks,
     /// the caller proceeds without it.
     pub fn of(path: &Path) -> Lock {
-        let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-        let directory = match real.parent() {
+        let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+        let directory = match target.parent() {
             Some(directory) if !directory.as_os_str().is_empty() => directory.to_owned(),
             _ => PathBuf::from("."),
         };
