@@ -7,24 +7,26 @@
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use std::ops::Range;
 
+/// The error message for binary input.
 pub const NO_TEXT: &str = "it is no text";
 
 const UTF_8_BOM: &[u8] = b"\xef\xbb\xbf";
 /// An XML declaration ends within this many bytes.
 const DECLARATION_BYTES_MAX: usize = 256;
 
+/// Decodes a whole input. The error is a message for the user.
 pub fn text(mut bytes: Vec<u8>) -> Result<String, String> {
     if is_utf_32(&bytes) {
         return Err("it is UTF-32; save it as UTF-8".to_owned());
     }
-    let marked = bytes.starts_with(UTF_8_BOM);
-    let mut text = if let Some(encoding) = utf_16(&bytes) {
+    let has_bom = bytes.starts_with(UTF_8_BOM);
+    let mut text = if let Some(encoding) = detect_utf_16(&bytes) {
         convert(encoding, &bytes)?
-    } else if let Some(encoding) = declared(&bytes).filter(|_| !marked).transpose()? {
+    } else if let Some(encoding) = declared_encoding(&bytes).filter(|_| !has_bom).transpose()? {
         convert(encoding, &bytes)?
     } else {
-        bytes.drain(..if marked { UTF_8_BOM.len() } else { 0 });
-        String::from_utf8(bytes).or_else(|error| with_legacy_comments(error.as_bytes()))?
+        bytes.drain(..if has_bom { UTF_8_BOM.len() } else { 0 });
+        String::from_utf8(bytes).or_else(|error| decode_with_legacy_comments(error.as_bytes()))?
     };
     if text.contains('\0') {
         return Err(NO_TEXT.to_owned());
@@ -33,7 +35,7 @@ pub fn text(mut bytes: Vec<u8>) -> Result<String, String> {
     text.drain(..text.len() - text.trim_start_matches('\u{feff}').len());
     let mut text = without_bare_cr(text);
     fix_declaration(&mut text);
-    if marked && text.starts_with('<') {
+    if has_bom && text.starts_with('<') {
         // The XML parser keeps the mark, so that a file that is written back still has it.
         text.insert(0, '\u{feff}');
     }
@@ -42,7 +44,7 @@ pub fn text(mut bytes: Vec<u8>) -> Result<String, String> {
 
 /// Whether an input that begins with these bytes, and has a zero byte, cannot be text.
 pub fn is_binary(start: &[u8]) -> bool {
-    start.len() >= 4 && utf_16(start).is_none() && !is_utf_32(start)
+    start.len() >= 4 && detect_utf_16(start).is_none() && !is_utf_32(start)
 }
 
 fn is_utf_32(bytes: &[u8]) -> bool {
@@ -50,7 +52,7 @@ fn is_utf_32(bytes: &[u8]) -> bool {
 }
 
 /// Without a byte order mark, UTF-16 is recognized by the zero bytes of the first two characters, which are ASCII.
-fn utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
+fn detect_utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
     match bytes {
         [0xff, 0xfe, ..] | [1..=0x7f, 0, 1..=0x7f, 0, ..] => Some(UTF_16LE),
         [0xfe, 0xff, ..] | [0, 1..=0x7f, 0, 1..=0x7f, ..] => Some(UTF_16BE),
@@ -60,7 +62,7 @@ fn utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
 
 /// The encoding that the XML declaration names, unless the bytes are to be read as UTF-8. A declaration
 /// of UTF-16 that is readable byte by byte was left behind by a conversion.
-fn declared(bytes: &[u8]) -> Option<Result<&'static Encoding, String>> {
+fn declared_encoding(bytes: &[u8]) -> Option<Result<&'static Encoding, String>> {
     let start = bytes.trim_ascii_start();
     let head = String::from_utf8_lossy(&start[..start.len().min(DECLARATION_BYTES_MAX)]);
     let label = &head[encoding_label(declaration(&head)?)?];
@@ -84,6 +86,7 @@ fn declaration(text: &str) -> Option<&str> {
     Some(&text[..text.find("?>")? + 2])
 }
 
+/// The range of the `encoding` value in an XML declaration, without its quotes.
 fn encoding_label(declaration: &str) -> Option<Range<usize>> {
     let value = declaration.split_once("encoding")?.1.trim_start().strip_prefix('=')?.trim_start();
     let quote = value.chars().next().filter(|c| matches!(c, '"' | '\''))?;
@@ -95,9 +98,9 @@ fn encoding_label(declaration: &str) -> Option<Range<usize>> {
 /// it, so that errors keep their line numbers.
 fn fix_declaration(text: &mut String) {
     let blank = text.len() - text.trim_start().len();
-    let Some(found) = declaration(&text[blank..]) else { return };
-    let (end, mut fixed) = (blank + found.len(), found.to_owned());
-    if let Some(label) = encoding_label(found).filter(|label| !is_utf_8_label(&found[label.clone()])) {
+    let Some(original) = declaration(&text[blank..]) else { return };
+    let (end, mut fixed) = (blank + original.len(), original.to_owned());
+    if let Some(label) = encoding_label(original).filter(|label| !is_utf_8_label(&original[label.clone()])) {
         fixed.replace_range(label, "UTF-8");
     }
     fixed.extend(text[..blank].chars().filter(|c| matches!(c, '\r' | '\n')));
@@ -115,7 +118,9 @@ fn convert(encoding: &'static Encoding, bytes: &[u8]) -> Result<String, String> 
     Ok(text.into_owned())
 }
 
-fn with_legacy_comments(bytes: &[u8]) -> Result<String, String> {
+/// Decodes bytes that are not valid UTF-8. Invalid bytes are read as Windows-1252 in a `#` comment, and refused
+/// elsewhere.
+fn decode_with_legacy_comments(bytes: &[u8]) -> Result<String, String> {
     let is_xml = bytes.trim_ascii_start().starts_with(b"<");
     let mut text = String::with_capacity(bytes.len());
     for line in bytes.split_inclusive(|byte| matches!(byte, b'\n' | b'\r')) {

@@ -10,6 +10,7 @@ use std::path::Path;
 const CIB_BYTES_MAX: u64 = 512 << 20;
 const COMMANDS_BYTES_MAX: u64 = 64 << 20;
 const SETTINGS_BYTES_MAX: u64 = 1 << 20;
+const CHUNK_BYTES: usize = 64 << 10;
 
 /// The kind of input, which decides its size limit and whether CRLF is preserved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,7 +36,7 @@ impl Kind {
 /// Reads a file, which may also be a device or a pipe.
 pub fn file(path: impl AsRef<Path>, kind: Kind) -> io::Result<String> {
     let (file, size) = open(path.as_ref(), kind.bytes_max())?;
-    decoded(bounded(file, size, kind.bytes_max(), true)?, kind)
+    decode_text(read_bounded(file, size, kind.bytes_max(), Content::Text)?, kind)
 }
 
 /// As [`file`]; `None` if the file does not exist.
@@ -55,18 +56,19 @@ pub fn stdin(kind: Kind) -> io::Result<String> {
     stream(io::stdin().lock(), kind)
 }
 
+/// Reads and decodes a text from any reader.
 pub fn stream(from: impl Read, kind: Kind) -> io::Result<String> {
-    decoded(bounded(from, 0, kind.bytes_max(), true)?, kind)
+    decode_text(read_bounded(from, 0, kind.bytes_max(), Content::Text)?, kind)
 }
 
 /// Reads a binary file, such as a key or an archive.
 pub fn binary_file(path: impl AsRef<Path>, bytes_max: u64) -> io::Result<Vec<u8>> {
     let (file, size) = open(path.as_ref(), bytes_max)?;
-    bounded(file, size, bytes_max, false)
+    read_bounded(file, size, bytes_max, Content::Binary)
 }
 
 pub fn binary_stream(from: impl Read, bytes_max: u64) -> io::Result<Vec<u8>> {
-    bounded(from, 0, bytes_max, false)
+    read_bounded(from, 0, bytes_max, Content::Binary)
 }
 
 /// Reads one line of standard input, such as a password, without its line end.
@@ -81,11 +83,12 @@ pub fn stdin_line() -> io::Result<String> {
     Ok(line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned())
 }
 
-fn decoded(bytes: Vec<u8>, kind: Kind) -> io::Result<String> {
+fn decode_text(bytes: Vec<u8>, kind: Kind) -> io::Result<String> {
     let text = decode::text(bytes).map_err(|problem| Error::new(ErrorKind::InvalidData, problem))?;
     Ok(if kind == Kind::Commands && text.contains('\r') { text.replace("\r\n", "\n") } else { text })
 }
 
+/// Opens a file, and returns it with its size, which is 0 for a pipe or a device.
 fn open(path: &Path, bytes_max: u64) -> io::Result<(File, usize)> {
     let file = File::open(path)?;
     match file.metadata()?.len() {
@@ -94,22 +97,34 @@ fn open(path: &Path, bytes_max: u64) -> io::Result<(File, usize)> {
     }
 }
 
-fn bounded(mut from: impl Read, expected: usize, bytes_max: u64, is_text: bool) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(expected);
-    let mut chunk = vec![0; 64 << 10];
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Content {
+    Text,
+    Binary,
+}
+
+/// Reads to the end, and fails beyond `bytes_max`. `size_hint` is the number of bytes to allocate at first.
+fn read_bounded(
+    mut from: impl Read,
+    size_hint: usize,
+    bytes_max: u64,
+    content: Content,
+) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(size_hint);
+    let mut chunk = vec![0; CHUNK_BYTES];
     loop {
-        let got = match from.read(&mut chunk) {
+        let received = match from.read(&mut chunk) {
             Ok(0) => return Ok(bytes),
-            Ok(got) => &chunk[..got],
+            Ok(received) => &chunk[..received],
             Err(error) if error.kind() == ErrorKind::Interrupted => continue,
             Err(error) => return Err(error),
         };
-        if (bytes.len() + got.len()) as u64 > bytes_max {
+        if (bytes.len() + received.len()) as u64 > bytes_max {
             return Err(too_large(bytes_max));
         }
-        bytes.extend_from_slice(got);
+        bytes.extend_from_slice(received);
         // Stops at the first block of a disk image or of /dev/zero instead of reading up to the limit.
-        if is_text && got.contains(&0) && decode::is_binary(&bytes) {
+        if content == Content::Text && received.contains(&0) && decode::is_binary(&bytes) {
             return Err(Error::new(ErrorKind::InvalidData, decode::NO_TEXT));
         }
     }

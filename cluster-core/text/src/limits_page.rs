@@ -25,12 +25,12 @@ const LIMITS: &[(&str, Unit, &str)] = &[
     ("Section nesting in `corosync.conf`", Count("levels"), "cluster-core/conf/src/parse.rs:MAX_DEPTH"),
     ("Nesting of a rule in a command", Count("levels"), "cluster-core/ops/src/rule_text/parse.rs:DEPTH_MAX"),
     ("Length of a rule in a command", Count("words"), "cluster-core/ops/src/rule_text/parse.rs:WORDS_MAX"),
-    ("Cluster name", Count("characters"), "cluster-core/ops/src/cluster/setup.rs:NAME_LETTERS_MAX"),
+    ("Cluster name", Count("characters"), "cluster-core/ops/src/cluster/setup.rs:NAME_CHARS_MAX"),
     ("Booth ticket name", Count("characters"), "cluster-core/ops/src/booth/file.rs:TICKET_NAME_MAX"),
     ("Nodes in `cluster setup`", Count("nodes"), "cluster-core/ops/src/cluster/setup.rs:NODES_MAX"),
     ("Nodes discovered without a node list", Count("nodes"), "cluster-core/conf/src/discovery.rs:NODES_MAX"),
     ("Known hosts", Count("hosts"), "cluster-core/host/src/known_hosts.rs:HOSTS_MAX"),
-    ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/authkey.rs:BYTES"),
+    ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/authkey.rs:KEY_BYTES"),
     ("Archive for `config restore`", Bytes, "cli/src/commands/config/restore.rs:BYTES_MAX"),
     ("Archive for `config restore`, after decompression", Bytes, "pcsd/src/backup.rs:BYTES_MAX"),
     ("Metadata of an OCF agent", Bytes, "cluster-core/agents-run/src/installed.rs:METADATA_BYTES_MAX"),
@@ -42,7 +42,7 @@ const LIMITS: &[(&str, Unit, &str)] = &[
     ("User name or password for pcsd", Bytes, "pcsd/src/auth/mod.rs:CREDENTIAL_BYTES_MAX"),
 ];
 
-const BEGIN: &str = "| Input | Limit |\n|---|---|\n";
+const TABLE_HEADER: &str = "| Input | Limit |\n|---|---|\n";
 
 /// The value of `const NAME: TYPE = N;`, `= N << M;` or `= MIN..=N;`.
 fn constant(source: &str, name: &str) -> Option<u64> {
@@ -56,9 +56,9 @@ fn constant(source: &str, name: &str) -> Option<u64> {
 #[test]
 fn limits_page_matches_the_constants() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let mut table = BEGIN.to_owned();
-    for (what, unit, place) in LIMITS {
-        let (file, name) = place.split_once(':').unwrap();
+    let mut table = TABLE_HEADER.to_owned();
+    for (description, unit, location) in LIMITS {
+        let (file, name) = location.split_once(':').unwrap();
         let source = fs::read_to_string(root.join(file)).unwrap_or_default();
         let value = constant(&source, name).unwrap_or_else(|| panic!("{file} has no constant {name}"));
         let limit = match unit {
@@ -67,11 +67,11 @@ fn limits_page_matches_the_constants() {
             Bytes => format!("{value} bytes"),
             Count(unit) => format!("{value} {unit}"),
         };
-        table += &format!("| {what} | {limit} |\n");
+        table += &format!("| {description} | {limit} |\n");
     }
     let path = root.join("docs/reference/limits.md");
     let page = fs::read_to_string(&path).unwrap();
-    let (before, rest) = page.split_once(BEGIN).expect("the page has the table");
+    let (before, rest) = page.split_once(TABLE_HEADER).expect("the page has the table");
     let after: String = rest.split_inclusive('\n').skip_while(|line| line.starts_with('|')).collect();
     let current = [before, &table, &after].concat();
     if std::env::var_os("UPDATE").is_some() {

@@ -32,12 +32,14 @@ pub enum Finding {
 
 /// Classifies the unquoted character `c`. `word` is the part of the current word that precedes it.
 pub fn in_word(word: &str, c: char) -> Option<Finding> {
-    let found = describe(c)?;
+    let description = describe(c)?;
     Some(match word.split_once('=') {
         Some((_, value)) if !value.is_empty() => {
-            Finding::Warning(format!("{found} is kept as part of the value"))
+            Finding::Warning(format!("{description} is kept as part of the value"))
         }
-        _ => Finding::Error(format!("{found} is not ASCII; retype it, or put the text in ASCII quotes")),
+        _ => {
+            Finding::Error(format!("{description} is not ASCII; retype it, or put the text in ASCII quotes"))
+        }
     })
 }
 
@@ -46,6 +48,8 @@ pub fn in_word(word: &str, c: char) -> Option<Finding> {
 pub fn in_argument(argument: &str) -> Option<String> {
     let (name, value) = argument.split_once('=').unwrap_or((argument, ""));
     let is_pair = name.len() < argument.len() && !name.contains([' ', '<']);
+    // In `name=value`, the whole name and the value's first character are checked. Otherwise only the first character
+    // is.
     let in_name = name.chars().take(if is_pair { usize::MAX } else { 1 });
     in_name.chain(value.chars().take(usize::from(is_pair))).find_map(describe)
 }
@@ -54,8 +58,10 @@ pub fn in_argument(argument: &str) -> Option<String> {
 /// if the line has none.
 pub fn hint(line: &str) -> String {
     let mut columns = line.trim_start_matches('\u{feff}').chars().zip(1..);
-    let found = columns.find_map(|(c, column)| Some((describe(c)?, column)));
-    found.map(|(found, column)| format!("; column {column} has {found}")).unwrap_or_default()
+    let description = columns.find_map(|(c, column)| Some((describe(c)?, column)));
+    description
+        .map(|(description, column)| format!("; column {column} has {description}"))
+        .unwrap_or_default()
 }
 
 #[cfg(test)]
