@@ -8,6 +8,7 @@ use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, Error, RootCertStore};
 use std::path::{Path, PathBuf};
 
+/// The CA certificates from one PEM file.
 #[derive(Debug)]
 pub struct Authority {
     path: PathBuf,
@@ -43,7 +44,7 @@ impl Authority {
         let refused =
             |reason: &str| format!("the certificate is not valid under {}: {reason}", self.path.display());
         let parsed = ParsedCertificate::try_from(certificate).map_err(|error| refused(&reason(&error)))?;
-        let algorithms = crate::signatures::of_authorities();
+        let algorithms = crate::signatures::ca_algorithms();
         verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, &algorithms)
             .map_err(|error| refused(&reason(&error)))?;
         let is_named = |name: &String| {
@@ -59,6 +60,7 @@ impl Authority {
     }
 }
 
+/// Explains a verification error in terms of what the administrator can change.
 fn reason(error: &Error) -> String {
     use CertificateError::*;
     let Error::InvalidCertificate(problem) = error else { return error.to_string() };
@@ -86,6 +88,7 @@ fn reason(error: &Error) -> String {
     text.to_owned()
 }
 
+/// Like [`reason`], for the errors of webpki that rustls passes on without a variant of its own.
 fn chain_reason(error: &webpki::Error) -> Option<&'static str> {
     use webpki::Error::*;
     Some(match error {
@@ -124,12 +127,12 @@ mod tests {
                 "x509 -req -in n1.csr -CA ca.pem -CAkey ca.key -set_serial 2 -extfile ext -out n1.pem {signing}"
             ),
         ] {
-            let made = Command::new("openssl")
+            let output = Command::new("openssl")
                 .args(words.split_whitespace())
                 .current_dir(directory)
                 .output()
                 .ok()?;
-            assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
+            assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         }
         let authority = Authority::load(&directory.join("ca.pem")).unwrap().unwrap();
         let mut der = CertificateDer::from_pem_slice(&std::fs::read(directory.join("n1.pem")).unwrap())

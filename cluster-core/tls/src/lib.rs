@@ -16,6 +16,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex};
 pub use x509::{public_key, validity};
 
+/// The verifier's errors reach callers only as text, wrapped by the HTTP client. These two markers identify them.
 const WRONG_PIN: &str = "certificate is not the pinned one";
 const UNTRUSTED: &str = "untrusted: ";
 
@@ -32,6 +33,7 @@ pub fn fingerprint(certificate: &[u8]) -> String {
     hex(&Sha256::digest(certificate))
 }
 
+/// Formats bytes as lower-case hexadecimal.
 pub fn hex(bytes: &[u8]) -> String {
     use std::fmt::Write;
     bytes.iter().fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
@@ -45,12 +47,13 @@ pub fn hex(bytes: &[u8]) -> String {
 pub struct Seen(Arc<Mutex<Option<String>>>);
 
 impl Seen {
+    /// Returns and clears the fingerprint; `None` if no handshake has happened since the last call.
     pub fn take(&self) -> Option<String> {
         self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner()).take()
     }
 
-    fn set(&self, shown: String) {
-        *self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(shown);
+    fn set(&self, presented: String) {
+        *self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner()) = Some(presented);
     }
 }
 
@@ -130,14 +133,14 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        let shown = fingerprint(end_entity);
+        let presented = fingerprint(end_entity);
         let Trust { pin, authority, names } = &self.trust;
-        let is_wrong = pin.as_ref().is_some_and(|pin| !pin.eq_ignore_ascii_case(&shown));
-        self.seen.set(shown);
+        let violates_pin = pin.as_ref().is_some_and(|pin| !pin.eq_ignore_ascii_case(&presented));
+        self.seen.set(presented);
         let untrusted = |reason| rustls::Error::General(format!("{UNTRUSTED}{reason}"));
         match authority.as_deref().map_or(Ok(None), Authority::load).map_err(untrusted)? {
             Some(authority) => authority.verify(end_entity, intermediates, names, now).map_err(untrusted)?,
-            None if is_wrong => return Err(rustls::Error::General(WRONG_PIN.to_owned())),
+            None if violates_pin => return Err(rustls::Error::General(WRONG_PIN.to_owned())),
             None => {}
         }
         Ok(ServerCertVerified::assertion())
@@ -185,7 +188,7 @@ impl ServerCertVerifier for Verifier {
 mod tests {
     use super::*;
 
-    fn shown(pin: Option<&str>, certificate: &[u8]) -> Result<Option<String>, rustls::Error> {
+    fn presented(pin: Option<&str>, certificate: &[u8]) -> Result<Option<String>, rustls::Error> {
         let seen = Seen::default();
         let trust = Trust { pin: pin.map(str::to_owned), ..Trust::default() };
         let verifier = Verifier { provider: provider(), trust, seen: seen.clone() };
@@ -197,14 +200,14 @@ mod tests {
     #[test]
     fn only_the_pinned_certificate_is_accepted() {
         let pin = fingerprint(b"certificate of n1");
-        assert_eq!(shown(Some(&pin.to_uppercase()), b"certificate of n1").unwrap(), Some(pin.clone()));
-        let error = shown(Some(&pin), b"certificate of another").unwrap_err();
+        assert_eq!(presented(Some(&pin.to_uppercase()), b"certificate of n1").unwrap(), Some(pin.clone()));
+        let error = presented(Some(&pin), b"certificate of another").unwrap_err();
         assert!(is_wrong_pin(&error), "{error}");
     }
 
     #[test]
     fn a_certificate_that_was_seen_without_a_pin_can_be_pinned() {
-        let seen = shown(None, b"certificate of n1").unwrap();
+        let seen = presented(None, b"certificate of n1").unwrap();
         assert_eq!(seen.as_deref(), Some(fingerprint(b"certificate of n1").as_str()));
     }
 }

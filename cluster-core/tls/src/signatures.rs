@@ -8,9 +8,14 @@ use sha2::{Digest, Sha256, Sha384, Sha512};
 type Verify = fn(&[u8], &[u8], &[u8]) -> Option<()>;
 type Hash = fn(&[u8]) -> Vec<u8>;
 
-#[derive(Debug)]
-struct Ecdsa((AlgorithmIdentifier, Verify), (AlgorithmIdentifier, Hash));
+type Curve = (AlgorithmIdentifier, Verify);
+/// The identifier is that of ECDSA with this hash.
+type HashFunction = (AlgorithmIdentifier, Hash);
 
+#[derive(Debug)]
+struct Ecdsa(Curve, HashFunction);
+
+/// Builds a `Curve` from its identifier in `alg_id` and the crate that implements it.
 macro_rules! curve {
     ($id:ident, $curve:ident) => {
         (alg_id::$id, |key, hash, signature| {
@@ -20,11 +25,10 @@ macro_rules! curve {
     };
 }
 
-const P521: (AlgorithmIdentifier, Verify) = curve!(ECDSA_P521, p521);
-const SHA512: (AlgorithmIdentifier, Hash) =
-    (alg_id::ECDSA_SHA512, |message| Sha512::digest(message).to_vec());
+const P521: Curve = curve!(ECDSA_P521, p521);
+const SHA512: HashFunction = (alg_id::ECDSA_SHA512, |message| Sha512::digest(message).to_vec());
 
-static ADDITIONAL: [Ecdsa; 5] = [
+static ADDITIONAL_ALGORITHMS: [Ecdsa; 5] = [
     Ecdsa(curve!(ECDSA_P256, p256), SHA512),
     Ecdsa(curve!(ECDSA_P384, p384), SHA512),
     Ecdsa(P521, SHA512),
@@ -41,16 +45,18 @@ impl SignatureVerificationAlgorithm for Ecdsa {
     }
 
     fn public_key_alg_id(&self) -> AlgorithmIdentifier {
-        self.0.0
+        let Ecdsa((curve_id, _), _) = self;
+        *curve_id
     }
 
     fn signature_alg_id(&self) -> AlgorithmIdentifier {
-        self.1.0
+        let Ecdsa(_, (signature_id, _)) = self;
+        *signature_id
     }
 }
 
 /// All algorithms with which a CA may sign.
-pub fn of_authorities() -> Vec<&'static dyn SignatureVerificationAlgorithm> {
-    let usual = crate::provider().signature_verification_algorithms.all.iter().copied();
-    usual.chain(ADDITIONAL.iter().map(|algorithm| algorithm as _)).collect()
+pub fn ca_algorithms() -> Vec<&'static dyn SignatureVerificationAlgorithm> {
+    let built_in = crate::provider().signature_verification_algorithms.all.iter().copied();
+    built_in.chain(ADDITIONAL_ALGORITHMS.iter().map(|algorithm| algorithm as _)).collect()
 }

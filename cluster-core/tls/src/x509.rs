@@ -8,26 +8,31 @@ use rustls::{CertificateError, Error};
 use yasna::{ASN1Result, Tag};
 
 // RFC 5280, 4.1: serial number, signature algorithm, issuer, validity, subject, key.
-const VALIDITY: usize = 3;
-const KEY: usize = 5;
+const VALIDITY_FIELD: usize = 3;
+const KEY_FIELD: usize = 5;
 
+/// The `subjectPublicKeyInfo` of a certificate in DER.
 pub fn public_key(certificate: &[u8]) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
-    field(certificate, KEY).map(Into::into).ok_or(Error::InvalidCertificate(CertificateError::BadEncoding))
+    field(certificate, KEY_FIELD)
+        .map(Into::into)
+        .ok_or(Error::InvalidCertificate(CertificateError::BadEncoding))
 }
 
 /// The first and the last second, since 1970, in which a certificate is valid.
 pub fn validity(certificate: &[u8]) -> Option<(i64, i64)> {
     let seconds = |time: &Vec<u8>| {
-        let short = yasna::parse_der(time, |reader| Ok(reader.read_utctime()?.datetime().unix_timestamp()));
-        let long = || {
+        let utc_time =
+            yasna::parse_der(time, |reader| Ok(reader.read_utctime()?.datetime().unix_timestamp()));
+        let generalized_time = || {
             yasna::parse_der(time, |reader| Ok(reader.read_generalized_time()?.datetime().unix_timestamp()))
         };
-        short.or_else(|_| long()).ok()
+        utc_time.or_else(|_| generalized_time()).ok()
     };
-    let times = elements(&field(certificate, VALIDITY)?).ok()?;
+    let times = elements(&field(certificate, VALIDITY_FIELD)?).ok()?;
     seconds(times.first()?).zip(seconds(times.get(1)?))
 }
 
+/// The DER of a field of the `tbsCertificate`. `index` does not count the optional version field.
 fn field(certificate: &[u8], index: usize) -> Option<Vec<u8>> {
     let fields = elements(elements(certificate).ok()?.first()?).ok()?;
     let first = yasna::parse_der(fields.first()?, |reader| reader.read_tagged_der()).ok()?;
@@ -35,6 +40,7 @@ fn field(certificate: &[u8], index: usize) -> Option<Vec<u8>> {
     fields.into_iter().nth(index + usize::from(has_version))
 }
 
+/// The DER of each element of a SEQUENCE.
 fn elements(sequence: &[u8]) -> ASN1Result<Vec<Vec<u8>>> {
     yasna::parse_der(sequence, |reader| reader.collect_sequence_of(|element| element.read_der()))
 }
