@@ -42,7 +42,7 @@ macro_rules! events {
                     if code == $code
                         $(&& fields[stringify!($tag)] == $value)*
                         $(&& fields.get(stringify!($present)).is_some())?
-                        && declare::has_no_tags_but(fields, &[$(stringify!($tag)),*])
+                        && declare::has_only_tags(fields, &[$(stringify!($tag)),*])
                     {
                         return Some(EventData::$variant $({
                             $($field: declare::get(fields, stringify!($field))?),*
@@ -72,14 +72,17 @@ pub(super) use events;
 /// A field's name and value, or `None` if it is omitted.
 pub(super) type Field = Option<(&'static str, Value)>;
 
-pub(super) fn has_no_tags_but(fields: &Value, named: &[&str]) -> bool {
-    TAGS.iter().all(|tag| named.contains(tag) || fields.get(tag).is_none())
+/// Whether every tag that the event has is among `allowed`.
+pub(super) fn has_only_tags(fields: &Value, allowed: &[&str]) -> bool {
+    TAGS.iter().all(|tag| allowed.contains(tag) || fields.get(tag).is_none())
 }
 
+/// Reads a field, with its default if it is missing. `None` if it has another type.
 pub(super) fn get<T: DeserializeOwned + Default>(fields: &Value, name: &str) -> Option<T> {
     fields.get(name).map_or_else(|| Some(T::default()), |value| T::deserialize(value).ok())
 }
 
+/// Serializes a field. A null value is omitted unless `keeps_null` is set.
 pub(super) fn field(name: &'static str, value: &impl Serialize, keeps_null: bool) -> Field {
     // Plain data with names as keys cannot fail to serialize.
     let value = serde_json::to_value(value).unwrap_or_default();
@@ -89,6 +92,6 @@ pub(super) fn field(name: &'static str, value: &impl Serialize, keeps_null: bool
 /// Builds an event's `fields`. The result is null for a row without braces.
 pub(super) fn object(tags: &[(&'static str, Value)], fields: Option<Vec<Field>>) -> Value {
     let Some(fields) = fields else { return Value::Null };
-    let all = fields.into_iter().flatten().chain(tags.iter().cloned());
-    all.map(|(name, value)| (name.to_owned(), value)).collect::<Map<_, _>>().into()
+    let entries = fields.into_iter().flatten().chain(tags.iter().cloned());
+    entries.map(|(name, value)| (name.to_owned(), value)).collect::<Map<_, _>>().into()
 }

@@ -14,6 +14,12 @@ use std::collections::BTreeMap;
 /// Marks an event that another member has logged first.
 const ELSEWHERE: &str = "elsewhere";
 
+// Exit codes of OCF agents.
+const OCF_SUCCESS: i32 = 0;
+const OCF_RUNNING_PROMOTED: i32 = 8;
+const OCF_DEGRADED: i32 = 190;
+const OCF_DEGRADED_PROMOTED: i32 = 191;
+
 /// The group of an event in the table below.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Topic {
@@ -68,6 +74,7 @@ declare::events! {
     Node {
         /// The cluster starts on this node.
         Started "started" { incarnation: Option<u64>, epoch: Option<u64> };
+        /// A member is considered unresponsive. `ended_by` is the evidence that ended the wait for it.
         PeerSuspected "peer_suspected" { node: String, silent_ms: u64, ended_by: Option<Detection> };
         ViewInstalled "view_installed" {
             view: Option<String>, members: Vec<String>, before: Option<Vec<String>>,
@@ -81,6 +88,7 @@ declare::events! {
         /// A detached node did not return in time.
         Lost "lost" { node: String };
         Shutdown "shutdown" { node: String };
+        /// The node's core has exited and left its resources running, as for an upgrade.
         Detached "detached" { node: String };
         /// A fence device has reported the power of a silent node.
         PowerCheck "power_check" { node: String, device: String, power: String, exec_ms: u64 };
@@ -151,6 +159,7 @@ declare::events! {
         ConfigUnreadable "config" {};
         ConfigConflict "config_conflict" { node: String, epoch: u64, digest: String };
         ConfigDamaged "config_damaged";
+        /// A version of corosync.conf has come into force (`taken`), or was refused or deferred.
         CorosyncConf "corosync_conf" { version: u64, taken: bool };
     }
     Audit {
@@ -158,6 +167,7 @@ declare::events! {
         Command "command" { user: String, command: String };
     }
     Other {
+        /// The local disk has begun to fail (`ok` is false) or to work again.
         Disk "disk" { ok: bool };
         EarlyMonitor "early_monitor" { node: String, resource: String, reason: String };
         /// The node process did not run for longer than the token timeout.
@@ -170,7 +180,8 @@ declare::events! {
         /// A cluster tool has refused an agent's command line.
         CallRefused "refused" if tool { resource: String, tool: String, reason: String };
         WrongAuthkey "refused" [dropped = "wrong_key"] {};
-        /// The protocol versions are present if they are the reason.
+        /// A node was refused membership. If the protocol versions are the reason, `speaks` has that node's and `own`
+        /// the local ones.
         JoinRefused "refused" { node: String, speaks: Option<String>, own: Option<String> };
         /// Pacemaker has logged a change of the element with this id.
         ElementChanged "configuration" { resource: String };
@@ -180,17 +191,19 @@ declare::events! {
 }
 
 impl Event {
-    /// The number and the times are 0 until the journal sets them.
+    /// Creates an event. Its number and times are 0 until the journal sets them.
     pub fn new(text: impl Into<String>, data: EventData) -> Event {
         let (code, fields) = data.write();
         Event { number: 0, wall_ms: 0, mono_ms: 0, code, text: text.into(), fields }
     }
 
+    /// Parses `code` and `fields`. An event that this build does not know becomes [`EventData::Other`].
     pub fn data(&self) -> EventData {
         EventData::read(&self.code, &self.fields)
             .unwrap_or_else(|| EventData::Other { code: self.code.clone(), fields: self.fields.clone() })
     }
 
+    /// Replaces `code` and `fields`, and preserves the mark of [`Event::mark_elsewhere`].
     pub fn set_data(&mut self, data: EventData) {
         let is_elsewhere = self.is_elsewhere();
         (self.code, self.fields) = data.write();
@@ -204,6 +217,7 @@ impl Event {
         self.fields[ELSEWHERE] == true
     }
 
+    /// Marks the event as one that happened on another member.
     pub fn mark_elsewhere(&mut self) {
         if self.fields.is_object() || self.fields.is_null() {
             self.fields[ELSEWHERE] = true.into();
@@ -236,8 +250,12 @@ impl EventData {
     pub fn is_degraded(&self) -> bool {
         matches!(
             self,
-            EventData::OperationDone { rc: 190, target_rc: Some(0), .. }
-                | EventData::OperationDone { rc: 191, target_rc: Some(0 | 8), .. }
+            EventData::OperationDone { rc: OCF_DEGRADED, target_rc: Some(OCF_SUCCESS), .. }
+                | EventData::OperationDone {
+                    rc: OCF_DEGRADED_PROMOTED,
+                    target_rc: Some(OCF_SUCCESS | OCF_RUNNING_PROMOTED),
+                    ..
+                }
         )
     }
 }
