@@ -39,11 +39,12 @@ impl FenceAction {
         }
     }
 
-    /// The past participle, for the log.
+    /// The past participle for the log: "fenced" or "unfenced".
     pub fn done(self) -> &'static str {
         if self == FenceAction::On { "unfenced" } else { "fenced" }
     }
 
+    /// Whether the action takes the node down, as opposed to unfencing it.
     pub fn is_off_or_reboot(self) -> bool {
         self != FenceAction::On
     }

@@ -6,12 +6,15 @@ use std::collections::BTreeSet;
 /// The capabilities of a fence agent. The default, for an agent without metadata, assumes that it has all actions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Agent {
+    /// The agent has the `reboot` action.
     pub reboots: bool,
+    /// The agent has the `list` action.
     pub lists: bool,
+    /// The agent has the `status` action.
     pub has_status: bool,
-    /// It identifies machines by the parameter `plug`, and has no `port`.
+    /// The agent identifies machines by the parameter `plug`, and has no `port`.
     pub plug: bool,
-    /// Its `on` action must run on the target node.
+    /// The agent's `on` action must run on the target node.
     pub on_target: bool,
     /// Pairs of names for one parameter: the deprecated name and its replacement.
     pub aliases: Vec<(String, String)>,
@@ -31,17 +34,18 @@ impl Default for Agent {
 }
 
 impl Agent {
+    /// Reads the output of the agent's `metadata` action. Returns the default if that is invalid or lists no action.
     pub fn read(metadata: &str) -> Agent {
         let Ok(metadata) = Metadata::parse_any(metadata) else { return Agent::default() };
         if metadata.actions.is_empty() {
             return Agent::default();
         }
-        let has = |name| metadata.parameter(name).is_some();
+        let has_parameter = |name| metadata.parameter(name).is_some();
         Agent {
             reboots: metadata.has_action("reboot"),
             lists: metadata.has_action("list"),
             has_status: metadata.has_action("status"),
-            plug: has("plug") && !has("port"),
+            plug: has_parameter("plug") && !has_parameter("port"),
             on_target: metadata.actions.iter().any(|action| action.name == "on" && action.on_target),
             aliases: metadata
                 .parameters

@@ -5,47 +5,50 @@
 use super::{devices, topology};
 use rhapsody_cib::{Cib, Element, RuleContext, Score, nvpair, rules};
 
+/// Whether a `-INFINITY` location constraint bans `node` from the device, or from a group or clone that contains it.
 pub fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
     let device = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(device));
-    let with_its_parents = std::iter::successors(device, |e| cib.parent(*e));
-    let ids: Vec<&str> = with_its_parents.filter_map(|e| cib.attr(e, "id")).collect();
-    let attributes = attributes(cib, node, now);
+    let with_ancestors = std::iter::successors(device, |e| cib.parent(*e));
+    let ids: Vec<&str> = with_ancestors.filter_map(|e| cib.attr(e, "id")).collect();
+    let attributes = node_attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
-    let never = |e| cib.attr(e, "score").and_then(Score::read) == Some(Score::MINUS_INFINITY);
-    let is_known = |rule| {
+    let is_minus_infinity = |e| cib.attr(e, "score").and_then(Score::read) == Some(Score::MINUS_INFINITY);
+    let has_known_attributes = |rule| {
         cib.descendants(rule)
             .filter_map(|e| cib.attr(e, "attribute"))
             .all(|name| attributes.contains_key(name))
     };
     let bans = |location| match cib.attr(location, "node") {
-        Some(name) => never(location) && name.eq_ignore_ascii_case(node),
-        None => cib
-            .children_named(location, "rule")
-            .any(|rule| never(rule) && is_known(rule) && rules::evaluate(cib, rule, &context)),
+        Some(name) => is_minus_infinity(location) && name.eq_ignore_ascii_case(node),
+        None => cib.children_named(location, "rule").any(|rule| {
+            is_minus_infinity(rule) && has_known_attributes(rule) && rules::evaluate(cib, rule, &context)
+        }),
     };
-    let locations = cib.constraints().into_iter().flat_map(|all| cib.children_named(all, "rsc_location"));
-    locations.filter(|location| ids.iter().any(|id| is_about(cib, *location, id))).any(bans)
+    let locations =
+        cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_location"));
+    locations.filter(|location| ids.iter().any(|id| applies_to(cib, *location, id))).any(bans)
 }
 
-fn is_about(cib: &Cib, location: Element, id: &str) -> bool {
+/// Whether a location constraint names the resource `id`: directly, by pattern, or in a resource set.
+fn applies_to(cib: &Cib, location: Element, id: &str) -> bool {
     cib.attr(location, "rsc") == Some(id)
-        || cib.attr(location, "rsc-pattern").is_some_and(|pattern| topology::fits(pattern, id))
+        || cib.attr(location, "rsc-pattern").is_some_and(|pattern| topology::matches_pattern(pattern, id))
         || cib.descendants(location).any(|e| cib.name(e) == "resource_ref" && cib.attr(e, "id") == Some(id))
 }
 
 /// The attributes that rules can test on a node, as far as the configuration has them.
-pub(crate) fn attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
-    let mut all = cib.nodes().into_iter().flat_map(|all| cib.children_named(all, "node"));
-    let own = all.find(|e| cib.attr(*e, "uname") == Some(node));
-    let id = own.and_then(|e| cib.attr(e, "id"));
-    let own = own.map(|e| nvpair::resolve(cib, e, "instance_attributes", &RuleContext::at(now)));
-    let mut values = own.unwrap_or_default();
+pub(crate) fn node_attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
+    let mut nodes = cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node"));
+    let element = nodes.find(|e| cib.attr(*e, "uname") == Some(node));
+    let id = element.and_then(|e| cib.attr(e, "id"));
+    let configured = element.map(|e| nvpair::resolve(cib, e, "instance_attributes", &RuleContext::at(now)));
+    let mut values = configured.unwrap_or_default();
     values.extend([("#uname".into(), node.into()), ("#kind".into(), "cluster".into())]);
     let cluster = cib.property("cluster-name");
     let site = values.get("site-name").cloned().or(cluster.map(Into::into));
-    let known =
+    let built_in =
         [("#id", id.map(Into::into)), ("#cluster-name", cluster.map(Into::into)), ("#site-name", site)];
-    values.extend(known.into_iter().filter_map(|(name, value)| Some((name.into(), value?))));
+    values.extend(built_in.into_iter().filter_map(|(name, value)| Some((name.into(), value?))));
     values
 }
 

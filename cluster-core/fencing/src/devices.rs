@@ -7,7 +7,7 @@ use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair, sbd};
 use std::collections::BTreeMap;
 
 /// The default of `pcmk_ACTION_retries`.
-const TRIES: u32 = 2;
+const DEFAULT_TRIES: u32 = 2;
 
 /// A stonith resource as far as fencing needs it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,21 +22,23 @@ pub struct Device {
 /// How to find out whether a device fences a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Check {
+    /// The configuration shows that the device fences the node.
     Yes,
+    /// The configuration shows that the device does not fence the node.
     No,
-    /// By its `list` action.
+    /// The agent's `list` action must name the node.
     List,
-    /// By its `status` action.
+    /// The agent's `status` action must recognize the node.
     Status,
 }
 
 /// The devices of a CIB, in order, with the parameters that they have when `node` runs the agent. Disabled ones
 /// are left out.
 pub fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
-    let enabled = elements(cib).filter(|e| !disabled(cib, *e, &RuleContext::at(now)));
-    let attributes = bans::attributes(cib, node, now);
+    let enabled = elements(cib).filter(|e| !is_disabled(cib, *e, &RuleContext::at(now)));
+    let attributes = bans::node_attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
-    enabled.map(|e| read(cib, e, &context)).chain(implicit_watchdog(cib, now)).collect()
+    enabled.map(|e| read_device(cib, e, &context)).chain(implicit_watchdog(cib, now)).collect()
 }
 
 /// Like [`devices`], for the one device with this id.
@@ -44,11 +46,12 @@ pub fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device> {
     let Some(e) = elements(cib).find(|e| cib.attr(*e, "id") == Some(id)) else {
         return implicit_watchdog(cib, now).filter(|device| device.id == id);
     };
-    let attributes = bans::attributes(cib, node, now);
+    let attributes = bans::node_attributes(cib, node, now);
     let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
-    (!disabled(cib, e, &RuleContext::at(now))).then(|| read(cib, e, &context))
+    (!is_disabled(cib, e, &RuleContext::at(now))).then(|| read_device(cib, e, &context))
 }
 
+/// The `primitive` elements of all stonith resources, including disabled ones.
 pub fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
     cib.resources()
         .into_iter()
@@ -77,14 +80,15 @@ fn implicit_watchdog(cib: &Cib, now: i64) -> Option<Device> {
     })
 }
 
-/// The values in a resource's `blocks`. They override those of its template.
+/// The name/value pairs in a resource's `blocks` (`meta_attributes` or `instance_attributes`). They override those of
+/// its template.
 pub(crate) fn values(cib: &Cib, e: Element, blocks: &str, context: &RuleContext) -> nvpair::Values {
     let mut values = nvpair::resolve(cib, kind(cib, e), blocks, context);
     values.extend(nvpair::resolve(cib, e, blocks, context));
     values
 }
 
-fn read(cib: &Cib, e: Element, context: &RuleContext) -> Device {
+fn read_device(cib: &Cib, e: Element, context: &RuleContext) -> Device {
     let meta = values(cib, e, "meta_attributes", context);
     Device {
         id: cib.attr(e, "id").unwrap_or_default().to_owned(),
@@ -93,18 +97,19 @@ fn read(cib: &Cib, e: Element, context: &RuleContext) -> Device {
             .iter()
             .map(|(k, v)| (k.to_string(), v.to_string()))
             .collect(),
-        unfences: meta.get("provides").is_some_and(|what| what.eq_ignore_ascii_case("unfencing")),
+        unfences: meta.get("provides").is_some_and(|provided| provided.eq_ignore_ascii_case("unfencing")),
     }
 }
 
-fn disabled(cib: &Cib, e: Element, context: &RuleContext) -> bool {
-    let mut at = Some(e);
-    while let Some(e) = at {
+/// Whether the resource or one of its ancestors has `target-role=Stopped`.
+fn is_disabled(cib: &Cib, e: Element, context: &RuleContext) -> bool {
+    let mut ancestor = Some(e);
+    while let Some(e) = ancestor {
         let meta = values(cib, e, "meta_attributes", context);
         if meta.get("target-role").is_some_and(|role| role.eq_ignore_ascii_case("stopped")) {
             return true;
         }
-        at = cib.parent(e);
+        ancestor = cib.parent(e);
     }
     false
 }
@@ -119,32 +124,34 @@ impl Device {
     }
 
     /// The device's name for a node, from `pcmk_host_map`.
-    fn mapped(&self, node: &str) -> Option<String> {
-        pairs(self.param("pcmk_host_map")?)
+    fn mapped_port(&self, node: &str) -> Option<String> {
+        parse_map(self.param("pcmk_host_map")?)
             .into_iter()
-            .find(|(name, _)| same(name, node))
+            .find(|(name, _)| is_same_name(name, node))
             .map(|(_, port)| port)
     }
 
-    fn listed(&self, node: &str) -> bool {
+    fn is_listed(&self, node: &str) -> bool {
         let list = self.param("pcmk_host_list").unwrap_or_default();
-        list.split([' ', ',', ';', '\t', '\n']).any(|name| same(name.trim(), node))
+        list.split([' ', ',', ';', '\t', '\n']).any(|name| is_same_name(name.trim(), node))
     }
 
-    /// The device's name for this node.
+    /// The device's name for a node: its entry in `pcmk_host_map`, or else the node name.
     pub fn port(&self, node: &str) -> String {
-        self.mapped(node).unwrap_or_else(|| node.to_owned())
+        self.mapped_port(node).unwrap_or_else(|| node.to_owned())
     }
 
+    /// Whether the device can fence `node`, or which action finds that out, according to `pcmk_host_check`.
     pub fn check(&self, node: &str, agent: &Agent) -> Check {
-        let known = || if self.listed(node) || self.mapped(node).is_some() { Check::Yes } else { Check::No };
+        let static_check =
+            || if self.is_listed(node) || self.mapped_port(node).is_some() { Check::Yes } else { Check::No };
         let has_static = self.param("pcmk_host_list").or(self.param("pcmk_host_map")).is_some();
         match self.param("pcmk_host_check") {
             Some("none") => Check::Yes,
-            Some("static-list") => known(),
+            Some("static-list") => static_check(),
             Some("dynamic-list") => Check::List,
             Some("status") => Check::Status,
-            _ if has_static => known(),
+            _ if has_static => static_check(),
             _ if agent.lists => Check::List,
             _ if agent.has_status => Check::Status,
             _ => Check::Yes,
@@ -166,7 +173,8 @@ impl Device {
         self.param("pcmk_host_check") == Some("dynamic-list")
     }
 
-    /// Parameters for the agent's standard input.
+    /// The parameters to write to the agent's standard input for `action`. The cluster's own `pcmk_*` parameters are
+    /// left out.
     pub fn call(&self, action: &str, target: Option<&str>, agent: &Agent) -> BTreeMap<String, String> {
         let mut params: BTreeMap<String, String> = self
             .params
@@ -187,36 +195,37 @@ impl Device {
     /// Agents take the last of two lines for one option, so a second one could switch off another machine.
     fn add_target(&self, params: &mut BTreeMap<String, String>, node: &str, agent: &Agent) {
         params.insert("nodename".to_owned(), node.to_owned());
-        let usual = if agent.plug { "plug" } else { "port" };
-        let argument = self.param("pcmk_host_argument").unwrap_or(usual);
+        let default_argument = if agent.plug { "plug" } else { "port" };
+        let argument = self.param("pcmk_host_argument").unwrap_or(default_argument);
         if argument == "none" {
             return;
         }
         let is_argument = |name: &str| agent.is_same_parameter(name, argument);
         // `dynamic` asks for the target explicitly.
-        let is_placeholder = |value: &str| value.is_empty() || same(value, "dynamic");
+        let is_placeholder = |value: &str| value.is_empty() || is_same_name(value, "dynamic");
         // A fixed port that the map gives to another node would switch that one off in place of the target.
-        let map = pairs(self.param("pcmk_host_map").unwrap_or_default());
-        let is_of_another =
+        let map = parse_map(self.param("pcmk_host_map").unwrap_or_default());
+        let is_port_of_another_node =
             |value: &str| value != self.port(node) && map.iter().any(|(_, port)| port == value);
-        let is_replaced = |value: &str| is_placeholder(value) || is_of_another(value);
+        let is_replaced = |value: &str| is_placeholder(value) || is_port_of_another_node(value);
         params.retain(|name, value| !(is_argument(name) && is_replaced(value)));
         if !self.params.iter().any(|(name, value)| is_argument(name) && !is_replaced(value)) {
             params.insert(argument.to_owned(), self.port(node));
         }
     }
 
+    /// `pcmk_ACTION_timeout`, or `default` if that is not set.
     pub fn timeout_ms(&self, action: &str, default: u64) -> u64 {
         self.duration(&format!("pcmk_{action}_timeout")).unwrap_or(default)
     }
 
     /// `pcmk_ACTION_retries`: how often an action is tried in all, as Pacemaker counts it.
     pub fn tries(&self, action: &str) -> u32 {
-        let own = self.param(&format!("pcmk_{action}_retries")).and_then(|n| n.trim().parse().ok());
-        own.unwrap_or(TRIES).max(1)
+        let configured = self.param(&format!("pcmk_{action}_retries")).and_then(|n| n.trim().parse().ok());
+        configured.unwrap_or(DEFAULT_TRIES).max(1)
     }
 
-    /// `pcmk_action_limit`: how many actions the device takes at once.
+    /// `pcmk_action_limit`: how many actions may run on the device at once. The value -1 means no limit.
     pub fn limit(&self) -> usize {
         match self.param("pcmk_action_limit").and_then(|n| n.trim().parse::<i64>().ok()) {
             Some(-1) => usize::MAX,
@@ -230,36 +239,37 @@ impl Device {
     }
 
     /// The delay before fencing a node: `pcmk_delay_base`, for all targets or by node (`n1:5s;n2:0`), plus a random
-    /// part up to `pcmk_delay_max`. `chance` is the random number.
-    pub fn delay_ms(&self, node: &str, chance: u64) -> u64 {
+    /// part up to `pcmk_delay_max`. `random` is any random number.
+    pub fn delay_ms(&self, node: &str, random: u64) -> u64 {
         let base = self.param("pcmk_delay_base").unwrap_or("0");
         let base = if base.contains([':', '=']) {
-            pairs(base)
+            parse_map(base)
                 .into_iter()
-                .find(|(name, _)| same(name, node))
+                .find(|(name, _)| is_same_name(name, node))
                 .and_then(|(_, delay)| duration::parse_ms(&delay))
         } else {
             duration::parse_ms(base)
         };
         let base = base.unwrap_or(0);
         match self.duration("pcmk_delay_max") {
-            Some(max) if max > base => base + chance % (max - base),
+            Some(max) if max > base => base + random % (max - base),
             Some(max) => max,
             None => base,
         }
     }
 
+    /// The upper bound of [`Device::delay_ms`].
     pub fn longest_delay_ms(&self, node: &str) -> u64 {
         self.duration("pcmk_delay_max").unwrap_or_else(|| self.delay_ms(node, 0))
     }
 }
 
-fn same(a: &str, b: &str) -> bool {
+fn is_same_name(a: &str, b: &str) -> bool {
     a.eq_ignore_ascii_case(b)
 }
 
 /// Parses a map like `n1:1;n2=2,3 n3:4\ b`. A backslash escapes the next character.
-fn pairs(text: &str) -> Vec<(String, String)> {
+fn parse_map(text: &str) -> Vec<(String, String)> {
     let mut pairs = Vec::new();
     let (mut name, mut word) = (None::<String>, String::new());
     let mut chars = text.chars();
@@ -370,7 +380,7 @@ mod tests {
 
     #[test]
     fn delays_are_for_all_or_by_node_and_up_to_a_maximum() {
-        let delay = |params: &[(&str, &str)], node, chance| device(params).delay_ms(node, chance);
+        let delay = |params: &[(&str, &str)], node, random| device(params).delay_ms(node, random);
         assert_eq!(delay(&[("pcmk_delay_base", "5s")], "n1", 9), 5000);
         let by_node = [("pcmk_delay_base", "n1:5s;n2:0")];
         assert_eq!(

@@ -1,4 +1,5 @@
-//! Decides which devices the power check may query.
+//! Decides which devices the power check may query. That check asks a fence device for the power state of a silent
+//! node, so that the cluster need not wait for the token timeout if the node is off.
 //!
 //! A wrong "off" does more than end a wait early. The fencing that follows gets the same `status`, switches nothing
 //! off, and reports success. So by default, an agent is queried only if its "off" means that the machine runs
@@ -72,6 +73,7 @@ pub fn is_enabled(cib: &Cib, now: i64) -> bool {
     options.fencing_enabled() && options.flag("fencing-power-check") && !options.maintenance_mode()
 }
 
+/// Whether the power check may query this device: by its `power-check` meta attribute, or else by its agent.
 pub fn may_ask(cib: &Cib, device: &Device, now: i64) -> bool {
     let has_no_power_state = device.unfences || sbd::is_sbd(&device.agent);
     // Another action might switch the machine, and its exit status means something else.
@@ -80,15 +82,16 @@ pub fn may_ask(cib: &Cib, device: &Device, now: i64) -> bool {
     }
     let element = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(&device.id));
     let meta = element.map(|e| devices::values(cib, e, "meta_attributes", &RuleContext::at(now)));
-    let chosen = meta.and_then(|meta| boolean::parse(meta.get(META_ATTRIBUTE)?));
-    chosen.unwrap_or_else(|| reason(&device.agent).is_some())
+    let configured = meta.and_then(|meta| boolean::parse(meta.get(META_ATTRIBUTE)?));
+    configured.unwrap_or_else(|| reason(&device.agent).is_some())
 }
 
 /// Whether the configuration gives the node a fencing level in which every device may be asked.
 pub fn covers(cib: &Cib, devices: &[Device], node: &str, now: i64) -> bool {
-    let is_asked = |id: &str| devices.iter().any(|d| d.id == id && !d.excludes(node) && may_ask(cib, d, now));
+    let may_query =
+        |id: &str| devices.iter().any(|d| d.id == id && !d.excludes(node) && may_ask(cib, d, now));
     let levels = levels(cib, devices, node, FenceAction::Off);
-    is_enabled(cib, now) && levels.iter().any(|level| level.iter().all(|member| is_asked(&member.device)))
+    is_enabled(cib, now) && levels.iter().any(|level| level.iter().all(|member| may_query(&member.device)))
 }
 
 #[cfg(test)]

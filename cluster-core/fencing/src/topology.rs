@@ -9,8 +9,10 @@ use std::collections::BTreeMap;
 /// Devices that must all succeed. A disabled or missing device always fails.
 pub type Level = Vec<Member>;
 
+/// One device of a level.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
+    /// The id of the stonith resource.
     pub device: String,
     /// Whether this device is switched on again after a reboot that uses several devices.
     pub comes_on: bool,
@@ -44,17 +46,18 @@ pub fn levels(cib: &Cib, devices: &[Device], node: &str, action: FenceAction) ->
 /// levels of the first matching pattern or attribute apply.
 fn topology<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
     let Some(topology) = cib.fencing_topology() else { return BTreeMap::new() };
-    let all: Vec<Element> = cib.children_named(topology, "fencing-level").collect();
+    let elements: Vec<Element> = cib.children_named(topology, "fencing-level").collect();
     let target_of = |e: &Element| {
-        let of = |name| cib.attr(*e, name);
-        (of("target"), of("target-pattern"), of("target-attribute"), of("target-value"))
+        let attr = |name| cib.attr(*e, name);
+        (attr("target"), attr("target-pattern"), attr("target-attribute"), attr("target-value"))
     };
-    let by_name = all.iter().find(|e| cib.attr(**e, "target").is_some_and(|t| t.eq_ignore_ascii_case(node)));
-    let Some(first) = by_name.or_else(|| all.iter().find(|e| matches_node(cib, **e, node))) else {
+    let by_name =
+        elements.iter().find(|e| cib.attr(**e, "target").is_some_and(|t| t.eq_ignore_ascii_case(node)));
+    let Some(first) = by_name.or_else(|| elements.iter().find(|e| matches_node(cib, **e, node))) else {
         return BTreeMap::new();
     };
     let mut levels: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
-    for e in all.iter().filter(|e| target_of(e) == target_of(first)) {
+    for e in elements.iter().filter(|e| target_of(e) == target_of(first)) {
         let index = cib.attr(*e, "index").and_then(|i| i.parse().ok()).unwrap_or(1);
         let names = cib.attr(*e, "devices").unwrap_or_default();
         levels.entry(index).or_default().extend(names.split(',').map(str::trim).filter(|id| !id.is_empty()));
@@ -62,14 +65,16 @@ fn topology<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
     levels
 }
 
-pub(crate) fn fits(pattern: &str, name: &str) -> bool {
-    const MAX_SIZE: usize = 1 << 20;
-    RegexBuilder::new(pattern).size_limit(MAX_SIZE).build().is_ok_and(|regex| regex.is_match(name))
+/// Whether a regular expression matches `name`. An invalid or oversized expression matches nothing.
+pub(crate) fn matches_pattern(pattern: &str, name: &str) -> bool {
+    const COMPILED_BYTES_MAX: usize = 1 << 20;
+    RegexBuilder::new(pattern).size_limit(COMPILED_BYTES_MAX).build().is_ok_and(|regex| regex.is_match(name))
 }
 
+/// Whether a level targets the node by `target-pattern` or by `target-attribute`.
 fn matches_node(cib: &Cib, level: Element, node: &str) -> bool {
     if let Some(pattern) = cib.attr(level, "target-pattern") {
-        return fits(pattern, node);
+        return matches_pattern(pattern, node);
     }
     let (Some(name), Some(value)) = (cib.attr(level, "target-attribute"), cib.attr(level, "target-value"))
     else {
@@ -86,7 +91,7 @@ mod tests {
     use super::*;
     use crate::devices::devices;
 
-    fn shown(cib: &Cib, node: &str, action: FenceAction) -> Vec<String> {
+    fn level_names(cib: &Cib, node: &str, action: FenceAction) -> Vec<String> {
         let show = |level: Level| level.into_iter().map(|m| m.device).collect::<Vec<_>>().join("+");
         levels(cib, &devices(cib, "n1", 0), node, action).into_iter().map(show).collect()
     }
@@ -102,15 +107,15 @@ mod tests {
 
     #[test]
     fn without_a_topology_each_device_is_a_level() {
-        assert_eq!(shown(&cib(""), "n1", FenceAction::Reboot), ["a", "b"]);
+        assert_eq!(level_names(&cib(""), "n1", FenceAction::Reboot), ["a", "b"]);
     }
 
     #[test]
     fn a_level_keeps_devices_that_are_disabled_or_missing() {
         let cib = cib("<fencing-level id='l2' target='n1' index='2' devices='b'/>
              <fencing-level id='l1' target='n1' index='1' devices='a,c'/><fencing-level id='l3' target='n1' index='3' devices='a, gone'/>");
-        assert_eq!(shown(&cib, "n1", FenceAction::Reboot), ["a+c", "b", "a+gone"]);
-        assert_eq!(shown(&cib, "n2", FenceAction::Reboot), ["a", "b"]);
+        assert_eq!(level_names(&cib, "n1", FenceAction::Reboot), ["a+c", "b", "a+gone"]);
+        assert_eq!(level_names(&cib, "n2", FenceAction::Reboot), ["a", "b"]);
     }
 
     #[test]
@@ -122,7 +127,7 @@ mod tests {
         for (node, want) in
             [("n1", &["a", "b"][..]), ("n2", &["b"]), ("n3", &["b"]), ("db1", &["a+b"]), ("x", &["a", "b"])]
         {
-            assert_eq!(shown(&cib, node, FenceAction::Reboot), want, "{node}");
+            assert_eq!(level_names(&cib, node, FenceAction::Reboot), want, "{node}");
         }
     }
 
@@ -132,7 +137,10 @@ mod tests {
         let b = cib.by_id("b").unwrap();
         let meta = nvpair::block_mut(&mut cib, b, "meta_attributes");
         nvpair::set(&mut cib, meta, "provides", "unfencing");
-        let on = shown(&cib, "n1", FenceAction::On);
-        assert_eq!((on, shown(&cib, "n1", FenceAction::Off)), (vec!["b".to_owned()], vec!["a".to_owned()]));
+        let on = level_names(&cib, "n1", FenceAction::On);
+        assert_eq!(
+            (on, level_names(&cib, "n1", FenceAction::Off)),
+            (vec!["b".to_owned()], vec!["a".to_owned()])
+        );
     }
 }
