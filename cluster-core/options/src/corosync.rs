@@ -2,20 +2,23 @@
 
 use crate::Setting;
 
-const RING: &str = "There is no token ring.";
+// Notes that several options share.
+const NO_TOKEN_RING: &str = "There is no token ring.";
 const COROSYNC_1: &str = "It was for Corosync 1.";
-const PING: &str = "Heartbeats test every link, at a rate derived from `token`.";
-const MTU: &str = "Packets between members always fit into 1500 bytes.";
+const NO_KNET_PING: &str = "Heartbeats test every link, at a rate derived from `token`.";
+const FIXED_MTU: &str = "Packets between members always fit into 1500 bytes.";
 const UNCOMPRESSED: &str = "Packets are not compressed.";
 const LOG_FORMAT: &str = "The log has one format, with timestamps.";
 const NO_IPC: &str = "Corosync's IPC is not offered.";
-const SEARCH: &str = "Used to find the nodes where no nodelist names them; IPv4 only.";
+const FOR_DISCOVERY: &str = "Used to find the nodes where no nodelist names them; IPv4 only.";
 const REAL_TIME: &str = "The thread that sends heartbeats takes real-time priority where that is permitted.";
 
+/// A supported option. Options of corosync.conf have no type, because no agent metadata describes them.
 const fn option(name: &'static str, default: &'static str, meaning: &'static str) -> Setting {
     Setting::new(name, "", default, meaning)
 }
 
+/// The options of corosync.conf, by dotted path. A wildcard row must follow the specific rows of its section.
 pub const COROSYNC: &[Setting] = &[
     option("totem.version", "", "Version of the file format; must be 2"),
     option("totem.cluster_name", "", "Name of the cluster"),
@@ -51,29 +54,29 @@ pub const COROSYNC: &[Setting] = &[
         .harmless("`token` and `consensus` decide when a node is lost."),
     option("totem.block_unlisted_ips", "yes", "Drop packets from nodes outside the nodelist")
         .unsupported(&["yes"], "Packets with a node ID that is not listed are always dropped."),
-    option("totem.netmtu", "1500", "Largest packet").harmless(MTU),
-    option("totem.knet_mtu", "0", "MTU of the links; 0 discovers it").harmless(MTU),
-    option("totem.knet_pmtud_interval", "30", "Seconds between MTU discoveries").harmless(MTU),
+    option("totem.netmtu", "1500", "Largest packet").harmless(FIXED_MTU),
+    option("totem.knet_mtu", "0", "MTU of the links; 0 discovers it").harmless(FIXED_MTU),
+    option("totem.knet_pmtud_interval", "30", "Seconds between MTU discoveries").harmless(FIXED_MTU),
     option("totem.knet_compression_model", "none", "Compression of packets").unsupported(&["none"], UNCOMPRESSED),
     option("totem.knet_compression_threshold", "100", "Smallest packet to compress").harmless(UNCOMPRESSED),
     option("totem.knet_compression_level", "", "Effort of the compression").harmless(UNCOMPRESSED),
     option("totem.ip_dscp", "0", "DSCP mark of the packets")
         .unsupported(&["0"], "Packets are not marked; a firewall rule on the UDP port can mark them."),
-    option("totem.cancel_token_hold_on_retransmit", "no", "Pass the token on at once during retransmits").harmless(RING),
-    option("totem.token_retransmit", "238", "Wait before the token is sent again").legacy(RING),
-    option("totem.token_retransmits_before_loss_const", "4", "How often the token is sent again").legacy(RING),
-    option("totem.hold", "180", "How long an idle ring keeps the token").legacy(RING),
-    option("totem.join", "50", "Wait for join messages").legacy(RING),
-    option("totem.send_join", "0", "Longest random delay of a join message").legacy(RING),
+    option("totem.cancel_token_hold_on_retransmit", "no", "Pass the token on at once during retransmits").harmless(NO_TOKEN_RING),
+    option("totem.token_retransmit", "238", "Wait before the token is sent again").legacy(NO_TOKEN_RING),
+    option("totem.token_retransmits_before_loss_const", "4", "How often the token is sent again").legacy(NO_TOKEN_RING),
+    option("totem.hold", "180", "How long an idle ring keeps the token").legacy(NO_TOKEN_RING),
+    option("totem.join", "50", "Wait for join messages").legacy(NO_TOKEN_RING),
+    option("totem.send_join", "0", "Longest random delay of a join message").legacy(NO_TOKEN_RING),
     option("totem.consensus", "3600", "Further wait for a silent node after `token`")
         .note("The default is 1.2 times `token`. A watchdog without a disk shortens it to fit its timeout."),
-    option("totem.merge", "200", "Interval of the search for other rings").legacy(RING),
-    option("totem.downcheck", "1000", "Interval of checks of an interface that is down").legacy(RING),
-    option("totem.fail_recv_const", "2500", "Rotations without a missing message before a new ring").legacy(RING),
-    option("totem.seqno_unchanged_const", "30", "Idle rotations before the token is held").legacy(RING),
-    option("totem.window_size", "50", "Messages in one rotation").legacy(RING),
-    option("totem.max_messages", "17", "Messages of one node in one rotation").legacy(RING),
-    option("totem.miss_count_const", "5", "Rotations before a missing message is requested").legacy(RING),
+    option("totem.merge", "200", "Interval of the search for other rings").legacy(NO_TOKEN_RING),
+    option("totem.downcheck", "1000", "Interval of checks of an interface that is down").legacy(NO_TOKEN_RING),
+    option("totem.fail_recv_const", "2500", "Rotations without a missing message before a new ring").legacy(NO_TOKEN_RING),
+    option("totem.seqno_unchanged_const", "30", "Idle rotations before the token is held").legacy(NO_TOKEN_RING),
+    option("totem.window_size", "50", "Messages in one rotation").legacy(NO_TOKEN_RING),
+    option("totem.max_messages", "17", "Messages of one node in one rotation").legacy(NO_TOKEN_RING),
+    option("totem.miss_count_const", "5", "Rotations before a missing message is requested").legacy(NO_TOKEN_RING),
     option("totem.threads", "0", "Threads for encryption").legacy(COROSYNC_1),
     option("totem.vsftype", "", "Filter for virtual synchrony").legacy(COROSYNC_1),
     option("totem.rrp_mode", "none", "Use of redundant rings").legacy("`link_mode` replaces it."),
@@ -82,15 +85,15 @@ pub const COROSYNC: &[Setting] = &[
     option("totem.interface.mcastport", "5405", "UDP port of the link").note("The default grows with the link number."),
     option("totem.interface.knet_link_priority", "1", "In passive mode the working link with the highest one is used"),
     option("totem.interface.knet_transport", "udp", "`udp` or `sctp`").unsupported(&["udp"], "Links always use UDP."),
-    option("totem.interface.knet_ping_interval", "", "Interval of link tests").harmless(PING),
-    option("totem.interface.knet_ping_timeout", "", "Silence after which a link is down").harmless(PING),
-    option("totem.interface.knet_ping_precision", "2048", "Samples in the average latency").harmless(PING),
-    option("totem.interface.knet_pong_count", "2", "Answers after which a link is up").harmless(PING),
-    option("totem.interface.bindnetaddr", "", "Network of the link").note(SEARCH),
-    option("totem.interface.mcastaddr", "239.255.1.1", "Multicast group").note(SEARCH),
-    option("totem.interface.broadcast", "no", "Use broadcast instead of multicast").note(SEARCH),
-    option("totem.interface.ttl", "1", "Hop limit of multicast").note(SEARCH),
-    option("totem.interface.member.memberaddr", "", "Address of a node").note(SEARCH),
+    option("totem.interface.knet_ping_interval", "", "Interval of link tests").harmless(NO_KNET_PING),
+    option("totem.interface.knet_ping_timeout", "", "Silence after which a link is down").harmless(NO_KNET_PING),
+    option("totem.interface.knet_ping_precision", "2048", "Samples in the average latency").harmless(NO_KNET_PING),
+    option("totem.interface.knet_pong_count", "2", "Answers after which a link is up").harmless(NO_KNET_PING),
+    option("totem.interface.bindnetaddr", "", "Network of the link").note(FOR_DISCOVERY),
+    option("totem.interface.mcastaddr", "239.255.1.1", "Multicast group").note(FOR_DISCOVERY),
+    option("totem.interface.broadcast", "no", "Use broadcast instead of multicast").note(FOR_DISCOVERY),
+    option("totem.interface.ttl", "1", "Hop limit of multicast").note(FOR_DISCOVERY),
+    option("totem.interface.member.memberaddr", "", "Address of a node").note(FOR_DISCOVERY),
     option("nodelist.node.ringX_addr", "", "Address or host name of the node on link X"),
     option("nodelist.node.nodeid", "", "ID of the node; required with `knet` and with IPv6 addresses")
         .note("Otherwise it is derived from `ring0_addr`: the IPv4 address as a number, or a hash of the host name."),

@@ -2,6 +2,7 @@
 
 use crate::Setting;
 
+/// The `pcmk_*` parameters, which the cluster interprets for every fence device.
 pub const FENCING: &[Setting] = &[
     Setting::new("pcmk_host_argument", "string", "port", "Which option of the agent names the target")
         .advanced(),
@@ -36,6 +37,7 @@ pub const FENCING: &[Setting] = &[
     Setting::new("pcmk_status_retries", "integer", "2", "Retries of status within its timeout").advanced(),
 ];
 
+/// Settings of resources that are neither meta attributes nor parameters of an agent.
 pub const RESOURCES: &[Setting] = &[
     crate::meta::RECORD_PENDING,
     Setting::new("lrm://", "", "", "Value of a parameter that `cibsecret` keeps in a file"),

@@ -23,8 +23,10 @@ pub use meta::{CLONE_META, OPERATION, OTHER_META, PRIMITIVE_META};
 pub use properties::PROPERTIES;
 pub use sbd::SBD;
 
+/// How Rhapsody treats a setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Support {
+    /// The setting has its documented effect.
     Honoured,
     /// Tunes a mechanism that does not exist here, so nothing is lost by ignoring it.
     Harmless,
@@ -34,6 +36,7 @@ pub enum Support {
     Unsafe,
 }
 
+/// One row of the table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Setting {
     /// In corosync.conf the dotted path; a final `*` stands for everything in that section.
@@ -82,6 +85,7 @@ pub fn property(name: &str) -> Option<&'static Setting> {
     PROPERTIES.iter().find(|row| row.name == name || row.former_name == Some(name))
 }
 
+/// The row of a `pcmk_*` parameter.
 pub fn fencing_parameter(name: &str) -> Option<&'static Setting> {
     FENCING.iter().find(|row| row.name == name)
 }
@@ -113,6 +117,7 @@ impl Setting {
         }
     }
 
+    /// Adds the name that Pacemaker 2 uses.
     const fn formerly(self, name: &'static str) -> Self {
         Setting { former_name: Some(name), ..self }
     }
@@ -133,10 +138,12 @@ impl Setting {
         Setting { legacy: true, ..self.harmless(note) }
     }
 
+    /// Marks the setting as ignored with a warning, unless it has one of the `neutral` values.
     const fn unsupported(self, neutral: &'static [&'static str], note: &'static str) -> Self {
         Setting { support: Support::Unsupported, neutral, note, ..self }
     }
 
+    /// Marks the setting as [`Support::Unsafe`], unless it has one of the `neutral` values.
     const fn refused(self, neutral: &'static [&'static str], note: &'static str) -> Self {
         Setting { support: Support::Unsafe, neutral, note, ..self }
     }

@@ -69,12 +69,12 @@ fn page() -> String {
     ] {
         page += &format!("\n## {title}\n\n{introduction}\n\n");
         page += "| Name | Default | Meaning | State | Note |\n|---|---|---|---|---|\n";
-        page.extend(rows.iter().map(line));
+        page.extend(rows.iter().map(table_row));
     }
     page
 }
 
-fn line(row: &Setting) -> String {
+fn table_row(row: &Setting) -> String {
     let code = |text: &str| format!("`{}`", if text.is_empty() { "\"\"" } else { text });
     let names: Vec<String> = row.names().map(code).collect();
     let mut state = match row.support {

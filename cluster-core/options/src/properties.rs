@@ -2,10 +2,12 @@
 
 use crate::Setting;
 
-const MEMBERSHIP: &str =
+// Notes that several properties share.
+const NO_ELECTION: &str =
     "The DC is chosen and nodes join as part of the membership change, which `token` bounds.";
 const ONE_SERIES: &str = "All inputs are kept in one series, which `pe-input-series-max` bounds.";
 
+/// The cluster properties, under their names in Pacemaker 3.0.
 pub const PROPERTIES: &[Setting] = &[
     Setting::new("dc-version", "version", "", "Version of the cluster on the DC, written by the cluster"),
     Setting::new("cluster-infrastructure", "string", "", "What carries membership, written by the cluster"),
@@ -20,7 +22,7 @@ pub const PROPERTIES: &[Setting] = &[
     ),
     Setting::new("election-timeout", "duration", "2min", "How long an election of the DC may take")
         .advanced()
-        .harmless(MEMBERSHIP),
+        .harmless(NO_ELECTION),
     Setting::new("shutdown-escalation", "duration", "20min", "How long an orderly stop may take")
         .advanced()
         .unsupported(
@@ -29,10 +31,10 @@ pub const PROPERTIES: &[Setting] = &[
         ),
     Setting::new("join-integration-timeout", "duration", "3min", "How long joining nodes may take")
         .advanced()
-        .harmless(MEMBERSHIP),
+        .harmless(NO_ELECTION),
     Setting::new("join-finalization-timeout", "duration", "30min", "How long the end of a join may take")
         .advanced()
-        .harmless(MEMBERSHIP),
+        .harmless(NO_ELECTION),
     Setting::new("transition-delay", "duration", "0s", "Collect events for so long before acting").advanced(),
     Setting::new(
         "no-quorum-policy",

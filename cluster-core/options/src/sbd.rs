@@ -2,6 +2,7 @@
 
 use crate::Setting;
 
+/// The known `SBD_*` variables.
 pub const SBD: &[Setting] = &[
     Setting::new("SBD_DEVICE", "", "", "Up to three shared disks, separated by `;`"),
     Setting::new("SBD_WATCHDOG_DEV", "", "/dev/watchdog", "The watchdog").note("`/dev/null` is refused."),
