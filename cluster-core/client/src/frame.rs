@@ -5,6 +5,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::io::{self, Read, Write};
 
+/// The size of the length prefix.
+const LENGTH_BYTES: usize = 4;
+/// The most that is allocated before any of a frame's body has arrived.
+const INITIAL_CAPACITY: usize = 64 << 10;
+
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
     #[error(transparent)]
@@ -22,14 +27,14 @@ pub fn read<T: DeserializeOwned>(from: &mut impl Read) -> Result<T, FrameError> 
 
 /// Reads one frame of at most `bytes_max`.
 pub fn read_bounded<T: DeserializeOwned>(from: &mut impl Read, bytes_max: usize) -> Result<T, FrameError> {
-    let mut length = [0; 4];
+    let mut length = [0; LENGTH_BYTES];
     from.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length) as usize;
     if length > bytes_max {
         return Err(FrameError::TooLong(length));
     }
     // The buffer grows as the bytes arrive, so that a large length alone allocates little.
-    let mut body = Vec::with_capacity(length.min(64 << 10));
+    let mut body = Vec::with_capacity(length.min(INITIAL_CAPACITY));
     from.take(length as u64).read_to_end(&mut body)?;
     if body.len() < length {
         return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
@@ -37,19 +42,19 @@ pub fn read_bounded<T: DeserializeOwned>(from: &mut impl Read, bytes_max: usize)
     Ok(serde_json::from_slice(&body)?)
 }
 
-/// One frame as bytes.
+/// Serializes a value as one frame, with its length prefix.
 pub fn encode<T: Serialize>(value: &T) -> Result<Vec<u8>, FrameError> {
-    let mut bytes = vec![0; 4];
+    let mut bytes = vec![0; LENGTH_BYTES];
     serde_json::to_writer(&mut bytes, value)?;
-    let length = bytes.len() - 4;
+    let length = bytes.len() - LENGTH_BYTES;
     if length > FRAME_BYTES_MAX {
         return Err(FrameError::TooLong(length));
     }
-    bytes[..4].copy_from_slice(&(length as u32).to_be_bytes());
+    bytes[..LENGTH_BYTES].copy_from_slice(&(length as u32).to_be_bytes());
     Ok(bytes)
 }
 
-/// Writes one frame with a single call where the socket takes it.
+/// Writes one frame. The prefix and the body are passed to the writer together, to save a system call.
 pub fn write<T: Serialize>(to: &mut impl Write, value: &T) -> Result<(), FrameError> {
     to.write_all(&encode(value)?)?;
     Ok(())
