@@ -33,6 +33,7 @@ pub struct ActionResource {
     pub long_id: Option<String>,
     pub class: String,
     pub provider: Option<String>,
+    /// The agent's `type`, such as `IPaddr2`.
     pub agent: String,
 }
 
@@ -62,6 +63,7 @@ pub struct Action {
     pub downed: Vec<String>,
     /// Actions with a higher priority are fired first. The default is 0.
     pub priority: i32,
+    /// The actions that must be confirmed before this one is fired.
     pub inputs: Vec<ActionId>,
 }
 
@@ -97,7 +99,9 @@ impl Action {
 pub struct Transition {
     /// In synapse order, which is also the order in which ready actions of equal priority fire.
     pub actions: Vec<Action>,
+    /// The cluster property `cluster-delay`.
     pub cluster_delay_ms: u64,
+    /// The cluster property `fencing-timeout`.
     pub fencing_timeout_ms: u64,
     /// The limit of concurrent actions in the whole cluster. 0 means no limit.
     pub batch_limit: u32,
