@@ -8,54 +8,48 @@ use crate::metadata::{Metadata, Parameter};
 use rhapsody_options::Setting;
 use std::sync::{Arc, OnceLock};
 
-/// The name, the type (`select:a,b` lists the values), the default and the description.
-type Row = (&'static str, &'static str, Option<&'static str>, &'static str);
-
 /// Returns the metadata of one kind of options. It is built on first use and cached.
-pub fn described(what: Described) -> Arc<Metadata> {
+pub fn described(option_set: Described) -> Arc<Metadata> {
     static TABLES: [OnceLock<Arc<Metadata>>; 3] = [OnceLock::new(), OnceLock::new(), OnceLock::new()];
-    let (at, name, about) = match what {
+    let (index, name, description) = match option_set {
         Described::ClusterProperties => (0, "cluster-options", "Options of the whole cluster"),
         Described::FencingDevice => (1, "fencing-options", "Options of every fence device"),
         Described::PrimitiveMeta => (2, "primitive-meta", "Meta attributes of resources"),
     };
     let table = || Metadata {
         name: name.to_owned(),
-        shortdesc: Some(about.to_owned()),
+        shortdesc: Some(description.to_owned()),
         longdesc: None,
-        parameters: match what {
-            Described::ClusterProperties => offered(rhapsody_options::PROPERTIES),
-            Described::FencingDevice => offered(rhapsody_options::FENCING),
-            Described::PrimitiveMeta => offered(rhapsody_options::PRIMITIVE_META),
+        parameters: match option_set {
+            Described::ClusterProperties => offered_parameters(rhapsody_options::PROPERTIES),
+            Described::FencingDevice => offered_parameters(rhapsody_options::FENCING),
+            Described::PrimitiveMeta => offered_parameters(rhapsody_options::PRIMITIVE_META),
         },
         actions: Vec::new(),
         ocf_1_1: true,
     };
-    TABLES[at].get_or_init(|| Arc::new(table())).clone()
+    TABLES[index].get_or_init(|| Arc::new(table())).clone()
 }
 
 /// The settings that commands offer, under each of their names.
-fn offered(settings: &[Setting]) -> Vec<Parameter> {
+fn offered_parameters(settings: &[Setting]) -> Vec<Parameter> {
     let offered = settings.iter().filter(|setting| !setting.kind.is_empty());
     let named = offered.flat_map(|setting| setting.names().map(move |name| (name, setting)));
-    named
-        .map(|(name, setting)| Parameter {
-            advanced: setting.advanced,
-            ..parameter((name, setting.kind, setting.default, setting.meaning))
-        })
-        .collect()
+    named.map(|(name, setting)| parameter(name, setting)).collect()
 }
 
-fn parameter((name, kind, default, about): Row) -> Parameter {
-    let (kind, values) = match kind.split_once(':') {
+/// Describes a setting under `name`, which is its current or its former name.
+fn parameter(name: &str, setting: &Setting) -> Parameter {
+    let (kind, values) = match setting.kind.split_once(':') {
         Some((kind, values)) => (kind, Some(values.split(',').map(str::to_owned).collect())),
-        None => (kind, None),
+        None => (setting.kind, None),
     };
     Parameter {
         name: name.to_owned(),
-        shortdesc: Some(about.to_owned()),
+        shortdesc: Some(setting.meaning.to_owned()),
         kind: kind.to_owned(),
-        default: default.map(str::to_owned),
+        default: setting.default.map(str::to_owned),
+        advanced: setting.advanced,
         enum_values: values,
         generated: matches!(name, "dc-version" | "cluster-infrastructure" | "have-watchdog"),
         ..Parameter::default()

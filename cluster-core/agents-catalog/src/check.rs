@@ -9,6 +9,7 @@ use rhapsody_api::{Report, messages};
 #[derive(Debug, Clone, Copy)]
 pub struct Subject<'a> {
     pub kind: &'a str,
+    /// Turns the errors that a user may override into warnings.
     pub force: bool,
 }
 
@@ -20,7 +21,7 @@ pub fn invalid_options(subject: Subject<'_>, invalid: &[String], allowed: &[Stri
     Some(Report::unless_forced(subject.force, messages::invalid_options(subject.kind, invalid, allowed)))
 }
 
-/// Checks the options of a new resource.
+/// Checks the `given` options of a new resource. `extra` lists the parameters that are allowed besides the agent's own.
 pub fn new_options(
     subject: Subject<'_>,
     metadata: &Metadata,
@@ -48,6 +49,7 @@ pub fn known_only(
         .filter(|(name, _)| !known().any(|parameter| parameter.name == *name))
         .map(|(name, _)| name.clone())
         .collect();
+    // Deprecated names are suggested only for fence devices.
     let allowed: Vec<String> = known()
         .filter(|parameter| subject.kind == "stonith" || !parameter.deprecated)
         .map(|parameter| parameter.name.clone())
@@ -75,28 +77,32 @@ pub fn deprecated(subject: Subject<'_>, metadata: &Metadata, given: &[(String, S
     reports
 }
 
-/// Reports missing required options. A deprecated name satisfies the requirement for its replacement.
-pub fn required(subject: Subject<'_>, metadata: &Metadata, has: impl Fn(&str) -> bool) -> Vec<Report> {
+/// Reports missing required options. `is_given` tells whether the user has set an option. A deprecated name satisfies
+/// the requirement for its replacement.
+pub fn required(subject: Subject<'_>, metadata: &Metadata, is_given: impl Fn(&str) -> bool) -> Vec<Report> {
     let mut missing: Vec<String> = Vec::new();
     let mut reports: Vec<Report> = Vec::new();
     for parameter in
         metadata.parameters.iter().filter(|parameter| parameter.required && !parameter.deprecated)
     {
-        let old: Vec<&str> = metadata
+        let former_names: Vec<&str> = metadata
             .parameters
             .iter()
             .filter(|old| old.deprecated_by.contains(&parameter.name))
             .map(|old| old.name.as_str())
             .collect();
-        if has(&parameter.name) || old.iter().any(|old| has(old)) {
+        if is_given(&parameter.name) || former_names.iter().any(|name| is_given(name)) {
             continue;
         }
-        if old.is_empty() {
+        if former_names.is_empty() {
             missing.push(parameter.name.clone());
             continue;
         }
-        let message =
-            messages::required_option_of_alternatives_is_missing(subject.kind, &parameter.name, &old);
+        let message = messages::required_option_of_alternatives_is_missing(
+            subject.kind,
+            &parameter.name,
+            &former_names,
+        );
         reports.push(Report::unless_forced(subject.force, message));
     }
     // A required option that is deprecated but has no replacement must still be given under its own name.
@@ -104,7 +110,7 @@ pub fn required(subject: Subject<'_>, metadata: &Metadata, has: impl Fn(&str) ->
         parameter.required
             && parameter.deprecated
             && parameter.deprecated_by.is_empty()
-            && !has(&parameter.name)
+            && !is_given(&parameter.name)
     });
     missing.extend(unreplaced.map(|parameter| parameter.name.clone()));
     if missing.is_empty() {

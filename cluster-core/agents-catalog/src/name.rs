@@ -6,11 +6,13 @@ use std::fmt;
 /// Standards that pcs and Pacemaker know.
 const STANDARDS: &[&str] = &["ocf", "lsb", "heartbeat", "stonith", "upstart", "service", "systemd", "nagios"];
 
+/// An agent's full name, `standard[:provider]:type`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct AgentName {
     pub standard: String,
     /// Set for `ocf` and for nothing else.
     pub provider: Option<String>,
+    /// The `type` attribute in the CIB, such as `IPaddr2`.
     pub kind: String,
 }
 
@@ -41,10 +43,11 @@ impl AgentName {
             }
             return Ok(AgentName::new(standard, Some(provider), kind));
         }
-        let is_unit = matches!(standard, "systemd" | "service");
+        let is_systemd_unit = matches!(standard, "systemd" | "service");
         // systemd rejects unit names with any other character.
-        let fits = |c: char| c.is_ascii_alphanumeric() || ":-_.\\@".contains(c);
-        if (rest.contains(':') && !(is_unit && rest.contains('@'))) || (is_unit && !rest.chars().all(fits)) {
+        let is_unit_char = |c: char| c.is_ascii_alphanumeric() || ":-_.\\@".contains(c);
+        let may_have_colon = is_systemd_unit && rest.contains('@');
+        if (rest.contains(':') && !may_have_colon) || (is_systemd_unit && !rest.chars().all(is_unit_char)) {
             return Err(malformed());
         }
         Ok(AgentName::new(standard, None, rest))
@@ -56,23 +59,23 @@ impl AgentName {
         if text.contains(':') {
             return AgentName::parse(text).map(|name| (name, false));
         }
-        let mut found: Vec<AgentName> = installed()
+        let mut candidates: Vec<AgentName> = installed()
             .into_iter()
             .filter(|name| name.standard == "ocf" && name.kind.eq_ignore_ascii_case(text))
             .collect();
-        found.sort_by_key(ToString::to_string);
+        candidates.sort_by_key(ToString::to_string);
         // Agents of other providers take precedence over Rhapsody's, so that a short name that is unambiguous with
         // pcs is unambiguous here too.
-        let ours = |name: &AgentName| name.provider.as_deref() == Some("rhapsody");
-        if found.iter().any(|name| !ours(name)) {
-            found.retain(|name| !ours(name));
+        let is_from_rhapsody = |name: &AgentName| name.provider.as_deref() == Some("rhapsody");
+        if candidates.iter().any(|name| !is_from_rhapsody(name)) {
+            candidates.retain(|name| !is_from_rhapsody(name));
         }
-        match found.len() {
+        match candidates.len() {
             0 => Err(messages::agent_name_guess_found_none(text)),
-            1 => Ok((found.remove(0), true)),
+            1 => Ok((candidates.remove(0), true)),
             _ => {
-                let found: Vec<String> = found.iter().map(ToString::to_string).collect();
-                Err(messages::agent_name_guess_found_more_than_one(text, &found))
+                let candidates: Vec<String> = candidates.iter().map(ToString::to_string).collect();
+                Err(messages::agent_name_guess_found_more_than_one(text, &candidates))
             }
         }
     }
@@ -81,6 +84,7 @@ impl AgentName {
         self.standard == "stonith"
     }
 
+    /// Whether this is `ocf:pacemaker:remote`, the connection to a remote node.
     pub fn is_remote(&self) -> bool {
         self.standard == "ocf" && self.provider.as_deref() == Some("pacemaker") && self.kind == "remote"
     }
