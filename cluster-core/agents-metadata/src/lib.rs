@@ -18,7 +18,7 @@ pub struct Metadata {
     pub longdesc: Option<String>,
     pub parameters: Vec<Parameter>,
     pub actions: Vec<Action>,
-    /// 1.1 of the OCF resource agent API; decides how `unique` is read.
+    /// The agent follows version 1.1 of the OCF resource agent API, which replaces `unique` with `unique-group`.
     pub ocf_1_1: bool,
 }
 
@@ -35,8 +35,10 @@ pub struct Parameter {
     pub required: bool,
     pub advanced: bool,
     pub deprecated: bool,
+    /// The names of the parameters that replace this one.
     pub deprecated_by: Vec<String>,
     pub deprecated_desc: Option<String>,
+    /// No two resources should have the same values in all parameters of this group.
     pub unique_group: Option<String>,
     pub reloadable: bool,
     /// Pacemaker writes it itself (`dc-version`, ...).
@@ -53,7 +55,9 @@ pub struct Action {
     #[serde(rename = "start-delay")]
     pub start_delay: Option<String>,
     pub depth: Option<String>,
+    /// For a fence agent's `on`: the cluster must unfence a node when it joins.
     pub automatic: bool,
+    /// For a fence agent: the action must run on the target node.
     pub on_target: bool,
 }
 
@@ -69,7 +73,7 @@ impl Metadata {
         let mut metadata = Metadata::parse_any(text)?;
         metadata.name = name.to_string();
         if name.standard() == "stonith" {
-            metadata.as_fence_agent();
+            metadata.adjust_for_fencing();
         } else if name.standard() != "ocf" {
             // These are services, not agents: Pacemaker passes them no options.
             metadata.parameters.clear();
@@ -118,10 +122,10 @@ impl Metadata {
                 doc.children_named(list, "action").filter_map(|action| read_action(&doc, action)).collect()
             })
             .unwrap_or_default();
-        let described = description(&doc, agent, "shortdesc");
+        let shortdesc = description(&doc, agent, "shortdesc");
         Ok(Metadata {
             name: doc.attr(agent, "name").unwrap_or_default().to_owned(),
-            shortdesc: described.or_else(|| non_empty(doc.attr(agent, "shortdesc"))),
+            shortdesc: shortdesc.or_else(|| non_empty(doc.attr(agent, "shortdesc"))),
             longdesc: description(&doc, agent, "longdesc"),
             parameters,
             actions,
@@ -131,15 +135,17 @@ impl Metadata {
 
     /// Adjusts the parameters of a fence agent. The cluster passes `action` and the target's name itself, so they are
     /// not required. No parameter has to be unique.
-    fn as_fence_agent(&mut self) {
-        let mut target = vec!["port".to_owned(), "plug".to_owned()];
-        let mut at = 0;
-        while let Some(name) = target.get(at).cloned() {
-            at += 1;
+    fn adjust_for_fencing(&mut self) {
+        // The parameters that name the target. The list grows by the replacements of deprecated ones.
+        let mut target_names = vec!["port".to_owned(), "plug".to_owned()];
+        let mut next = 0;
+        while let Some(name) = target_names.get(next).cloned() {
+            next += 1;
             let Some(parameter) = self.parameters.iter_mut().find(|p| p.name == name) else { continue };
             parameter.required = false;
-            let newer = parameter.deprecated_by.clone();
-            target.extend(newer.into_iter().filter(|n| !target.contains(n)).collect::<Vec<_>>());
+            let replacements = parameter.deprecated_by.clone();
+            target_names
+                .extend(replacements.into_iter().filter(|n| !target_names.contains(n)).collect::<Vec<_>>());
         }
         for parameter in &mut self.parameters {
             if parameter.name == "action" {
@@ -168,23 +174,24 @@ impl Metadata {
 }
 
 fn parameters(doc: &Document, list: Element, ocf_1_1: bool) -> Vec<Parameter> {
+    // Pairs of old and new name. Fence agents declare a replacement on the new parameter, with `obsoletes`.
     let mut obsoletes: Vec<(String, String)> = Vec::new();
-    let mut found: Vec<Parameter> = Vec::new();
+    let mut parameters: Vec<Parameter> = Vec::new();
     for element in doc.children_named(list, "parameter") {
         let Some(name) = doc.attr(element, "name") else { continue };
         if let Some(old) = doc.attr(element, "obsoletes") {
             obsoletes.push((old.to_owned(), name.to_owned()));
         }
-        found.push(read_parameter(doc, element, name, ocf_1_1));
+        parameters.push(read_parameter(doc, element, name, ocf_1_1));
     }
-    for parameter in &mut found {
+    for parameter in &mut parameters {
         for (old, new) in &obsoletes {
             if *old == parameter.name && old != new && !parameter.deprecated_by.contains(new) {
                 parameter.deprecated_by.push(new.clone());
             }
         }
     }
-    found
+    parameters
 }
 
 fn read_parameter(doc: &Document, element: Element, name: &str, ocf_1_1: bool) -> Parameter {
@@ -202,7 +209,7 @@ fn read_parameter(doc: &Document, element: Element, name: &str, ocf_1_1: bool) -
     let deprecated = doc.child(element, "deprecated");
     let replaced_by = deprecated.map(|deprecated| {
         let names = doc.children_named(deprecated, "replaced-with");
-        names.filter_map(|by| doc.attr(by, "name")).map(str::to_owned).collect::<Vec<_>>()
+        names.filter_map(|replacement| doc.attr(replacement, "name")).map(str::to_owned).collect::<Vec<_>>()
     });
     let unique_group = match (doc.attr(element, "unique-group"), ocf_1_1) {
         (Some(group), _) if !group.is_empty() => Some(group.to_owned()),
@@ -247,7 +254,7 @@ fn read_action(doc: &Document, element: Element) -> Option<Action> {
     })
 }
 
-/// Normalizes a role name. Old agents still use `Master` and `Slave`.
+/// Returns the current spelling of a role name. Old agents still use `Master` and `Slave`.
 pub fn role_of_today(role: &str) -> String {
     match role.to_ascii_lowercase().as_str() {
         "master" | "promoted" => "Promoted",
