@@ -17,7 +17,8 @@ pub fn with_bug<T>(bug: impl Into<&'static str>, run: impl FnOnce() -> T) -> T {
 }
 
 pub(crate) fn is_planted(config: Option<&Config>, bug: &'static str) -> bool {
-    cfg!(debug_assertions) && config.and_then(|it| it.bug).map(Into::into).or(PLANTED.get()) == Some(bug)
+    cfg!(debug_assertions)
+        && config.and_then(|config| config.bug).map(Into::into).or(PLANTED.get()) == Some(bug)
 }
 
 /// Whether a test has planted this bug, by [`with_bug`] or in a node's [`Config`].

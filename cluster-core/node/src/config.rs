@@ -38,7 +38,8 @@ pub struct CorosyncConf {
     /// With `consensus`, the silence after which a peer is [lost](crate::heartbeat::lost_after_ms).
     pub token_ms: u64,
     pub quorum: QuorumConfig,
-    /// The nodelist was discovered and may be incomplete. The daemon merges different lists of one version.
+    /// The nodelist was discovered on the network, and may be incomplete. The daemon merges different lists of one
+    /// version.
     pub found: bool,
     /// The whole file, to be sent to nodes that lack it. It is not parsed here.
     pub text: String,
@@ -91,11 +92,15 @@ impl CorosyncConf {
     pub fn mark(&self) -> u16 {
         let mut nodes: Vec<(NodeId, u32)> = self.nodes.iter().map(|peer| (peer.id, peer.votes)).collect();
         nodes.sort_unstable();
-        let q = &self.quorum;
-        let standing = (q.last_man_standing, q.auto_tie_breaker, &q.auto_tie_breaker_node);
-        let counted =
-            format!("{nodes:?} {} {} {} {standing:?}", q.expected_votes, q.two_node, q.waits_for_all());
-        let digest = rhapsody_cib::digest::md5_hex(counted.as_bytes());
+        let quorum = &self.quorum;
+        let standing = (quorum.last_man_standing, quorum.auto_tie_breaker, &quorum.auto_tie_breaker_node);
+        let settings = format!(
+            "{nodes:?} {} {} {} {standing:?}",
+            quorum.expected_votes,
+            quorum.two_node,
+            quorum.waits_for_all()
+        );
+        let digest = rhapsody_cib::digest::md5_hex(settings.as_bytes());
         u16::from_str_radix(&digest[..4], 16).unwrap_or(0).max(1)
     }
 

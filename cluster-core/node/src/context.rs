@@ -1,7 +1,7 @@
-//! The context of one call of a part: read access to the parts below it, and a list for its effects.
+//! The context of one call of a component: read access to the components below it, and a list for its effects.
 //!
-//! A part changes only its own state. The router carries out its effects in order after the call has returned, so
-//! a part never sees the result of an effect within the call that emits it.
+//! A component changes only its own state. The router carries out its effects in order after the call has returned, so
+//! a component never sees the result of an effect within the call that emits it.
 
 use crate::config::CorosyncConf;
 use crate::journal;
@@ -13,7 +13,7 @@ use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
-/// The state that every part may read.
+/// The state that every component may read.
 pub(crate) struct Env {
     pub config: Config,
     pub now: Now,
@@ -82,7 +82,7 @@ impl Env {
     }
 }
 
-/// An effect that any part may have, or one of the part's own type `E`.
+/// An effect that any component may have, or one of the component's own type `E`.
 #[derive(Debug)]
 pub(crate) enum Emitted<E> {
     Output(Output),
@@ -92,14 +92,14 @@ pub(crate) enum Emitted<E> {
     Effect(E),
 }
 
-/// Dereferences to `R`, the state that the part may read.
-pub(crate) struct PartContext<R, E> {
+/// Dereferences to `R`, the state that the component may read.
+pub(crate) struct ComponentContext<R, E> {
     reads: R,
     now: Now,
     emitted: Vec<Emitted<E>>,
 }
 
-impl<R, E> Deref for PartContext<R, E> {
+impl<R, E> Deref for ComponentContext<R, E> {
     type Target = R;
 
     fn deref(&self) -> &R {
@@ -107,9 +107,9 @@ impl<R, E> Deref for PartContext<R, E> {
     }
 }
 
-impl<R, E> PartContext<R, E> {
+impl<R, E> ComponentContext<R, E> {
     pub fn new(now: Now, reads: R) -> Self {
-        PartContext { reads, now, emitted: Vec::new() }
+        ComponentContext { reads, now, emitted: Vec::new() }
     }
 
     pub fn emit(&mut self, effect: E) {

@@ -1,8 +1,8 @@
-//! Fixed surroundings for testing one part alone: the test calls the part and inspects its effects.
+//! Fixed surroundings for testing one component alone: the test calls the component and inspects its effects.
 
 use crate::capacity::Capacities;
 use crate::config::CorosyncConf;
-use crate::context::{Emitted, Env, PartContext};
+use crate::context::{ComponentContext, Emitted, Env};
 use crate::fencer::{self, Fencer};
 use crate::local::LocalOperations;
 use crate::membership::{Cluster, Membership};
@@ -82,13 +82,13 @@ impl Fixture {
         }
     }
 
-    pub fn context<R, E>(&self, reads: R) -> PartContext<R, E> {
-        PartContext::new(self.env.now, reads)
+    pub fn context<R, E>(&self, reads: R) -> ComponentContext<R, E> {
+        ComponentContext::new(self.env.now, reads)
     }
 }
 
-/// The effects of the part's own type that it has emitted so far.
-pub fn effects<R, E>(cx: &PartContext<R, E>) -> Vec<&E> {
+/// The effects of the component's own type that it has emitted so far.
+pub fn effects<R, E>(cx: &ComponentContext<R, E>) -> Vec<&E> {
     cx.emitted()
         .iter()
         .filter_map(|item| if let Emitted::Effect(effect) = item { Some(effect) } else { None })

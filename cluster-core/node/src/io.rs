@@ -136,6 +136,7 @@ pub enum Output {
         key: String,
         value: Option<Vec<u8>>,
     },
+    /// The response to the [`Input::Request`] with this id.
     Reply {
         id: u64,
         response: Response,
@@ -154,6 +155,7 @@ pub const KEPT: &str = "kept/";
 /// The maximum size of a datagram, in bytes.
 pub const DATAGRAM_MAX: usize = 1200;
 
+/// Why the node process ends.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Exit {
     /// A clean shutdown: no resource runs here, and the executor ends too. Send pending datagrams first.
@@ -207,6 +209,7 @@ pub struct Agent {
     pub name: String,
     /// The parameters that take effect only with a restart. `None` if the agent cannot reload.
     pub fixed: Option<Vec<String>>,
+    /// The parameters whose values must not be logged.
     pub secret: Vec<String>,
 }
 
@@ -226,6 +229,7 @@ pub struct Executed {
     pub queue_ms: u64,
 }
 
+/// Whether the agent of an operation ran to its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum OpStatus {
     /// The agent ended with an exit code.
@@ -262,6 +266,7 @@ pub struct FenceRequest {
     pub exec_before_ms: u64,
 }
 
+/// How a call of a fence agent ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FenceResult {
     /// The exit code was 0. `stdout` is used for `list` and `metadata`.

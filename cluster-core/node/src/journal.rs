@@ -58,20 +58,20 @@ impl Env {
     }
 
     pub fn operation_event(&self, outcome: &Outcome) -> Output {
-        let (r, node) = (&outcome.record, self.name(outcome.node));
-        let text = format!("{} on {node}: rc {} after {} ms", r.key, r.rc, r.exec_ms);
+        let (record, node) = (&outcome.record, self.name(outcome.node));
+        let text = format!("{} on {node}: rc {} after {} ms", record.key, record.rc, record.exec_ms);
         let data = EventData::OperationDone {
             node,
             resource: outcome.resource.id.clone(),
-            operation: r.task.to_string(),
-            interval_ms: Some(r.interval_ms),
-            rc: r.rc.into(),
-            target_rc: Some(r.target_rc()),
-            status: Some(r.status.into()),
-            exec_ms: Some(r.exec_ms),
-            failed: r.has_failed(),
-            reason: Some(r.exit_reason.clone()),
-            stderr: (!r.stderr.is_empty()).then(|| r.stderr.clone()),
+            operation: record.task.to_string(),
+            interval_ms: Some(record.interval_ms),
+            rc: record.rc.into(),
+            target_rc: Some(record.target_rc()),
+            status: Some(record.status.into()),
+            exec_ms: Some(record.exec_ms),
+            failed: record.has_failed(),
+            reason: Some(record.exit_reason.clone()),
+            stderr: (!record.stderr.is_empty()).then(|| record.stderr.clone()),
         };
         self.event_of(outcome.node, text, data)
     }

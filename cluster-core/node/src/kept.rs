@@ -71,7 +71,7 @@ mod tests {
             super::read(include_bytes!("../../../tests/fixtures/c8ab2d3/cib-meta.json")).unwrap();
         let armed = meta.persistent.watchdogs.values().filter_map(|record| record.armed.as_ref());
         assert_eq!(
-            armed.map(|it| (it.slot.as_str(), it.timeout_s)).collect::<Vec<_>>(),
+            armed.map(|watchdog| (watchdog.slot.as_str(), watchdog.timeout_s)).collect::<Vec<_>>(),
             [("n1", 20), ("n2", 20)]
         );
     }

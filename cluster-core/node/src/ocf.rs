@@ -57,6 +57,7 @@ tasks! {
 }
 
 impl Task {
+    /// The task of this action.
     pub fn of(action: &Action) -> Task {
         action.task.as_str().into()
     }

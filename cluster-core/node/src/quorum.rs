@@ -67,6 +67,7 @@ pub struct Verdict {
     pub quorum: u32,
     /// The flags, spelled as corosync-quorumtool prints them.
     pub flags: Vec<String>,
+    /// Quorum is withheld until absent nodes return, for example by `wait_for_all`.
     pub waiting: bool,
     /// The votes of the quorum device. They are among the expected ones, but never in `total`.
     #[serde(default, skip_serializing_if = "crate::format::is_default")]
@@ -78,7 +79,9 @@ pub struct Verdict {
 pub enum DeviceVote {
     /// The device is not counted at all, because a member does not know it.
     Ignored,
+    /// The device counts among the expected votes, but this partition does not have its vote.
     Withheld,
+    /// This partition has the device's vote.
     Cast,
 }
 
@@ -92,6 +95,7 @@ impl QuorumConfig {
         self.two_node && !self.auto_tie_breaker
     }
 
+    /// Whether `wait_for_all` is in effect.
     pub fn waits_for_all(&self) -> bool {
         self.wait_for_all.unwrap_or(self.two_node)
     }
@@ -117,25 +121,26 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
     judge_with(config, memory, members, DeviceVote::Withheld)
 }
 
+/// Like [`judge`], with this state of the quorum device's vote.
 pub fn judge_with(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>, vote: DeviceVote) -> Verdict {
     let options = &config.corosync.quorum;
     let count = Count::with(&config.corosync, memory, members, vote);
-    let agreed = memory.before.iter().all(|old| {
+    let is_agreed = memory.before.iter().all(|old| {
         // Added nodes have no data, and do not replace those that the old file waits for.
         let has_new = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
         let has_new = has_new || memory.edited;
-        let lacks = old.nodes.iter().any(|peer| !members.contains(&peer.id));
-        let waits = has_new && lacks && old.quorum.waits_for_all() && !memory.waited;
+        let lacks_old_node = old.nodes.iter().any(|peer| !members.contains(&peer.id));
+        let waits = has_new && lacks_old_node && old.quorum.waits_for_all() && !memory.waited;
         let vote = if old.quorum.has_same_witness(options) { vote } else { DeviceVote::Withheld };
         Count::with(old, memory, members, vote).enough && !waits
     });
     let by_next = || Memory { standing: memory.next_standing.clone(), ..memory.clone() };
-    let agreed = agreed
+    let is_agreed = is_agreed
         && (memory.next_standing.is_empty() || Count::of(&config.corosync, &by_next(), members).enough);
     let waits = options.waits_for_all() && !planted!(config, IgnoresWaitForAll);
-    let unseen =
+    let awaits_all =
         (waits || memory.standing_unknown) && !memory.waited && count.total + count.device < count.configured;
-    let waiting = unseen || (count.enough && !agreed) || count.lacks_standing_majority;
+    let waiting = awaits_all || (count.enough && !is_agreed) || count.lacks_standing_majority;
     let quorate = count.enough && !waiting;
     let mut flags = Vec::new();
     for (on, flag) in [
@@ -188,7 +193,9 @@ impl Count {
         let configured = match (memory.ordered, options.expected_votes) {
             (0, 0) => votes(&|_| true),
             // As in votequorum, expected votes never fall below the votes that were seen.
-            (0, wanted) if !options.unasked => wanted.max(votes(&|id| memory.met.contains(id))),
+            (0, expected_votes) if !options.unasked => {
+                expected_votes.max(votes(&|id| memory.met.contains(id)))
+            }
             (0, votes) | (votes, _) => votes,
         };
         // Manually set expected votes do not include the device.
@@ -199,18 +206,18 @@ impl Count {
         let total = votes(&|id| members.contains(id));
         let has_dropped_nodes =
             options.last_man_standing && memory.ordered == 0 && !memory.standing.is_empty();
-        let (here, voters) = if has_dropped_nodes {
+        let (present_votes, counted_votes) = if has_dropped_nodes {
             let standing = &memory.standing;
             (votes(&|id| standing.contains(id) && members.contains(id)), votes(&|id| standing.contains(id)))
         } else {
             (total + if vote == DeviceVote::Cast { device } else { 0 }, configured.max(total))
         };
-        let expected = voters.max(total);
+        let expected = counted_votes.max(total);
         // votequorum(5) sets the quorum of a two-node cluster to 1, however many votes its nodes have.
         let is_two_node_sized = expected == 2 || (corosync.nodes.len() == 2 && expected == votes(&|_| true));
         let two_node = options.is_two_node() && is_two_node_sized;
         let tie = options.auto_tie_breaker
-            && here * 2 == voters
+            && present_votes * 2 == counted_votes
             && !memory.tie_unnoted
             && tie_breaker(options, &memory.last_quorate).is_some_and(|node| members.contains(&node))
             && memory.unseen.iter().all(|(_, node)| members.contains(node));
@@ -223,8 +230,9 @@ impl Count {
         };
         // The other half of the set can have neither a majority of it nor one of all nodes.
         let has_overall_majority = has_dropped_nodes && total * 2 > configured;
-        let outnumbers = has_overall_majority && here * 2 == voters && !options.auto_tie_breaker;
-        let enough = total > 0 && (two_node || tie || outnumbers || here * 2 > voters);
+        let outnumbers =
+            has_overall_majority && present_votes * 2 == counted_votes && !options.auto_tie_breaker;
+        let enough = total > 0 && (two_node || tie || outnumbers || present_votes * 2 > counted_votes);
         Count {
             configured,
             expected,
@@ -301,42 +309,42 @@ pub fn promise(config: &Config, memory: &Memory, view: ViewId, members: &BTreeSe
 /// Merges the memories of a new view's members. Each comes with the member's last view. `corosync` is the version of
 /// the corosync.conf that the new view uses.
 pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosync: u64) -> Memory {
-    let mut all = Memory::default();
+    let mut merged = Memory::default();
     let mut latest_view = ViewId::default();
     let mut before: BTreeMap<u64, &CorosyncConf> = BTreeMap::new();
     let mut is_conf_established = false;
     for (last, memory) in members {
         is_conf_established |=
             memory.corosync == corosync && memory.latest != ViewId::default() && memory.before.is_empty();
-        all.waited |= memory.waited;
-        all.met.extend(&memory.met);
-        all.unseen.extend(&memory.unseen);
+        merged.waited |= memory.waited;
+        merged.met.extend(&memory.met);
+        merged.unseen.extend(&memory.unseen);
         // Of different manual settings, that of the later view wins.
         if last >= latest_view {
-            (latest_view, all.ordered) = (last, memory.ordered);
+            (latest_view, merged.ordered) = (last, memory.ordered);
         }
         // Each quorate view shares a member with the one before it, so the latest memory is complete.
-        if memory.latest >= all.latest {
-            all.tie_unnoted = memory.tie_unnoted && (memory.latest > all.latest || all.tie_unnoted);
-            if memory.latest > all.latest {
-                all.next_standing.clear();
+        if memory.latest >= merged.latest {
+            merged.tie_unnoted = memory.tie_unnoted && (memory.latest > merged.latest || merged.tie_unnoted);
+            if memory.latest > merged.latest {
+                merged.next_standing.clear();
             }
-            all.next_standing.extend(&memory.next_standing);
-            all.latest = memory.latest;
-            all.last_quorate.clone_from(&memory.last_quorate);
-            all.standing.clone_from(&memory.standing);
+            merged.next_standing.extend(&memory.next_standing);
+            merged.latest = memory.latest;
+            merged.last_quorate.clone_from(&memory.last_quorate);
+            merged.standing.clone_from(&memory.standing);
         }
-        all.corosync = all.corosync.max(memory.corosync);
+        merged.corosync = merged.corosync.max(memory.corosync);
         before.extend(memory.before.iter().map(|old| (old.version, old)));
-        all.edited |= memory.edited && !memory.before.is_empty();
+        merged.edited |= memory.edited && !memory.before.is_empty();
     }
-    all.unseen.retain(|(view, _)| *view > all.latest);
-    all.unseen.sort_by_key(|(view, node)| (*node, std::cmp::Reverse(*view)));
-    all.unseen.dedup_by_key(|(_, node)| *node);
+    merged.unseen.retain(|(view, _)| *view > merged.latest);
+    merged.unseen.sort_by_key(|(view, node)| (*node, std::cmp::Reverse(*view)));
+    merged.unseen.dedup_by_key(|(_, node)| *node);
     if !is_conf_established {
-        all.before = before.into_values().cloned().collect();
+        merged.before = before.into_values().cloned().collect();
     }
-    all
+    merged
 }
 
 /// The memory after a view with this verdict was installed.

@@ -18,6 +18,7 @@ pub(crate) fn primitives(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     all.filter(|e| cib.name(*e) == "primitive").filter_map(|e| Some((cib.attr(e, "id")?, e)))
 }
 
+/// The primitive that a history belongs to.
 pub(crate) fn primitive(cib: &Cib, history: &str) -> Option<Element> {
     primitives(cib).find(|(id, _)| *id == base(history)).map(|(_, e)| e)
 }
@@ -112,12 +113,12 @@ impl Selection {
     pub fn matches_history(&self, history: &str) -> bool {
         self.primitives.contains(base(history))
             || self.instances.contains(history)
-            || self.bundles.iter().any(|bundle| is_part(bundle, history))
+            || self.bundles.iter().any(|bundle| belongs_to_bundle(bundle, history))
     }
 }
 
 /// `web-podman-0`, `web-ip-192.0.2.9` and `web-0` are parts of the bundle `web`.
-fn is_part(bundle: &str, id: &str) -> bool {
+fn belongs_to_bundle(bundle: &str, id: &str) -> bool {
     let Some(part) = id.strip_prefix(bundle).and_then(|rest| rest.strip_prefix('-')) else { return false };
     let number = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
     match part.split_once('-') {

@@ -15,6 +15,10 @@ use crate::{Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The first protocol version in which confirmations may overtake a backlog.
+const OVERTAKE_VERSION: u16 = 3;
+
+/// A message on the reliable channel between two nodes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Message {
     /// Proposes a view. A node that promises it leaves its current one.
@@ -35,7 +39,7 @@ pub enum Message {
     Ordered { view: ViewId, number: u64, entry: Entry },
     /// The sender's disk has this configuration, or has failed to write it.
     Stored { view: ViewId, stamp: Stamp, ok: bool },
-    /// The answer to a forwarded request (JSON of `api::core::Response`).
+    /// The DC's response to a forwarded request, as the JSON of a [`rhapsody_protocol::Response`].
     Answer { request: u64, response: String },
     /// The request arrived after the sender left this view, and was not handled.
     NotTaken { view: ViewId, request: u64 },
@@ -79,7 +83,9 @@ impl Message {
     pub(crate) fn may_overtake(&self, view: Option<&View>) -> bool {
         match self {
             Message::ViewPending => true,
-            Message::Confirm { .. } | Message::Confirmed { .. } => view.is_some_and(|view| view.version >= 3),
+            Message::Confirm { .. } | Message::Confirmed { .. } => {
+                view.is_some_and(|view| view.version >= OVERTAKE_VERSION)
+            }
             _ => false,
         }
     }
@@ -90,6 +96,7 @@ impl Message {
     }
 }
 
+/// The content of [`Message::Propose`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Proposal {
     pub view: ViewId,
@@ -112,6 +119,7 @@ pub struct FlushState {
     /// The member was the DC of `last_view`.
     pub was_dc: bool,
     pub quorum: Memory,
+    /// The member's disk fails to store changes.
     pub cannot_persist: bool,
     pub stamp: Stamp,
     /// The configuration is on its disk.
@@ -153,6 +161,7 @@ pub struct Ballot {
     pub seen_down: BTreeSet<NodeId>,
 }
 
+/// The content of [`Message::Install`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Install {
     pub view: View,
@@ -185,7 +194,7 @@ pub struct Install {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Submission {
     Entry(Entry),
-    /// A client's request (JSON of `api::core::Request`).
+    /// A client's request (the JSON of a [`rhapsody_protocol::Request`]).
     Request {
         request: u64,
         json: String,

@@ -10,6 +10,7 @@ pub(super) const OVERHEAD: usize = 160;
 const DATAGRAM: usize = PAYLOAD + OVERHEAD;
 const INITIAL: usize = 10 * DATAGRAM;
 const MINIMUM: usize = 3 * DATAGRAM;
+/// A round trip that exceeds the shortest one by more than this counts as congestion.
 const QUEUEING_MAX_MS: u64 = 100;
 /// A window that was not filled for this long is out of date, and is reset.
 const VALID_MS: u64 = 1000;

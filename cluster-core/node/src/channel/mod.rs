@@ -24,6 +24,8 @@ const QUEUE_BYTES_MAX: usize = 128 << 20;
 /// The maximum size of a message.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
 const ACK_DELAY_MS: u64 = 4;
+/// This many unacknowledged segments are acknowledged without the delay.
+const ACK_EVERY_SEGMENTS: u32 = 3;
 
 /// The queue to this peer is full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -37,6 +39,7 @@ pub struct Counters {
     pub resent: u64,
     pub received: u64,
     pub duplicates: u64,
+    /// Datagrams that were unreadable, or from an earlier incarnation or session.
     pub stale: u64,
 }
 
@@ -78,9 +81,10 @@ struct Segment {
     bytes: Vec<u8>,
 }
 
+/// One end of the stream to a peer. It performs no I/O, and all times are in monotonic milliseconds.
 #[derive(Default)]
 pub struct Channel {
-    mine: Incarnation,
+    own_incarnation: Incarnation,
     peer: Incarnation,
     // Sending.
     session: u64,
@@ -89,6 +93,7 @@ pub struct Channel {
     // Receiving.
     peer_session: u64,
     expected: u64,
+    /// Segments that have arrived after a gap.
     early: BTreeMap<u64, Segment>,
     partial: Vec<u8>,
     unacked: u32,
@@ -98,8 +103,8 @@ pub struct Channel {
 }
 
 impl Channel {
-    pub fn new(mine: Incarnation) -> Channel {
-        Channel { mine, session: 1, ..Channel::default() }
+    pub fn new(own_incarnation: Incarnation) -> Channel {
+        Channel { own_incarnation, session: 1, ..Channel::default() }
     }
 
     /// A new incarnation of the peer starts with empty streams.
@@ -112,6 +117,7 @@ impl Channel {
         }
     }
 
+    /// The peer's incarnation; 0 while it is unknown.
     pub fn peer(&self) -> Incarnation {
         self.peer
     }
@@ -145,6 +151,7 @@ impl Channel {
         self.unacked = 0;
     }
 
+    /// Queues a message. [`poll`](Self::poll) returns its datagrams.
     pub fn send(&mut self, message: &[u8]) -> Result<(), Full> {
         if self.sender.backlog_bytes + message.len() > QUEUE_BYTES_MAX || message.len() > MESSAGE_BYTES_MAX {
             return Err(Full);
@@ -167,7 +174,8 @@ impl Channel {
             self.counters.stale += 1;
             return Vec::new();
         };
-        if packet.to != self.mine || packet.from != self.peer || packet.session < self.peer_session {
+        if packet.to != self.own_incarnation || packet.from != self.peer || packet.session < self.peer_session
+        {
             self.counters.stale += 1;
             return Vec::new();
         }
@@ -200,7 +208,7 @@ impl Channel {
         }
         self.unacked += 1;
         let has_gap = number != self.expected || !self.early.is_empty();
-        let urgent = segment.last || has_gap || self.unacked >= 3;
+        let urgent = segment.last || has_gap || self.unacked >= ACK_EVERY_SEGMENTS;
         let at = if urgent { now } else { now + ACK_DELAY_MS };
         self.ack_at = Some(self.ack_at.map_or(at, |old| old.min(at)));
         self.early.insert(number, segment);
@@ -251,6 +259,7 @@ impl Channel {
         packets
     }
 
+    /// When to call [`poll`](Self::poll) at the latest.
     pub fn deadline(&self) -> Option<u64> {
         if self.peer == 0 {
             return None;
@@ -267,7 +276,7 @@ impl Channel {
             }
         }
         format::write(&Packet {
-            from: self.mine,
+            from: self.own_incarnation,
             to: self.peer,
             session: self.session,
             ack_session: self.peer_session,

@@ -66,11 +66,13 @@ impl Sender {
             return false;
         }
         self.acknowledged = self.acknowledged.max(ack);
-        let has = |n: &u64| *n < ack || (*n > ack && sack >> (*n - ack - 1) & 1 == 1);
+        let has_arrived = |n: &u64| *n < ack || (*n > ack && sack >> (*n - ack - 1) & 1 == 1);
         let reported = ..=ack + SACK_BITS;
         let flying = self.in_flight.range(reported).map(|(n, _)| *n);
-        let done: Vec<u64> = flying.chain(self.lost.range(reported).map(|(n, _)| *n)).filter(has).collect();
-        let newest = done.iter().filter_map(|n| self.in_flight.get(n)).max_by_key(|sent| sent.transmission);
+        let arrived: Vec<u64> =
+            flying.chain(self.lost.range(reported).map(|(n, _)| *n)).filter(has_arrived).collect();
+        let newest =
+            arrived.iter().filter_map(|n| self.in_flight.get(n)).max_by_key(|sent| sent.transmission);
         if let Some(sent) = newest {
             let rtt_ms = now.saturating_sub(sent.sent_at);
             if !sent.repeated {
@@ -84,7 +86,7 @@ impl Sender {
             self.probe_at = now + self.rtt.timeout_ms();
         }
         let mut has_advanced = false;
-        for number in done {
+        for number in arrived {
             let flying = self.in_flight.remove(&number).map(|sent| {
                 self.in_flight_bytes -= cost(&sent.segment);
                 self.window.on_acknowledged(sent.transmission, cost(&sent.segment));
@@ -156,6 +158,7 @@ impl Sender {
     }
 }
 
+/// The bytes that a segment takes of the congestion window.
 fn cost(segment: &Segment) -> usize {
     segment.bytes.len() + OVERHEAD
 }

@@ -15,10 +15,11 @@ use std::collections::BTreeSet;
 const TIMEOUT_MS: u64 = 8_000;
 
 pub(crate) struct Detaching {
+    /// The ids of the client requests that wait for the result.
     requests: Vec<u64>,
     pub deadline: u64,
     /// The view in which the others were asked.
-    asked_in: Option<ViewId>,
+    requested_in: Option<ViewId>,
     agreed: BTreeSet<NodeId>,
 }
 
@@ -30,16 +31,16 @@ impl Clients {
         }
         let others = cx.view().map(|view| view.ids()).unwrap_or_default();
         let nodes = &cx.status().nodes;
-        let leaves =
+        let is_shutting_down =
             |id: &NodeId| nodes.get(id).is_some_and(|state| state.attributes.contains_key("shutdown"));
         let others: BTreeSet<NodeId> =
-            others.into_iter().filter(|id| *id != cx.me() && !leaves(id)).collect();
-        let is_needed = cx.quorate() && !others.is_empty() && !cx.would_have_quorum(&others);
+            others.into_iter().filter(|id| *id != cx.me() && !is_shutting_down(id)).collect();
+        let is_needed_for_quorum = cx.quorate() && !others.is_empty() && !cx.would_have_quorum(&others);
         let refusal = match cx.lost_peer().map(|id| cx.name(id)) {
             Some(name) => Some(format!(
                 "{name} is lost and not fenced, and would not wait for this node; try again when it is fenced or back"
             )),
-            None if is_needed => Some(
+            None if is_needed_for_quorum => Some(
                 "without this node the others have no quorum and would stop what they run; bring more nodes up first".to_owned(),
             ),
             None => cx.watchdog.detach_refusal(&cx.watchdog_reads()),
@@ -49,20 +50,24 @@ impl Clients {
             return;
         }
         let deadline = cx.now.mono_ms + TIMEOUT_MS;
-        self.detaching =
-            Some(Detaching { requests: vec![request], deadline, asked_in: None, agreed: BTreeSet::new() });
+        self.detaching = Some(Detaching {
+            requests: vec![request],
+            deadline,
+            requested_in: None,
+            agreed: BTreeSet::new(),
+        });
     }
 
     pub fn tick_detaching(&mut self, cx: &mut Context) {
         let Some(detaching) = &self.detaching else { return };
         let timed_out = cx.now.mono_ms >= detaching.deadline;
-        let (asked_in, agreed) = (detaching.asked_in, detaching.agreed.clone());
+        let (requested_in, agreed) = (detaching.requested_in, detaching.agreed.clone());
         let (node, incarnation) = (cx.me(), cx.config.incarnation);
         let Some((view, members)) = cx.view().map(|view| (view.id, view.ids())) else {
             // Without a view, no member relies on this node and none can be asked.
             match cx.watchdog.detach_refusal(&cx.watchdog_reads()) {
                 _ if !timed_out => {}
-                Some(text) => self.answer_detaching(cx, &Response::Error(CoreError::Refused { text })),
+                Some(text) => self.respond_to_detach(cx, &Response::Error(CoreError::Refused { text })),
                 None => self.finish_detaching(cx),
             }
             return;
@@ -72,11 +77,11 @@ impl Clients {
             let text = "not all members agreed in time to wait for this node, or it still starts or stops \
                         something; nothing was changed"
                 .to_owned();
-            self.answer_detaching(cx, &Response::Error(CoreError::Refused { text }));
-        } else if asked_in != Some(view) {
+            self.respond_to_detach(cx, &Response::Error(CoreError::Refused { text }));
+        } else if requested_in != Some(view) {
             // Repeated in each view, because the entry may have been lost with the last one.
             if let Some(detaching) = &mut self.detaching {
-                detaching.asked_in = Some(view);
+                detaching.requested_in = Some(view);
                 detaching.agreed.clear();
             }
             cx.submit(Entry::Away { node, incarnation, detached: true });
@@ -100,19 +105,20 @@ impl Clients {
         for peer in cx.other_members() {
             cx.send(peer, Message::Leave);
         }
-        self.answer_detaching(cx, &Response::Done);
+        self.respond_to_detach(cx, &Response::Done);
         cx.output(Output::Exit(Exit::Detached));
     }
 
-    fn answer_detaching(&mut self, cx: &mut Context, response: &Response) {
+    fn respond_to_detach(&mut self, cx: &mut Context, response: &Response) {
         for id in self.detaching.take().map(|detaching| detaching.requests).unwrap_or_default() {
             cx.output(Output::Reply { id, response: response.clone() });
         }
     }
 
+    /// Records that a member has agreed to wait for this node.
     pub fn handle_will_wait(&mut self, cx: &Reads, from: NodeId, view: ViewId, incarnation: u64) {
         if let Some(detaching) = &mut self.detaching
-            && detaching.asked_in == Some(view)
+            && detaching.requested_in == Some(view)
             && incarnation == cx.config.incarnation
         {
             detaching.agreed.insert(from);

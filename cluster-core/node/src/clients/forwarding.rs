@@ -10,11 +10,13 @@ use crate::wire::{Message, Submission};
 use crate::{Incarnation, NodeId, Output};
 use rhapsody_protocol::{CoreError, FenceAction, Request, Response};
 
-/// How long a request may wait for a DC and its answer.
+/// How long a request may wait for a DC and its response.
 const TIMEOUT_MS: u64 = 30_000;
 /// How long the next view may take to report the fencing of the last DC.
 const FENCING_REPORT_MS: u64 = 20_000;
 pub(super) const PENDING_MAX: usize = 10_000;
+/// Added to the timeout of a fencing request, which may have to try several levels and devices.
+const FENCE_EXTRA_MS: u64 = 600_000;
 
 pub(super) struct Pending {
     request: Request,
@@ -26,7 +28,7 @@ pub(super) struct Pending {
     /// fails.
     uncertain_error: Option<CoreError>,
     /// The configuration that a DC has prepared for it, if this node has seen one.
-    made: Option<Stamp>,
+    prepared: Option<Stamp>,
     /// Another request's configuration, prepared in the view `sent_in`. Once that is in force, this request's base
     /// version is outdated.
     overtaken_by: Option<Stamp>,
@@ -50,15 +52,15 @@ impl Clients {
             cx.output(Output::Reply { id, response: Response::Error(CoreError::NotReady { text }) });
             return;
         }
-        let longer = match &request {
+        let extra_ms = match &request {
             Request::Wait { timeout_ms } => *timeout_ms,
-            Request::Fence { .. } => 600_000,
+            Request::Fence { .. } => FENCE_EXTRA_MS,
             // Slightly longer than the DC waits for stalled disks, so that the client receives the error that names
             // them.
             Request::Apply { .. } if cx.last_view().is_some() => STALL_MS + 5_000 - TIMEOUT_MS,
             _ => 0,
         };
-        let deadline = cx.now.mono_ms + TIMEOUT_MS + longer;
+        let deadline = cx.now.mono_ms + TIMEOUT_MS + extra_ms;
         let sent_in = ViewId::default();
         let pending = Pending {
             request,
@@ -66,7 +68,7 @@ impl Clients {
             sent_to: None,
             sent_in,
             uncertain_error: None,
-            made: None,
+            prepared: None,
             overtaken_by: None,
         };
         self.pending.insert(id, pending);
@@ -85,19 +87,19 @@ impl Clients {
         pending.sent_in = view;
         pending.overtaken_by = None;
         pending.note_prepared(&cx.replica.newest().stamp);
-        let (request, made) = (pending.request.clone(), pending.made.clone());
+        let (request, prepared) = (pending.request.clone(), pending.prepared.clone());
         if dc == me {
-            cx.emit(Effect::Request(Origin { node: me, request: id }, request, made));
+            cx.emit(Effect::Request(Origin { node: me, request: id }, request, prepared));
         } else {
-            let submission = Submission::Request { request: id, json: request.to_json(), made };
+            let submission = Submission::Request { request: id, json: request.to_json(), made: prepared };
             cx.send(dc, Message::Submit { view, submission });
         }
     }
 
     pub fn on_prepared(&mut self, cx: &Reads, origin: Option<Origin>, stamp: &Stamp) {
-        let mine = origin.filter(|origin| origin.node == cx.me());
-        if let Some(pending) = mine.and_then(|origin| self.pending.get_mut(&origin.request)) {
-            pending.made = Some(stamp.clone());
+        let local_origin = origin.filter(|origin| origin.node == cx.me());
+        if let Some(pending) = local_origin.and_then(|origin| self.pending.get_mut(&origin.request)) {
+            pending.prepared = Some(stamp.clone());
         }
         let in_view = self.pending.values_mut().filter(|pending| cx.view_id() == Some(pending.sent_in));
         in_view.for_each(|pending| pending.note_prepared(stamp));
@@ -120,7 +122,7 @@ impl Clients {
         let (me, until) = (cx.me(), cx.now.mono_ms + FENCING_REPORT_MS);
         let lost: Vec<u64> =
             self.pending.iter().filter(|(_, p)| p.sent_to != Some(dc)).map(|(id, _)| *id).collect();
-        let mut ids = Vec::new();
+        let mut orphaned = Vec::new();
         for id in lost {
             let fences_dc = self.pending.get(&id).is_some_and(|pending| cx.awaits_fencing(pending));
             let Some(pending) = self.pending.get_mut(&id) else { continue };
@@ -132,17 +134,17 @@ impl Clients {
             let lineage = &cx.replica.committed().lineage;
             let is_overtaken = cx.quorate()
                 && pending.overtaken_by.as_ref().is_some_and(|stamp| lineage.has_gone_on_from(stamp));
-            let only_waited =
-                pending.made.is_none() && (is_overtaken || pending.sent_to.is_some_and(|(to, _)| to == me));
-            cover!(OvertakenChangeResent, only_waited && is_overtaken);
+            let was_never_prepared = pending.prepared.is_none()
+                && (is_overtaken || pending.sent_to.is_some_and(|(to, _)| to == me));
+            cover!(OvertakenChangeResent, was_never_prepared && is_overtaken);
             let repeatable = match &pending.request {
-                Request::Apply { patch, .. } => patch.is_empty() || only_waited,
+                Request::Apply { patch, .. } => patch.is_empty() || was_never_prepared,
                 Request::Fence { .. } | Request::ConfirmFenced { .. } => false,
                 _ => true,
             };
-            ids.push((id, pending.sent_to.is_some(), repeatable));
+            orphaned.push((id, pending.sent_to.is_some(), repeatable));
         }
-        for (id, was_sent, repeatable) in ids {
+        for (id, was_sent, repeatable) in orphaned {
             if was_sent && !repeatable {
                 let text =
                     "the DC was lost while it handled this request; look whether it is done".to_owned();
@@ -171,9 +173,9 @@ impl Clients {
 
     pub fn tick(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let late: Vec<u64> =
+        let expired: Vec<u64> =
             self.pending.iter().filter(|(_, p)| now >= p.deadline).map(|(id, _)| *id).collect();
-        for id in late {
+        for id in expired {
             let Some(pending) = self.pending.get(&id) else { continue };
             let error = match pending.sent_to {
                 Some(_) => CoreError::Timeout,
@@ -183,7 +185,8 @@ impl Clients {
         }
     }
 
-    pub fn answer(&mut self, cx: &mut Context, origin: Origin, response: Response) {
+    /// Sends the DC's response to the node on which the client waits.
+    pub fn respond(&mut self, cx: &mut Context, origin: Origin, response: Response) {
         if origin.node == cx.me() {
             return self.conclude(cx, origin.request, response);
         }
@@ -191,24 +194,25 @@ impl Clients {
         cx.send(origin.node, Message::Answer { request: origin.request, response });
     }
 
-    pub fn handle_answer(&mut self, cx: &mut Context, request: u64, response: &str) {
+    pub fn handle_response(&mut self, cx: &mut Context, request: u64, response: &str) {
         if let Ok(response) = Response::from_json(response) {
             self.conclude(cx, request, response);
         }
     }
 
-    /// Retries a change whenever it is lost with a view. It names its base version, so it cannot apply twice. If the
-    /// next view may have adopted it, that view's DC confirms it.
+    /// Passes the DC's response to the client, except that a change which was lost with a view is retried. A change
+    /// names its base version, so it cannot apply twice. If the next view may have adopted it, that view's DC confirms
+    /// it.
     fn conclude(&mut self, cx: &mut Context, id: u64, response: Response) {
-        let held = cx.replica.committed().stamp.version();
+        let committed = cx.replica.committed().stamp.version();
         let Some(pending) = self.pending.get_mut(&id) else { return };
         let is_adopted =
-            pending.made.is_some() && matches!(response, Response::Error(CoreError::Uncertain { .. }));
-        let is_open = matches!(&pending.request,
-            Request::Apply { base, force: false, .. } if is_adopted || (base.admin_epoch, base.epoch) == held);
+            pending.prepared.is_some() && matches!(response, Response::Error(CoreError::Uncertain { .. }));
+        let may_retry = matches!(&pending.request,
+            Request::Apply { base, force: false, .. } if is_adopted || (base.admin_epoch, base.epoch) == committed);
         match response {
             Response::Error(error @ (CoreError::NotReady { .. } | CoreError::Uncertain { .. }))
-                if is_open
+                if may_retry
                     && (pending.uncertain_error.is_none()
                         || matches!(error, CoreError::Uncertain { .. })) =>
             {

@@ -1,4 +1,4 @@
-//! Requests of this node's clients that wait for an answer.
+//! Requests of this node's clients that wait for a response.
 //!
 //! Reads are answered at once from the local replica. Everything else is forwarded to the DC, except for reloading
 //! corosync.conf and detaching.
@@ -8,7 +8,7 @@ mod forwarding;
 mod queries;
 mod reload;
 
-use crate::context::{PartContext, extends};
+use crate::context::{ComponentContext, extends};
 use crate::fencer::Fencer;
 use crate::invariant::{Checked, ensure};
 use crate::local::LocalOperations;
@@ -48,10 +48,10 @@ pub(crate) enum Effect {
     /// The next process must obey `wait_for_all`.
     WaitForAllAgain,
     /// The DC has dismissed this node, which is not shutting down. A new view makes it expected again.
-    Stay,
+    DismissedUnexpectedly,
 }
 
-pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
 impl Clients {
     pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
@@ -74,7 +74,7 @@ impl Clients {
     /// Announces the shutdown and exits, once the DC has stopped all resources here.
     fn on_dismissed(&mut self, cx: &mut Context) {
         if !cx.local.is_leaving() && !cx.local.own_state().attributes.contains_key("shutdown") {
-            return cx.emit(Effect::Stay);
+            return cx.emit(Effect::DismissedUnexpectedly);
         }
         let peers: Vec<NodeId> =
             cx.config.corosync.nodes.iter().map(|p| p.id).filter(|id| *id != cx.me()).collect();

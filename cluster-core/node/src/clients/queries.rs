@@ -17,14 +17,14 @@ impl Reads<'_> {
             .corosync
             .nodes
             .iter()
-            .map(|p| Member {
-                id: p.id,
-                name: p.name.clone(),
+            .map(|peer| Member {
+                id: peer.id,
+                name: peer.name.clone(),
                 addresses: Vec::new(),
-                online: view.is_some_and(|v| v.members.contains_key(&p.id)),
-                incarnation: view.and_then(|v| v.members.get(&p.id).copied()).unwrap_or(0),
-                cannot_persist: view.is_some_and(|v| v.cannot_persist.contains(&p.id))
-                    || (p.id == self.me() && self.replica.disk_is_failing()),
+                online: view.is_some_and(|v| v.members.contains_key(&peer.id)),
+                incarnation: view.and_then(|v| v.members.get(&peer.id).copied()).unwrap_or(0),
+                cannot_persist: view.is_some_and(|v| v.cannot_persist.contains(&peer.id))
+                    || (peer.id == self.me() && self.replica.disk_is_failing()),
                 links: Vec::new(),
                 link_numbers: Vec::new(),
             })
@@ -37,33 +37,34 @@ impl Reads<'_> {
         }
     }
 
+    /// The data for `quorum status`.
     pub fn quorum_figures(&self) -> Response {
         let alone = std::collections::BTreeSet::from([self.me()]);
         let mut ids = self.view().map_or(alone, |v| v.ids());
         // A node that has shut down does not count, even before the next view.
-        let members = ids.len();
+        let member_count = ids.len();
         ids.retain(|id| !self.membership.has_left(self, *id));
-        let q = match self.view().filter(|_| ids.len() == members) {
+        let verdict = match self.view().filter(|_| ids.len() == member_count) {
             Some(view) => view.quorum.clone(),
             None => crate::quorum::judge(&self.config, self.quorum_memory(), &ids),
         };
         let quorate = self.quorate();
         Response::Quorum(Quorum {
             quorate,
-            expected_votes: q.expected,
-            highest_expected: q.highest_expected,
-            total_votes: q.total + if self.view().is_some() { self.device_votes() } else { 0 },
-            quorum: q.quorum,
-            flags: q.flags.into_iter().filter(|f| quorate || f != "Quorate").collect(),
+            expected_votes: verdict.expected,
+            highest_expected: verdict.highest_expected,
+            total_votes: verdict.total + if self.view().is_some() { self.device_votes() } else { 0 },
+            quorum: verdict.quorum,
+            flags: verdict.flags.into_iter().filter(|flag| quorate || flag != "Quorate").collect(),
             view: self.view().map_or(0, |v| v.id.counter),
             members: ids
                 .iter()
                 .filter_map(|id| self.config.peer(*id))
-                .map(|p| QuorumMember {
-                    id: p.id,
-                    name: p.name.clone(),
-                    votes: p.votes,
-                    local: p.id == self.me(),
+                .map(|peer| QuorumMember {
+                    id: peer.id,
+                    name: peer.name.clone(),
+                    votes: peer.votes,
+                    local: peer.id == self.me(),
                 })
                 .collect(),
         })
@@ -75,10 +76,10 @@ impl Reads<'_> {
             .nodes
             .iter()
             .map(|(id, state)| (self.name(*id), state))
-            .filter(|(n, _)| node.is_none_or(|want| want == n))
-            .filter_map(|(n, state)| {
+            .filter(|(node_name, _)| node.is_none_or(|wanted_name| wanted_name == node_name))
+            .filter_map(|(node_name, state)| {
                 let value = state.latest(name)?.to_owned();
-                Some(AttributeValue { node: n, name: name.to_owned(), value: Some(value) })
+                Some(AttributeValue { node: node_name, name: name.to_owned(), value: Some(value) })
             })
             .collect();
         Response::Attributes { values }

@@ -18,17 +18,17 @@ impl Clients {
     /// Handles a request to put this node's corosync.conf, which the daemon has read, in force.
     pub fn handle_reload(&mut self, cx: &mut Context, id: u64, corosync: CorosyncConf) {
         let in_force = cx.config.corosync.version;
-        let newer = corosync.version > in_force;
-        let refusal = if let Some(text) = cx.device_change_refusal(&corosync).filter(|_| newer) {
+        let is_newer = corosync.version > in_force;
+        let refusal = if let Some(text) = cx.device_change_refusal(&corosync).filter(|_| is_newer) {
             cover!(DeviceChangeRefused);
             Some(CoreError::Refused { text: text.to_owned() })
-        } else if newer && cx.would_stay_without_quorum(&corosync) {
+        } else if is_newer && cx.would_stay_without_quorum(&corosync) {
             let text = "this part of the cluster has no quorum, and the new corosync.conf changes the quorum: it applies once a quorum of the nodes has it. Bring more nodes up; where they are gone for \
                         good, 'rhapsody quorum expected-votes' says how many votes are left";
             Some(CoreError::Refused { text: text.to_owned() })
         } else if cx.view().is_none() {
             Some(CoreError::NotReady { text: "no view is installed; try again".to_owned() })
-        } else if !newer && corosync.text != cx.config.corosync.text {
+        } else if !is_newer && corosync.text != cx.config.corosync.text {
             let text = format!(
                 "corosync.conf was changed, but its config_version {} is not greater than the {in_force} in force; \
                  'rhapsody cluster sync corosync' makes it the newest and sends it to all nodes",
@@ -40,7 +40,7 @@ impl Clients {
         };
         match refusal {
             Some(error) => cx.output(Output::Reply { id, response: Response::Error(error) }),
-            None if !newer => cx.output(Output::Reply { id, response: Response::Done }),
+            None if !is_newer => cx.output(Output::Reply { id, response: Response::Done }),
             None => self.submit_reload(cx, id, corosync),
         }
     }

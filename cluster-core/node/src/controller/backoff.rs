@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 const DELAY_FIRST_MS: u64 = 100;
 /// The limit is short, because a resource may have to reach its `migration-threshold` before it moves.
 const DELAY_MAX_MS: u64 = 5_000;
+/// A failure that comes this long after the last retry time starts again with the first delay.
 const FORGET_MS: u64 = 60_000;
 
 /// The delayed operations, by node, resource and operation key.
@@ -35,7 +36,7 @@ impl Backoff {
 
     /// After a cleanup the administrator expects an attempt at once.
     pub fn reset(&mut self, node: NodeId, resource: &str) {
-        self.0.retain(|key, _| key.0 != node || key.1 != resource);
+        self.0.retain(|(failed_on, id, _), _| *failed_on != node || id != resource);
     }
 
     pub fn retry_at(&self, node: NodeId, resource: &str, key: &str) -> Option<u64> {

@@ -39,9 +39,10 @@ pub(crate) struct ChangeRequest {
     pub base: Option<ConfigVersion>,
     pub force: bool,
     pub user: Option<String>,
-    /// The configuration that an earlier view prepared for this request. If the current one descends from it, an empty
-    /// change is made. The disks then have the first change as of this view, and no other can win against it.
-    pub made: Option<Stamp>,
+    /// The configuration that an earlier view prepared for this request. If the current configuration descends from it,
+    /// the DC commits an empty change. The disks then hold the request's change as of this view, so no copy from an
+    /// earlier view can outrank it.
+    pub prepared: Option<Stamp>,
 }
 
 pub(super) struct Preparing {
@@ -49,7 +50,9 @@ pub(super) struct Preparing {
     /// The view that prepared it, or adopted it last.
     pub view: ViewId,
     pub origin: Option<Origin>,
+    /// The members whose disks have stored the change.
     pub stored: BTreeSet<NodeId>,
+    /// The members whose disks have failed to store it.
     pub refused: BTreeSet<NodeId>,
     pub since: u64,
     pub force: bool,
@@ -65,7 +68,7 @@ impl Changes {
     }
 
     pub fn preparing(&self) -> Option<&Preparing> {
-        if let Stage::Preparing(p) = &self.stage { Some(p) } else { None }
+        if let Stage::Preparing(change) = &self.stage { Some(change) } else { None }
     }
 }
 
@@ -76,13 +79,17 @@ impl Controller {
             return Some(cx.now.mono_ms);
         }
         let race_until = cx.fence_race_until();
-        let due = changes.preparing().filter(|_| cx.counts_by_the_view());
-        let next = |p: &Preparing| match cx.slow_disks_at(p) {
+        let due = changes.preparing().filter(|_| cx.view_uses_current_conf());
+        let next_decision_at = |change: &Preparing| match cx.slow_disks_at(change) {
             at if at > cx.now.mono_ms => at,
-            at => at.max(p.since + STALL_MS),
+            at => at.max(change.since + STALL_MS),
         };
-        let due = due.map(|p| {
-            if race_until > cx.now.mono_ms { race_until } else { p.recording_until.unwrap_or(next(p)) }
+        let due = due.map(|change| {
+            if race_until > cx.now.mono_ms {
+                race_until
+            } else {
+                change.recording_until.unwrap_or(next_decision_at(change))
+            }
         });
         due.or(Some(race_until.max(cx.durability_deadline())).filter(|at| *at > cx.now.mono_ms))
     }
@@ -98,7 +105,7 @@ impl Controller {
         };
         if let Some(error) = refusal {
             if let Some(origin) = origin {
-                cx.answer(origin, Response::Error(error));
+                cx.respond(origin, Response::Error(error));
             }
             return;
         }
@@ -109,6 +116,7 @@ impl Controller {
         self.next_change(cx);
     }
 
+    /// Validates or prepares the first queued change, unless it has to wait.
     pub fn next_change(&mut self, cx: &mut Context) {
         // The loser of a fence race would bring the change back on its disk.
         let is_from_client = self.changes.queue.front().is_some_and(|request| request.origin.is_some());
@@ -124,10 +132,11 @@ impl Controller {
         self.worked_in_step = true;
         let origin = request.origin;
         if let (Err(error), Some(origin)) = (self.advance_change(cx, request), origin) {
-            cx.answer(origin, Response::Error(error));
+            cx.respond(origin, Response::Error(error));
         }
     }
 
+    /// Takes the request one stage further: validates it, or prepares it if it is validated already.
     fn advance_change(&mut self, cx: &mut Context, request: ChangeRequest) -> Result<(), CoreError> {
         let stage = std::mem::take(&mut self.changes.stage);
         // The change may have been queued in an earlier view, which had quorum.
@@ -135,11 +144,12 @@ impl Controller {
             return Err(CoreError::NoQuorum);
         }
         let current = cx.replica.committed();
-        let now = ConfigVersion { admin_epoch: current.stamp.admin_epoch, epoch: current.stamp.epoch };
+        let current_version =
+            ConfigVersion { admin_epoch: current.stamp.admin_epoch, epoch: current.stamp.epoch };
         let is_already_applied =
-            request.made.as_ref().is_some_and(|stamp| current.lineage.has_gone_on_from(stamp));
-        if !is_already_applied && request.base.is_some_and(|base| base != now) {
-            return Err(CoreError::Stale { now });
+            request.prepared.as_ref().is_some_and(|stamp| current.lineage.has_gone_on_from(stamp));
+        if !is_already_applied && request.base.is_some_and(|base| base != current_version) {
+            return Err(CoreError::Stale { now: current_version });
         }
         let Some(view) = cx.view().map(|v| v.id) else {
             return Err(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
@@ -148,7 +158,7 @@ impl Controller {
         {
             let refusal =
                 cx.fence_race_refusal(&current.cib).map(|text| Response::Error(CoreError::Refused { text }));
-            cx.answer(origin, refusal.unwrap_or(Response::Done));
+            cx.respond(origin, refusal.unwrap_or(Response::Done));
             return Ok(());
         }
         if let Some(view) = cx.view().filter(|_| cx.awaits_disks()) {
@@ -217,17 +227,17 @@ impl Controller {
         });
         cx.sequence(Entry::Prepare { stamp, change, origin: request.origin });
         if planted!(cx.config, AcknowledgesBeforeSync)
-            && let Stage::Preparing(p) = std::mem::take(&mut self.changes.stage)
+            && let Stage::Preparing(change) = std::mem::take(&mut self.changes.stage)
         {
-            cx.sequence(Entry::Commit { stamp: p.stamp.clone() });
-            self.answer_change(cx, p.origin, &p.stamp);
+            cx.sequence(Entry::Commit { stamp: change.stamp.clone() });
+            self.respond_applied(cx, change.origin, &change.stamp);
         }
     }
 
-    pub(super) fn answer_change(&mut self, cx: &mut Context, origin: Option<Origin>, stamp: &Stamp) {
+    pub(super) fn respond_applied(&mut self, cx: &mut Context, origin: Option<Origin>, stamp: &Stamp) {
         if let Some(origin) = origin {
             let version = ConfigVersion { admin_epoch: stamp.admin_epoch, epoch: stamp.epoch };
-            cx.answer(origin, Response::Applied { version });
+            cx.respond(origin, Response::Applied { version });
         }
     }
 
@@ -238,7 +248,7 @@ impl Controller {
             || self
                 .changes
                 .preparing()
-                .is_some_and(|p| p.recording_until.is_some() || now >= cx.slow_disks_at(p))
+                .is_some_and(|change| change.recording_until.is_some() || now >= cx.slow_disks_at(change))
         {
             self.decide_change(cx);
         }
@@ -247,8 +257,8 @@ impl Controller {
     pub(super) fn check_changes(&self, cx: &Reads) -> Checked {
         match &self.changes.stage {
             Stage::Validated(_) => ensure(!self.changes.queue.is_empty(), "a validated change is queued"),
-            Stage::Preparing(p) if cx.is_dc() => {
-                ensure(cx.replica.newest().stamp == p.stamp, "the replica has the prepared change")
+            Stage::Preparing(change) if cx.is_dc() => {
+                ensure(cx.replica.newest().stamp == change.stamp, "the replica has the prepared change")
             }
             _ => Ok(()),
         }
@@ -263,7 +273,7 @@ impl Reads<'_> {
     }
 
     /// False after a new corosync.conf was adopted: the next view determines which votes are a quorum.
-    pub(super) fn counts_by_the_view(&self) -> bool {
+    pub(super) fn view_uses_current_conf(&self) -> bool {
         self.view().is_some_and(|view| view.corosync == self.config.corosync.version)
     }
 
@@ -271,12 +281,14 @@ impl Reads<'_> {
     /// at least in memory, and reports a slow disk itself. If it is silent, it is lost or still receiving the change.
     pub(super) fn slow_disks_at(&self, change: &Preparing) -> u64 {
         let lost_ms = SLOW_MS + self.token_ms() + self.net().consensus_ms;
-        change.since
-            + match self.has_both_nodes() {
-                false => SLOW_MS,
-                true if change.committed => lost_ms,
-                true => lost_ms.max(STALL_MS),
-            }
+        let wait_ms = if !self.has_both_nodes() {
+            SLOW_MS
+        } else if change.committed {
+            lost_ms
+        } else {
+            lost_ms.max(STALL_MS)
+        };
+        change.since + wait_ms
     }
 
     /// Whether a request that changes nothing must still be written, once in a view.
@@ -325,16 +337,16 @@ impl Reads<'_> {
     /// Raises the epoch and records the author.
     fn finish_cib(&self, cib: &mut Cib, user: Option<&str>, origin: Option<Origin>) {
         let before = &self.replica.committed().stamp;
-        let asked = cib.version();
-        let epoch = if asked.admin_epoch > before.admin_epoch {
-            asked.epoch
+        let requested = cib.version();
+        let epoch = if requested.admin_epoch > before.admin_epoch {
+            requested.epoch
         } else {
-            asked.epoch.max(before.epoch + 1 + self.epochs_to_skip())
+            requested.epoch.max(before.epoch + 1 + self.epochs_to_skip())
         };
-        cib.set_version(Version::new(asked.admin_epoch.max(before.admin_epoch), epoch, 0));
+        cib.set_version(Version::new(requested.admin_epoch.max(before.admin_epoch), epoch, 0));
         let root = cib.root();
         cib.set_attr(root, "cib-last-written", &time::format_ctime(self.wall_s(), 0));
-        let node = origin.map_or(self.me(), |o| o.node);
+        let node = origin.map_or(self.me(), |origin| origin.node);
         cib.set_attr(root, "update-origin", &self.name(node));
         cib.set_client("rhapsody");
         cib.set_attr(root, "update-user", user.unwrap_or("root"));

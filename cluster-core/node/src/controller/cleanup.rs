@@ -20,7 +20,7 @@ pub(crate) struct Cleanup {
     /// The operation, as it appears in the name of a fail count: `monitor_10000`.
     pub operation: Option<String>,
     /// A refresh, which also erases histories without failures.
-    pub all: bool,
+    pub is_refresh: bool,
 }
 
 impl Context<'_> {
@@ -34,12 +34,13 @@ impl Context<'_> {
         }
     }
 
+    /// Sequences the entries that erase the selected histories and fail counts, and responds to the client.
     pub(super) fn clean(&mut self, origin: Origin, request: Cleanup) {
-        let only = match &request.node {
+        let only_node = match &request.node {
             Some(name) => match self.id_of(name) {
                 Some(id) => Some(id),
                 None => {
-                    self.answer(origin, Response::Error(CoreError::UnknownNode { node: name.clone() }));
+                    self.respond(origin, Response::Error(CoreError::UnknownNode { node: name.clone() }));
                     return;
                 }
             },
@@ -49,105 +50,117 @@ impl Context<'_> {
         // copy and not fence.
         let mut online: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
         // A dismissed node stays a member until the next view.
-        let stays = |state: &NodeState| !state.detached && state.expected;
+        let is_staying = |state: &NodeState| !state.detached && state.expected;
         cover!(
             RefreshSkipsDismissedNode,
             online.iter().any(|id| self.state_of(*id).is_some_and(|s| !s.expected))
         );
-        online.retain(|id| self.state_of(*id).is_none_or(stays));
+        online.retain(|id| self.state_of(*id).is_none_or(is_staying));
         // The exception is a refresh that releases a shutdown lock.
         let is_locked = |id: &NodeId| {
             let state = self.state_of(*id).filter(|state| !state.expected && !state.detached);
             let mut locks = state.iter().flat_map(|state| state.resources.values());
-            request.all && request.resource.is_some() && locks.any(|history| history.shutdown_lock.is_some())
+            request.is_refresh
+                && request.resource.is_some()
+                && locks.any(|history| history.shutdown_lock.is_some())
         };
-        if let Some(id) = only.filter(|id| !online.contains(id) && !is_locked(id)) {
+        if let Some(id) = only_node.filter(|id| !online.contains(id) && !is_locked(id)) {
             let text = format!(
                 "{} is not online, and what may still run there must not be forgotten; try again when it is back",
                 self.name(id)
             );
-            self.answer(origin, Response::Error(CoreError::Refused { text }));
+            self.respond(origin, Response::Error(CoreError::Refused { text }));
             return;
         }
-        let is_selected = |id: &NodeId| only.map_or_else(|| online.contains(id), |only| only == *id);
+        let is_selected = |id: &NodeId| only_node.map_or_else(|| online.contains(id), |only| only == *id);
         let selection = request.resource.as_ref().map(|name| {
             Selection::of(self.cib(), name, request.strict).unwrap_or_else(|| Selection::removed(name))
         });
-        let selects = |rsc: &str| selection.as_ref().is_none_or(|selection| selection.matches_history(rsc));
+        let selects = |history_id: &str| {
+            selection.as_ref().is_none_or(|selection| selection.matches_history(history_id))
+        };
         let nodes = &self.status().nodes;
         if let (Some(selection), Some(name)) = (&selection, &request.resource)
             && !selection.configured
             && !nodes
                 .values()
                 .flat_map(|state| state.resources.keys())
-                .any(|rsc| selection.matches_history(rsc))
+                .any(|history_id| selection.matches_history(history_id))
         {
             let resource = name.clone();
-            self.answer(origin, Response::Error(CoreError::UnknownResource { resource }));
+            self.respond(origin, Response::Error(CoreError::UnknownResource { resource }));
             return;
         }
         // To rename a running resource, the user refreshes its old name in maintenance mode, which releases it.
         let cib = self.cib();
         let in_maintenance = self.options().maintenance_mode();
-        let releases = request.all
+        let releases = request.is_refresh
             && in_maintenance
             && selection.as_ref().is_some_and(|selection| !selection.configured);
         let runs_selected = |state: &NodeState| {
-            state.resources.iter().any(|(rsc, history)| selects(rsc) && history.shows_active())
+            state.resources.iter().any(|(history_id, history)| selects(history_id) && history.shows_active())
         };
-        let mut absent = nodes.iter().filter(|(id, _)| only.is_none() && !online.contains(id));
+        let mut absent = nodes.iter().filter(|(id, _)| only_node.is_none() && !online.contains(id));
         if let Some((id, _)) = absent.find(|(_, state)| releases && runs_selected(state)) {
             let text = format!(
                 "it runs on {}, which is not online and would stop it; try again when that is back",
                 self.name(*id)
             );
-            return self.answer(origin, Response::Error(CoreError::Refused { text }));
+            return self.respond(origin, Response::Error(CoreError::Refused { text }));
         }
         // A deleted, active resource keeps its history unless it was renamed, so that the user can still name it.
-        let is_orphan = |rsc: &str, history: &History| {
-            in_maintenance && selection.is_none() && history.shows_active() && !is_configured(cib, rsc)
+        let is_orphan = |history_id: &str, history: &History| {
+            in_maintenance && selection.is_none() && history.shows_active() && !is_configured(cib, history_id)
         };
         let operation = request.operation.as_deref();
-        let mut forget = Vec::new();
+        let mut to_erase = Vec::new();
         for (id, state) in nodes.iter().filter(|(id, _)| is_selected(id)) {
-            for (rsc, history) in state.resources.iter().filter(|(rsc, _)| selects(rsc)) {
-                let failed = history.ops.values().any(|op| {
-                    let this = operation.is_none_or(|o| o == format!("{}_{}", op.task, op.interval_ms));
-                    this && op.has_failed()
+            for (history_id, history) in state.resources.iter().filter(|(history_id, _)| selects(history_id))
+            {
+                let has_failed = history.ops.values().any(|op| {
+                    let is_selected_operation =
+                        operation.is_none_or(|wanted| wanted == format!("{}_{}", op.task, op.interval_ms));
+                    is_selected_operation && op.has_failed()
                 }) || state.attributes.keys().any(|name| {
                     let rest = name.strip_prefix("fail-count-").and_then(|r| r.rsplit_once('#'));
-                    rest.is_some_and(|(r, op)| base(r) == base(rsc) && operation.is_none_or(|o| o == op))
+                    rest.is_some_and(|(r, op)| {
+                        base(r) == base(history_id) && operation.is_none_or(|wanted| wanted == op)
+                    })
                 });
                 cover!(
                     RefreshSparesMigrationTarget,
-                    self.is_migrating_to(*id, rsc, |source| !is_selected(&source))
+                    self.is_migrating_to(*id, history_id, |source| !is_selected(&source))
                 );
+                // An absent node's history is erased only to release a shutdown lock.
                 let is_safe = online.contains(id) || history.shutdown_lock.is_some();
-                let is_orphan = is_orphan(rsc, history);
-                let is_renamed = request.all && is_orphan && is_found_by_another_name(cib, state, history);
-                if (failed || is_renamed || (request.all && !is_orphan))
+                let is_orphan = is_orphan(history_id, history);
+                let is_renamed =
+                    request.is_refresh && is_orphan && is_found_by_another_name(cib, state, history);
+                if (has_failed || is_renamed || (request.is_refresh && !is_orphan))
                     && is_safe
-                    && !self.is_migrating_to(*id, rsc, |source| !is_selected(&source))
+                    && !self.is_migrating_to(*id, history_id, |source| !is_selected(&source))
                 {
-                    forget.push((*id, rsc.clone(), releases || is_renamed));
+                    to_erase.push((*id, history_id.clone(), releases || is_renamed));
                 }
             }
         }
         // The names of fail counts may lack the instance number.
         let is_single_instance = selection.is_some_and(|selection| !selection.instances.is_empty());
-        for (node, rsc, releases) in forget {
-            for entry in
-                self.clear_failures(node, if is_single_instance { &rsc } else { base(&rsc) }, operation)
-            {
+        for (node, history_id, releases) in to_erase {
+            for entry in self.clear_failures(
+                node,
+                if is_single_instance { &history_id } else { base(&history_id) },
+                operation,
+            ) {
                 self.sequence(entry);
             }
             if releases {
-                let (resource, slot) = (rsc.clone(), Some(started::SLOT.to_owned()));
+                let (resource, slot) = (history_id.clone(), Some(started::SLOT.to_owned()));
                 self.sequence(Entry::Forget { node, resource, slot, transition_key: None });
             }
-            self.sequence(Entry::Forget { node, resource: rsc, slot: None, transition_key: None });
+            self.sequence(Entry::Forget { node, resource: history_id, slot: None, transition_key: None });
         }
-        self.answer(origin, Response::Done);
+        self.respond(origin, Response::Done);
     }
 }
 

@@ -11,8 +11,8 @@ use rhapsody_protocol::PRIVATE;
 
 impl Controller {
     /// Starts or restarts the attribute's timer.
-    pub(super) fn dampen(&mut self, cx: &Reads, name: &str, held: &str) {
-        let (delay_ms, now) = (parse_dampened(held).0, cx.now.mono_ms);
+    pub(super) fn dampen(&mut self, cx: &Reads, name: &str, encoded: &str) {
+        let (delay_ms, now) = (parse_dampened(encoded).0, cx.now.mono_ms);
         if delay_ms != PRIVATE {
             self.dampened.insert(name.to_owned(), now.saturating_add(delay_ms));
         }
@@ -20,12 +20,12 @@ impl Controller {
 
     /// Starts timers for the dampened values that this DC does not know yet.
     pub(super) fn adopt_dampened(&mut self, cx: &Reads) {
-        let all = cx.status().nodes.values().flat_map(|state| &state.attributes);
-        let held =
-            all.filter_map(|(name, held)| Some((name.strip_prefix(DAMPENED)?.to_owned(), held.clone())));
+        let node_attributes = cx.status().nodes.values().flat_map(|state| &state.attributes);
+        let dampened = node_attributes
+            .filter_map(|(name, encoded)| Some((name.strip_prefix(DAMPENED)?.to_owned(), encoded.clone())));
         let is_new = |(name, _): &(String, String)| !self.dampened.contains_key(name);
-        for (name, held) in held.filter(is_new).collect::<Vec<_>>() {
-            self.dampen(cx, &name, &held);
+        for (name, encoded) in dampened.filter(is_new).collect::<Vec<_>>() {
+            self.dampen(cx, &name, &encoded);
         }
     }
 

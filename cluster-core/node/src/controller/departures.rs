@@ -14,6 +14,7 @@ use rhapsody_transition::{Action, ActionKind};
 use std::collections::BTreeMap;
 
 impl Controller {
+    /// Sequences the detach of one node that has requested it and whose state is fully known.
     pub fn allow_detach(&mut self, cx: &mut Context) {
         let mut detaching = self.term.detaching.iter();
         let Some((&node, &incarnation)) = detaching.find(|(node, _)| self.is_fully_known(cx, **node)) else {
@@ -29,11 +30,11 @@ impl Controller {
             (action.is_probe() || matches!(Task::of(action), Task::MigrateFrom | Task::Stop))
                 && cx.action_node(action) == Some(node)
         };
-        let is_planned = match self.phase.runner() {
+        let is_schedule_current = match self.phase.runner() {
             Some(runner) => runner.aborted.is_none() && !runner.waiting().any(determines_state),
             None => self.term.dirty_since.is_none() && matches!(self.phase, Phase::Idle),
         };
-        is_planned && cx.log.is_applied() && !self.is_busy(cx, node)
+        is_schedule_current && cx.log.is_applied() && !self.is_busy(cx, node)
     }
 
     /// A detached node that falls silent or does not return in time is lost, if fencing is enabled.
@@ -59,6 +60,7 @@ impl Controller {
         }
     }
 
+    /// When each detached node counts as lost.
     pub(super) fn detached_deadlines(&self, cx: &Reads) -> impl Iterator<Item = (NodeId, u64)> {
         self.absent.iter().map(|(id, until)| {
             let silent = cx.state_of(*id).and_then(|state| cx.stand_in_lost_at(*id, state.incarnation));
@@ -70,14 +72,14 @@ impl Controller {
     pub(super) fn tick_incompatible_peers(&mut self, cx: &mut Context) {
         for node in cx.membership.incompatible_peers(cx) {
             let beacon = &cx.net().rows[&node].beacon;
-            let (advertised, empty) = (beacon.incarnation, beacon.empty);
+            let (advertised, runs_nothing) = (beacon.incarnation, beacon.empty);
             let state = cx.state_of(node);
             if beacon.speaks == VERSION_0 || state.is_some_and(|state| state.member || state.fenced) {
                 continue;
             }
-            if empty && state.is_none_or(|state| state.expected || state.detached) {
+            if runs_nothing && state.is_none_or(|state| state.expected || state.detached) {
                 cx.sequence(Entry::Left { node, incarnation: advertised });
-            } else if !empty && state.is_none_or(|state| !state.detached) {
+            } else if !runs_nothing && state.is_none_or(|state| !state.detached) {
                 let incarnation = state.map_or(0, |state| state.incarnation);
                 cx.sequence(Entry::Away { node, incarnation, detached: true });
             }
@@ -86,6 +88,7 @@ impl Controller {
         }
     }
 
+    /// Lets this node shut down during a fence race if it has nothing to stop, and leaves the lost peer unfenced.
     pub fn leave_without_fencing(&mut self, cx: &mut Context) {
         let Some(peer) = cx.yields_to_peer().filter(|_| cx.lost_peer().is_some()) else { return };
         let me = cx.me();

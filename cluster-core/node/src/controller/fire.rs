@@ -18,16 +18,17 @@ use rhapsody_transition::{Action, ActionKind};
 /// Added to an operation's timeout, for the network and the node's queue.
 pub(super) const GRACE_MS: u64 = 10_000;
 /// How long a shutdown waits for other members' operations.
-const LEAVE_MS: u64 = 5_000;
+const SHUTDOWN_WAIT_MS: u64 = 5_000;
 /// Each action is sent to each member. After this many messages the rest waits for the next step, which is due at once,
 /// so that a large transition does not starve other inputs.
 pub(super) const MESSAGES_PER_STEP: usize = 256;
+/// A safeguard for the loop in which each confirmed action may make others ready.
+const ROUNDS_MAX: usize = 100_000;
 
 impl Controller {
     pub(super) fn fire_ready(&mut self, cx: &mut Context) {
         self.with_runner(|r| r.resume(cx.now.mono_ms));
-        // Each confirmed action may make others ready. The graph is finite, so the bound is only a safeguard.
-        for _ in 0..100_000 {
+        for _ in 0..ROUNDS_MAX {
             if !cx.may_act() || cx.is_message_budget_spent() {
                 return;
             }
@@ -49,9 +50,9 @@ impl Controller {
         }
     }
 
-    fn with_runner(&mut self, what: impl FnOnce(&mut Runner)) {
+    fn with_runner(&mut self, update: impl FnOnce(&mut Runner)) {
         if let Some(runner) = self.phase.runner_mut() {
-            what(runner);
+            update(runner);
         }
     }
 
@@ -62,7 +63,7 @@ impl Controller {
         match (action.kind, Task::of(action)) {
             (ActionKind::Cluster, Task::Fence) => return self.fire_stonith(cx, action),
             (ActionKind::Cluster, Task::Shutdown) => {
-                if node.is_some_and(|node| self.is_busy(cx, node)) || self.others_are_busy(cx) {
+                if node.is_some_and(|node| self.is_busy(cx, node)) || self.must_delay_shutdown(cx) {
                     return false;
                 }
                 self.with_runner(|r| r.confirm(id));
@@ -76,16 +77,16 @@ impl Controller {
                 self.with_runner(|r| r.confirm(id));
                 if let (Some(node), Some(resource)) = (node, &action.resource) {
                     for entry in cx.clear_failures(node, &resource.id, None) {
-                        cx.emit(Effect::SequencePlanned(entry));
+                        cx.emit(Effect::SequenceForTransition(entry));
                     }
-                    let history = cx.state_of(node).and_then(|p| p.resources.get(&resource.id));
+                    let history = cx.state_of(node).and_then(|state| state.resources.get(&resource.id));
                     // A failed probe has no fail count whose removal would trigger the scheduler.
                     if history.is_some_and(|history| history.ops.contains_key("last_failure_0")) {
                         cover!(FailedProbeRetried);
                         self.schedule_again(cx);
                     }
                     let (resource, slot) = (resource.id.clone(), Some("last_failure_0".to_owned()));
-                    cx.emit(Effect::SequencePlanned(Entry::Forget {
+                    cx.emit(Effect::SequenceForTransition(Entry::Forget {
                         node,
                         resource,
                         slot,
@@ -97,7 +98,7 @@ impl Controller {
                 self.with_runner(|r| r.confirm(id));
                 if let (Some(node), Some(resource)) = (node, &action.resource) {
                     let resource = resource.id.clone();
-                    cx.emit(Effect::SequencePlanned(Entry::Forget {
+                    cx.emit(Effect::SequenceForTransition(Entry::Forget {
                         node,
                         resource,
                         slot: None,
@@ -108,9 +109,9 @@ impl Controller {
             (ActionKind::Resource, _) => match (node, &action.resource) {
                 (Some(node), Some(resource)) => {
                     let state = cx.state_of(node).filter(|_| Task::of(action) == Task::Stop);
-                    let too_soon =
+                    let awaits_migration =
                         state.is_some_and(|state| cx.may_yet_arrive(state, &resource.id) && cx.may_decide());
-                    if too_soon
+                    if awaits_migration
                         || cx.is_fenced_or_dismissed(node)
                         || self.moves_to_fencing_target(cx, &resource.id)
                         || self.awaits_related(action, node, &resource.id)
@@ -119,10 +120,10 @@ impl Controller {
                     {
                         return false;
                     }
-                    // Without quorum, nothing may delay the end of a service (S2).
+                    // Without quorum, nothing may delay the end of a service (invariant S2 in protocol.md).
                     let is_urgent = !cx.may_decide() && matches!(Task::of(action), Task::Stop | Task::Demote);
                     let retry_at = self.term.backoff.retry_at(node, &resource.id, &action.key);
-                    match retry_at.max(cx.full_wait_for(action)) {
+                    match retry_at.max(cx.earliest_activation(action)) {
                         Some(at) if cx.now.mono_ms < at && !is_urgent => {
                             self.with_runner(|r| r.defer(id, at))
                         }
@@ -174,21 +175,21 @@ impl Controller {
         if planted!(cx.config, IgnoresInFlight) || !task.is_recorded() {
             return false;
         }
-        let same = (node, op_key(task, key));
-        let mut there =
+        let same_operation = (node, op_key(task, key));
+        let mut on_node =
             self.term.in_flight.range((node, String::new())..).take_while(|(key, _)| key.0 == node);
-        !self.term.in_flight.contains_key(&same) && there.any(|(_, op)| op.changes(resource))
+        !self.term.in_flight.contains_key(&same_operation) && on_node.any(|(_, op)| op.changes(resource))
     }
 
     /// A shutdown waits briefly for the other members' operations. Otherwise their notifications would be repeated or
     /// lost.
-    fn others_are_busy(&mut self, cx: &Reads) -> bool {
+    fn must_delay_shutdown(&mut self, cx: &Reads) -> bool {
         let now = cx.now.mono_ms;
         let busy = self.phase.runner().is_some_and(|runner| runner.in_flight() > 0);
         if (busy || !self.term.in_flight.is_empty()) && cx.shutdown_starves_watchdogs() {
             return true;
         }
-        let until = *self.term.leave_at.get_or_insert(now + LEAVE_MS);
+        let until = *self.term.leave_at.get_or_insert(now + SHUTDOWN_WAIT_MS);
         if busy && now < until {
             cover!(ShutdownAwaitsOthers);
             return true;
@@ -205,11 +206,11 @@ impl Controller {
             self.with_runner(|r| r.confirm(id));
             return;
         }
-        let watched = action
+        let monitored = action
             .resource
             .as_ref()
             .filter(|_| Task::of(action) == Task::Monitor && action.interval_ms() > 0);
-        if watched.is_some_and(|resource| cx.is_between_halves(node, &resource.id)) {
+        if monitored.is_some_and(|resource| cx.is_between_halves(node, &resource.id)) {
             cover!(MonitorSkippedDuringMigration);
             // A monitor in the middle of a migration would report a failure on both nodes.
             self.with_runner(|r| r.confirm(id));
@@ -277,7 +278,9 @@ impl Context<'_> {
         let peers = self.other_members().count();
         let pending = self.emitted().iter().map(|emitted| match emitted {
             Emitted::Send(..) => 1,
-            Emitted::Effect(Effect::Sequence(_) | Effect::SequencePlanned(_) | Effect::Fence(_)) => peers,
+            Emitted::Effect(Effect::Sequence(_) | Effect::SequenceForTransition(_) | Effect::Fence(_)) => {
+                peers
+            }
             _ => 0,
         });
         peers > 0 && self.messages_sent + pending.sum::<usize>() >= MESSAGES_PER_STEP
@@ -299,12 +302,10 @@ impl Reads<'_> {
         let name = action.router_node.as_ref().or(action.node.as_ref())?;
         self.id_of(name).or_else(|| action.node_id.as_ref().and_then(|id| id.parse().ok()))
     }
-}
 
-impl Reads<'_> {
     /// The earliest time for an action that the power check would otherwise bring forward. Only a fencing shows that
     /// the check was right, so a resource that does not require fencing is activated no sooner than without it.
-    fn full_wait_for(&self, action: &Action) -> Option<u64> {
+    fn earliest_activation(&self, action: &Action) -> Option<u64> {
         let is_unclean =
             |node: &&NodeId| self.state_of(**node).is_some_and(|s| s.expected && !s.member && !s.fenced);
         let found_off = self.net().powered_off.keys().filter(is_unclean);

@@ -14,17 +14,16 @@ impl Reads<'_> {
     /// The temporary bans of `move` commands that ran on a node which is gone. They would otherwise stay forever.
     fn orphaned_bans(&self) -> Vec<Element> {
         let cib = self.cib();
-        let gone = || self.config.corosync.nodes.iter().filter(|peer| !self.is_member(peer.id));
-        let is_gone = |by: &str| gone().any(|peer| ids::sanitized_part(&peer.name) == by);
-        let all = cib.constraints();
-        let all = all.into_iter().flat_map(|section| cib.children(section));
-        all.filter(|e| cib.attr(*e, "id").and_then(ids::for_now_by).is_some_and(is_gone)).collect()
+        let absent = || self.config.corosync.nodes.iter().filter(|peer| !self.is_member(peer.id));
+        let is_gone = |node_name: &str| absent().any(|peer| ids::sanitized_part(&peer.name) == node_name);
+        let constraints = cib.constraints().into_iter().flat_map(|section| cib.children(section));
+        constraints.filter(|e| cib.attr(*e, "id").and_then(ids::for_now_by).is_some_and(is_gone)).collect()
     }
 
     /// Without quorum a new member cannot be added to the CIB, but the scheduler must see it to let it shut down.
-    pub(super) fn show_members(&self, cib: &mut Cib) {
+    pub(super) fn list_members_without_quorum(&self, cib: &mut Cib) {
         if !self.quorate() {
-            self.list(cib, |id| self.is_member(id));
+            self.add_to_node_list(cib, |id| self.is_member(id));
         }
     }
 
@@ -32,32 +31,34 @@ impl Reads<'_> {
     /// and their changes build on that.
     pub(crate) fn list_first_nodes(&self, cib: &mut Cib) {
         if is_without_nodes(cib) {
-            self.list(cib, |_| true);
+            self.add_to_node_list(cib, |_| true);
         }
     }
 
     /// Restores members that a change removes from the node list, because their resources would run twice.
     pub(super) fn keep_members(&self, cib: &mut Cib) {
         if !is_without_nodes(self.cib()) {
-            self.list(cib, |id| self.is_member(id));
+            self.add_to_node_list(cib, |id| self.is_member(id));
         }
     }
 
-    pub fn list(&self, cib: &mut Cib, wanted: impl Fn(NodeId) -> bool) {
+    /// Adds the selected nodes of corosync.conf to the CIB's `<nodes>`, and corrects a changed id or name.
+    pub fn add_to_node_list(&self, cib: &mut Cib, is_selected: impl Fn(NodeId) -> bool) {
         let nodes = cib.nodes_mut();
-        for peer in self.config.corosync.nodes.iter().filter(|peer| wanted(peer.id)) {
+        for peer in self.config.corosync.nodes.iter().filter(|peer| is_selected(peer.id)) {
             let id = peer.id.to_string();
-            let of_id = cib.children_named(nodes, "node").find(|e| cib.attr(*e, "id") == Some(&id));
-            let named = cib.children_named(nodes, "node").find(|e| cib.attr(*e, "uname") == Some(&peer.name));
-            if let Some(e) = named {
+            let with_id = cib.children_named(nodes, "node").find(|e| cib.attr(*e, "id") == Some(&id));
+            let with_name =
+                cib.children_named(nodes, "node").find(|e| cib.attr(*e, "uname") == Some(&peer.name));
+            if let Some(e) = with_name {
                 // An id that is derived from the node's address may change.
                 let old = cib.attr(e, "id").and_then(|id| id.parse().ok());
-                if of_id.is_none() && old.is_some_and(|old| self.config.peer(old).is_none()) {
+                if with_id.is_none() && old.is_some_and(|old| self.config.peer(old).is_none()) {
                     cib.set_attr(e, "id", &id);
                 }
                 continue;
             }
-            if let Some(e) = of_id {
+            if let Some(e) = with_id {
                 // The node was renamed.
                 cib.set_attr(e, "uname", &peer.name);
             } else {
@@ -70,20 +71,20 @@ impl Reads<'_> {
 
     /// Adds missing nodes and properties. An added node is listed only when it joins, because the scheduler fences a
     /// listed node that was never seen.
-    pub fn complete(&self, cib: &mut Cib) {
+    pub fn add_missing_settings(&self, cib: &mut Cib) {
         let is_new = is_without_nodes(cib);
-        self.list(cib, |id| is_new || self.is_member(id));
+        self.add_to_node_list(cib, |id| is_new || self.is_member(id));
         let config = cib.crm_config_mut();
-        let found = cib
+        let existing = cib
             .children_named(config, "cluster_property_set")
             .find(|e| cib.attr(*e, "id") == Some("cib-bootstrap-options"));
-        let set = found.unwrap_or_else(|| {
+        let set = existing.unwrap_or_else(|| {
             let e = cib.append(config, "cluster_property_set");
             cib.set_attr(e, "id", "cib-bootstrap-options");
             e
         });
         let member_count = self.view().map_or(0, |view| view.members.len());
-        let all = member_count == self.config.corosync.nodes.len();
+        let are_all_present = member_count == self.config.corosync.nodes.len();
         let watchdog = if self.has_watchdog() { "true" } else { "false" };
         let name = self.config.cluster_name.as_str();
         for (key, value) in [
@@ -95,7 +96,7 @@ impl Reads<'_> {
         ] {
             let current = nvpair::get(cib, set, key).map(str::to_owned);
             // A partial cluster changes as little as possible, since its version would win over that of the others.
-            let may_change = all || current.is_none();
+            let may_change = are_all_present || current.is_none();
             if current.as_deref() != Some(value) && !value.is_empty() && may_change {
                 nvpair::set(cib, set, key, value);
             }
@@ -117,19 +118,20 @@ impl Controller {
         if !cx.quorate() || !due {
             return;
         }
-        let mut held = cx.cib().clone();
+        let mut current = cx.cib().clone();
         // Comparing all resources would delay a new view.
-        for section in [held.resources(), held.constraints()].into_iter().flatten() {
-            held.clear(section);
+        for section in [current.resources(), current.constraints()].into_iter().flatten() {
+            current.clear(section);
         }
-        let mut next = held.clone();
+        let mut next = current.clone();
+        // An orphaned ban is put only into the old side of the diff, so that the patch deletes it.
         for constraint in cx.orphaned_bans() {
             cover!(OrphanedBanRemoved);
-            let section = held.constraints_mut();
-            held.copy_from(section, usize::MAX, cx.cib(), constraint);
+            let section = current.constraints_mut();
+            current.copy_from(section, usize::MAX, cx.cib(), constraint);
         }
-        cx.complete(&mut next);
-        let patch = patch::diff(&held, &next);
+        cx.add_missing_settings(&mut next);
+        let patch = patch::diff(&current, &next);
         self.term.housekeeping_at = patch.as_ref().map(|_| now + RETRY_MS);
         let Some(patch) = patch else { return };
         self.worked_in_step = true;
@@ -141,7 +143,7 @@ impl Controller {
                 base: None,
                 force: false,
                 user: Some("hacluster".to_owned()),
-                made: None,
+                prepared: None,
             },
         );
     }

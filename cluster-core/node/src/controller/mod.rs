@@ -24,7 +24,7 @@ mod tickets;
 mod unplanned;
 
 use crate::capacity::Capacities;
-use crate::context::{PartContext, extends};
+use crate::context::{ComponentContext, extends};
 use crate::fencer::Fencer;
 use crate::fencing::wire::FenceAction;
 use crate::invariant::{Checked, ensure};
@@ -37,23 +37,28 @@ use crate::{Incarnation, NodeId};
 use changes::Changes;
 use fire::MESSAGES_PER_STEP;
 use related::Related;
-use removal::Removals;
+use removal::StopLeases;
 use rhapsody_protocol::{CoreError, Response};
 use rhapsody_transition::Action;
 use std::collections::{BTreeMap, BTreeSet};
 use tickets::PendingTicket;
+
+/// When an operation of an earlier view is first checked for being lost. Its own timeout is not in the status.
+const ADOPTED_TIMEOUT_MS: u64 = 60_000;
 
 #[derive(Default)]
 pub(crate) struct Controller {
     phase: Phase,
     term: Term,
     changes: Changes,
-    removals: Removals,
+    stop_leases: StopLeases,
     /// `start-failure-is-fatal`, as the scheduler evaluated it for the last transition.
     start_failure_is_fatal: Option<bool>,
+    /// When the scheduler runs again without a change: after `cluster-recheck-interval`, a rule's date or a
+    /// `failure-timeout`.
     recheck_at: Option<u64>,
     /// The times of the scheduler calls within the last second.
-    recent: Vec<u64>,
+    recent_schedules: Vec<u64>,
     /// When each dampened attribute is written, by name.
     dampened: BTreeMap<String, u64>,
     /// Until when each detached node is awaited.
@@ -80,6 +85,7 @@ enum Phase {
         /// Resources that must not start under `no-quorum-policy=freeze`.
         frozen: BTreeSet<String>,
         related: Related,
+        /// Operations in flight that this transition does not contain.
         unplanned: Vec<InFlightOp>,
     },
 }
@@ -103,7 +109,7 @@ struct Term {
     in_flight: BTreeMap<(NodeId, String), InFlightOp>,
     backoff: backoff::Backoff,
     /// The numbers of entries that the transition caused, and that therefore do not abort it.
-    planned: BTreeSet<u64>,
+    expected_entries: BTreeSet<u64>,
     /// Until when a node that is ready to shut down waits for the other members' operations.
     leave_at: Option<u64>,
     /// Nodes that have asked to detach.
@@ -148,19 +154,23 @@ pub(crate) enum Effect {
     /// Gives the entry the next number of the view, and sends it to all members.
     Sequence(Entry),
     /// Like `Sequence`, for an entry that the running transition causes.
-    SequencePlanned(Entry),
+    SequenceForTransition(Entry),
     /// Like `Sequence`, and requests a receipt from all members.
     SequenceConfirmed(Entry, Awaiting),
-    Answer(Origin, Response),
-    /// This configuration is about to be sequenced.
+    /// The response to a client's request.
+    Respond(Origin, Response),
+    /// This configuration is about to be sequenced, for this client's request.
     Prepared(Box<Configuration>, Option<Origin>),
+    /// The prepared configuration with this stamp was rolled back.
     RolledBack(Stamp),
     RecordAtWitness(rhapsody_witness::Revision),
     /// A change is decided. Its entries must be applied before the next one is built.
     ChangeDecided,
     TransitionStarted,
     ScheduleWasStale,
+    /// A fencing action of the running transition.
     Fence(Box<Action>),
+    /// A client has requested this action on the named node.
     FenceRequested(Origin, String, FenceAction),
     /// An administrator on node `by` has confirmed that the target is down.
     FenceConfirmed {
@@ -176,15 +186,15 @@ pub(crate) enum Awaiting {
     Standing,
 }
 
-pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
 impl Context<'_> {
     fn sequence(&mut self, entry: Entry) {
         self.emit(Effect::Sequence(entry));
     }
 
-    fn answer(&mut self, origin: Origin, response: Response) {
-        self.emit(Effect::Answer(origin, response));
+    fn respond(&mut self, origin: Origin, response: Response) {
+        self.emit(Effect::Respond(origin, response));
     }
 }
 
@@ -200,7 +210,7 @@ impl Controller {
             for (resource, op) in state.pending() {
                 let adopted = InFlightOp {
                     transition_key: op.transition_key.clone(),
-                    deadline: now + 60_000,
+                    deadline: now + ADOPTED_TIMEOUT_MS,
                     resource: resource.clone(),
                     task: op.task.clone(),
                     adopted: true,
@@ -223,7 +233,7 @@ impl Controller {
 
     /// Notes that the running transition causes the entry with this number.
     pub fn expect_entry(&mut self, number: u64) {
-        self.term.planned.insert(number);
+        self.term.expected_entries.insert(number);
     }
 
     /// Handles an entry that a member has submitted.
@@ -241,10 +251,10 @@ impl Controller {
     }
 
     /// Runs the timers that apply only while this partition has not lost its quorum.
-    pub fn tick_duties(&mut self, cx: &mut Context) {
+    pub fn tick_quorate_timers(&mut self, cx: &mut Context) {
         self.tick_tickets(cx);
         self.housekeeping(cx);
-        self.tick_removals(cx);
+        self.expire_stop_leases(cx);
         self.tick_standing(cx);
         self.tick_detached(cx);
         self.tick_incompatible_peers(cx);
@@ -254,7 +264,7 @@ impl Controller {
         self.end_provisional(cx);
         let (idle, now) = (self.is_idle(cx), cx.now.mono_ms);
         for (origin, _) in self.waiters.extract_if(.., |(_, deadline)| idle || now >= *deadline) {
-            cx.answer(origin, if idle { Response::Done } else { Response::Error(CoreError::Timeout) });
+            cx.respond(origin, if idle { Response::Done } else { Response::Error(CoreError::Timeout) });
         }
     }
 
@@ -273,9 +283,9 @@ impl Controller {
             return None;
         }
         let in_flight = self.term.in_flight.values().map(|f| f.deadline).min();
-        let waiters = self.waiters.iter().map(|w| w.1).min();
+        let waiters = self.waiters.iter().map(|(_, deadline)| *deadline).min();
         let leave = self.term.leave_at.filter(|at| *at > cx.now.mono_ms);
-        let removals = self.removals.deadline();
+        let stop_leases = self.stop_leases.deadline();
         let housekeeping = self.term.housekeeping_at.filter(|at| *at > cx.now.mono_ms);
         [
             (cx.messages_sent >= MESSAGES_PER_STEP).then_some(cx.now.mono_ms),
@@ -287,7 +297,7 @@ impl Controller {
             self.recheck_at,
             self.dampened.values().copied().min(),
             leave,
-            removals,
+            stop_leases,
             self.schedule_deadline(cx),
             self.standing_deadline(cx),
             self.changes_deadline(cx),

@@ -1,4 +1,4 @@
-//! The DC's part in `no-quorum-policy=freeze` and `fence`.
+//! How the DC applies `no-quorum-policy=freeze` and `fence`.
 //!
 //! A frozen partition keeps and recovers its resources, but starts no others. The scheduler would also recover a
 //! resource whose probe failed; that is prevented, because it may run in the other partition.
@@ -45,15 +45,15 @@ impl Reads<'_> {
         histories.iter().map(|(id, _)| *id).filter(|id| !were_active.contains(id)).cloned().collect()
     }
 
-    /// Lets the scheduler apply `no-quorum-policy=fence`; otherwise it applies `stop`. As with Pacemaker, quorum must
-    /// have existed first. It is also withheld if the other nodes shut down cleanly, or once fencing has failed, when
-    /// nothing would be stopped.
-    pub(super) fn allow_panic(&self, cib: &mut Cib) {
+    /// Sets `no-quorum-panic`, without which the scheduler treats `no-quorum-policy=fence` as `stop`. As with
+    /// Pacemaker, quorum must have existed first. The attribute is not set if the other nodes shut down cleanly, or
+    /// once fencing has failed, because the resources would then never stop.
+    pub(super) fn allow_self_fencing(&self, cib: &mut Cib) {
         let has_lost_quorum = self.had_quorum() && !self.quorate();
-        let misses_some =
+        let has_lost_nodes =
             self.status().nodes.values().any(|state| !state.member && state.expected && !state.detached);
         let has_failed = self.fencer.has_failed_since(self.installed_at());
-        if has_lost_quorum && misses_some && !has_failed {
+        if has_lost_quorum && has_lost_nodes && !has_failed {
             let root = cib.root();
             cib.set_attr(root, "no-quorum-panic", "1");
         }

@@ -20,12 +20,13 @@ impl Controller {
         if !cx.is_dc() {
             return;
         }
-        let overlooks =
+        let overlooks_refresh =
             planted!(cx.config, OverlooksRefreshes) && matches!(entry, Entry::Forget { slot: None, .. });
-        if overlooks && self.phase.runner().is_some() && !self.term.planned.contains(&number) {
+        if overlooks_refresh && self.phase.runner().is_some() && !self.term.expected_entries.contains(&number)
+        {
             return;
         }
-        if self.term.planned.remove(&number) {
+        if self.term.expected_entries.remove(&number) {
             self.invalidate_schedule();
             self.schedule_if_freed(cx, entry);
             return;
@@ -43,7 +44,7 @@ impl Controller {
                 self.on_arrival(cx, *node, &name[ARRIVING.len()..], value.is_some());
             }
             Entry::Attribute { name, value, .. } if name.starts_with(DAMPENED) => {
-                value.iter().for_each(|held| self.dampen(cx, &name[DAMPENED.len()..], held));
+                value.iter().for_each(|encoded| self.dampen(cx, &name[DAMPENED.len()..], encoded));
             }
             Entry::Attribute { name, .. } if name.starts_with(PROVISIONAL) => {}
             Entry::Attribute { name, .. } => {
@@ -97,6 +98,7 @@ impl Controller {
         }
     }
 
+    /// Confirms or fails the operation's action, and aborts the transition if it did not expect this result.
     fn operation_ended(&mut self, cx: &mut Context, outcome: &Outcome) {
         let record = &outcome.record;
         let key = (outcome.node, op_key(&record.task, &record.key));
@@ -105,9 +107,9 @@ impl Controller {
             outcome.blocks_dependents() || (outcome.failed && planted!(cx.config, RetriesNotifications));
         if outcome.answers {
             self.term.backoff.record(outcome, cx.now.mono_ms);
-            let ours =
-                self.term.in_flight.get(&key).is_some_and(|f| f.transition_key == record.transition_key);
-            if ours {
+            let is_same_request =
+                self.term.in_flight.get(&key).is_some_and(|op| op.transition_key == record.transition_key);
+            if is_same_request {
                 self.term.in_flight.remove(&key);
                 awaited = true;
             } else {
@@ -166,6 +168,7 @@ impl Controller {
         }
     }
 
+    /// Confirms the action that cancelled a recurring operation.
     fn cancel_ended(&mut self, cx: &Reads, node: NodeId, transition_key: &str) {
         let op = self.term.in_flight.iter().find(|(k, f)| k.0 == node && f.transition_key == transition_key);
         let Some(key) = op.map(|(k, _)| k.clone()) else { return };
@@ -204,7 +207,7 @@ impl Controller {
     pub(super) fn expire_operations(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let overdue: Vec<_> =
-            self.term.in_flight.iter().filter(|(_, f)| now >= f.deadline).map(|(k, _)| k.clone()).collect();
+            self.term.in_flight.iter().filter(|(_, op)| now >= op.deadline).map(|(k, _)| k.clone()).collect();
         for key in overdue {
             let mut pending = cx.state_of(key.0).into_iter().flat_map(|state| state.pending());
             if let Some(op) = self.term.in_flight.get_mut(&key)

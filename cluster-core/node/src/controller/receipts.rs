@@ -14,6 +14,7 @@ impl Controller {
         for member in cx.other_members() {
             cx.send(member, Message::Have { view, number });
         }
+        // Members of an older version send no receipts. By this time, the loss of one would have broken the view.
         let until = cx.now.mono_ms + 3 * cx.token_ms() + cx.net().consensus_ms;
         match awaiting {
             Awaiting::Ticket(origin) => self.tickets.push(PendingTicket { origin, entry, number, until }),
@@ -27,11 +28,11 @@ impl Controller {
         }
     }
 
-    /// Whether every other member has given its receipt for this entry, or for a later one.
+    /// Whether every other member has sent its receipt for this entry, or for a later one.
     pub(super) fn all_have(&self, cx: &Reads, number: u64) -> bool {
         let Some(view) = cx.last_view() else { return false };
-        let has =
+        let has_receipt =
             |id: &NodeId| *id == cx.me() || self.term.receipts.get(id).is_some_and(|last| *last >= number);
-        view.members.keys().all(has)
+        view.members.keys().all(has_receipt)
     }
 }

@@ -27,6 +27,7 @@ pub(super) struct Related {
 }
 
 impl Controller {
+    /// Groups the operations in flight by the family of their resources, for a transition that is about to begin.
     pub(super) fn related(&self, cx: &Reads) -> Related {
         let in_flight = self.term.in_flight.iter();
         let mut in_flight = in_flight.filter(|(_, op)| op.changes(&op.resource)).peekable();
@@ -40,7 +41,7 @@ impl Controller {
         for (key, op) in in_flight {
             let earlier = match related.families.get(base(&op.resource)) {
                 Some(family)
-                    if op.adopted && !cx.holds_across_views(key.0, op, serialized.contains(family)) =>
+                    if op.adopted && !cx.blocks_across_views(key.0, op, serialized.contains(family)) =>
                 {
                     continue;
                 }
@@ -53,11 +54,12 @@ impl Controller {
         related
     }
 
+    /// Whether the action must wait for an earlier transition's operation on a related resource.
     pub(super) fn awaits_related(&self, action: &Action, node: NodeId, resource: &str) -> bool {
         let Phase::Running { related, .. } = &self.phase else { return false };
         let earlier = related.families.get(base(resource)).and_then(|family| related.earlier.get(family));
-        let is_in_flight = |(key, order): &(_, String)| {
-            self.term.in_flight.get(key).is_some_and(|op| op.transition_key == *order)
+        let is_in_flight = |(key, transition_key): &(_, String)| {
+            self.term.in_flight.get(key).is_some_and(|op| op.transition_key == *transition_key)
         };
         let awaited = match Task::of(action) {
             Task::Monitor if action.interval_ms() == 0 => Some(&related.removed),
@@ -71,7 +73,7 @@ impl Controller {
 
 impl Reads<'_> {
     /// Whether an operation of an earlier view holds up its whole family.
-    fn holds_across_views(&self, node: NodeId, op: &InFlightOp, is_serialized: bool) -> bool {
+    fn blocks_across_views(&self, node: NodeId, op: &InFlightOp, is_serialized: bool) -> bool {
         // A migration may hang on a lost peer until its timeout.
         let has_both_ends = || {
             let history = self.state_of(node)?.resources.get(&op.resource)?;

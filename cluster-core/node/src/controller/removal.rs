@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 
 /// The end of each lease on the monotonic clock, by resource and holder.
 #[derive(Default)]
-pub(crate) struct Removals(BTreeMap<(String, u64), u64>);
+pub(crate) struct StopLeases(BTreeMap<(String, u64), u64>);
 
-impl Removals {
+impl StopLeases {
     pub fn deadline(&self) -> Option<u64> {
         self.0.values().min().copied()
     }
@@ -31,20 +31,20 @@ impl Controller {
         holder: u64,
     ) {
         let until = cx.now.mono_ms + for_ms;
-        let mut new = false;
+        let mut has_new_lease = false;
         for resource in resources {
-            new |= self.removals.0.insert((resource, holder), until).is_none();
+            has_new_lease |= self.stop_leases.0.insert((resource, holder), until).is_none();
         }
-        if new {
+        if has_new_lease {
             self.abort_transition(cx, "resources are to be stopped for a command");
         }
     }
 
-    pub(super) fn tick_removals(&mut self, cx: &mut Context) {
+    pub(super) fn expire_stop_leases(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let before = self.removals.0.len();
-        self.removals.0.retain(|_, until| now < *until);
-        if self.removals.0.len() < before {
+        let before = self.stop_leases.0.len();
+        self.stop_leases.0.retain(|_, until| now < *until);
+        if self.stop_leases.0.len() < before {
             self.abort_transition(cx, "nothing keeps resources stopped any longer");
         }
     }
@@ -52,26 +52,27 @@ impl Controller {
     /// Drops the leases of deleted resources, so that they can be created again at once.
     pub fn forget_removed(&mut self, cx: &Reads) {
         let cib = cx.cib();
-        if !self.removals.0.is_empty() {
+        if !self.stop_leases.0.is_empty() {
             let ids: Vec<&str> = cib
                 .resources()
                 .into_iter()
-                .flat_map(|all| cib.descendants(all))
+                .flat_map(|section| cib.descendants(section))
                 .filter_map(|e| cib.attr(e, "id"))
                 .collect();
-            self.removals.0.retain(|(id, _), _| ids.contains(&id.as_str()));
+            self.stop_leases.0.retain(|(id, _), _| ids.contains(&id.as_str()));
         }
     }
 
     /// Gives the leased resources a `target-role=Stopped` that overrides all others, in the scheduler's copy of the
     /// CIB.
-    pub(super) fn stop_removals(&self, cib: &mut Cib) {
-        if self.removals.0.is_empty() {
+    pub(super) fn apply_stop_leases(&self, cib: &mut Cib) {
+        if self.stop_leases.0.is_empty() {
             return;
         }
-        let all: Vec<_> = cib.resources().into_iter().flat_map(|all| cib.descendants(all)).collect();
-        for resource in all {
-            let Some(id) = cib.attr(resource, "id").filter(|id| self.removals.contains(id)) else {
+        let elements: Vec<_> =
+            cib.resources().into_iter().flat_map(|section| cib.descendants(section)).collect();
+        for resource in elements {
+            let Some(id) = cib.attr(resource, "id").filter(|id| self.stop_leases.contains(id)) else {
                 continue;
             };
             cover!(StoppedBeforeRemoval);

@@ -10,31 +10,32 @@ use crate::replica::status::NodeState;
 use rhapsody_protocol::{CoreError, EventData, Request, Response};
 
 impl Controller {
+    /// `prepared` is the configuration that an earlier DC prepared for a retried change.
     pub fn handle_request(
         &mut self,
         cx: &mut Context,
         origin: Origin,
         request: Request,
-        made: Option<Stamp>,
+        prepared: Option<Stamp>,
     ) {
         match request {
             Request::Apply { patch, base, force, user, .. } => {
                 let base = Some(base);
                 self.queue_change(
                     cx,
-                    changes::ChangeRequest { origin: Some(origin), patch, base, force, user, made },
+                    changes::ChangeRequest { origin: Some(origin), patch, base, force, user, prepared },
                 );
             }
             Request::Cleanup { resource, node, operation, interval_ms, strict } => {
                 let operation = operation.map(|op| format!("{op}_{}", interval_ms.unwrap_or(0)));
-                cx.clean(origin, Cleanup { resource, strict, node, operation, all: false });
+                cx.clean(origin, Cleanup { resource, strict, node, operation, is_refresh: false });
             }
             Request::Refresh { resource, node, strict } => {
-                cx.clean(origin, Cleanup { resource, strict, node, operation: None, all: true });
+                cx.clean(origin, Cleanup { resource, strict, node, operation: None, is_refresh: true });
             }
             Request::Fence { node, action } => {
                 if cx.id_of(&node).is_none() {
-                    cx.answer(origin, Response::Error(CoreError::UnknownNode { node }));
+                    cx.respond(origin, Response::Error(CoreError::UnknownNode { node }));
                     return;
                 }
                 let action = match action {
@@ -47,7 +48,7 @@ impl Controller {
             Request::ConfirmFenced { node } => cx.confirm_fenced(origin, node),
             Request::CleanFenceHistory { node } => {
                 cx.sequence(Entry::FenceHistoryCleaned { target: node });
-                cx.answer(origin, Response::Done);
+                cx.respond(origin, Response::Done);
             }
             Request::SetAttribute { node, name, value, dampen_ms } => {
                 let target = match &node {
@@ -56,13 +57,13 @@ impl Controller {
                 };
                 let Some(target) = target else {
                     let node = node.unwrap_or_default();
-                    cx.answer(origin, Response::Error(CoreError::UnknownNode { node }));
+                    cx.respond(origin, Response::Error(CoreError::UnknownNode { node }));
                     return;
                 };
                 // An absent node's own value wins when it joins.
-                let is_here = cx.view().is_some_and(|view| view.members.contains_key(&target));
-                if !is_here && !cx.may_decide() {
-                    cx.answer(origin, Response::Error(CoreError::NoQuorum));
+                let is_member = cx.view().is_some_and(|view| view.members.contains_key(&target));
+                if !is_member && !cx.may_decide() {
+                    cx.respond(origin, Response::Error(CoreError::NoQuorum));
                     return;
                 }
                 let unknown = NodeState::default();
@@ -70,73 +71,74 @@ impl Controller {
                 for (name, value) in state.changes(&name, value.as_deref(), dampen_ms.unwrap_or(0)) {
                     cx.sequence(Entry::Attribute { node: target, name, value });
                 }
-                cx.answer(origin, Response::Done);
+                cx.respond(origin, Response::Done);
             }
             Request::SetTicket { ticket, values } => {
                 self.set_ticket(cx, origin, Entry::Ticket { ticket, values })
             }
             Request::KeepStopped { resources, for_ms, holder } => {
                 self.keep_stopped(cx, resources, for_ms, holder);
-                cx.answer(origin, Response::Done);
+                cx.respond(origin, Response::Done);
             }
             Request::Wait { timeout_ms } => self.waiters.push((origin, cx.now.mono_ms + timeout_ms)),
             Request::ExpectedVotes { votes } => {
                 // The request is idempotent, so it can be resent to the next DC.
                 cx.sequence(Entry::ExpectedVotes { votes });
-                cx.answer(origin, Response::Done);
+                cx.respond(origin, Response::Done);
             }
             Request::CancelWaitForAll => cx.stop_waiting(origin),
-            _ => cx.answer(origin, Response::Error(CoreError::Unsupported)),
+            _ => cx.respond(origin, Response::Error(CoreError::Unsupported)),
         }
     }
 }
 
 impl Context<'_> {
+    /// Handles `quorum unblock`: the absent nodes count as confirmed down, and are no longer awaited.
     fn stop_waiting(&mut self, origin: Origin) {
-        let waiting = self.view().is_some_and(|view| view.quorum.waiting);
+        let is_waiting = self.view().is_some_and(|view| view.quorum.waiting);
         let is_stale = !self.quorate() && self.witness().answer() == rhapsody_witness::client::Answer::Stale;
-        if waiting || is_stale {
-            let what = if is_stale {
+        if is_waiting || is_stale {
+            let action = if is_stale {
                 "gave up the changes that absent nodes have"
             } else {
                 "cancelled wait_for_all"
             };
-            self.event(format!("an administrator {what}"), EventData::QuorumForced {});
+            self.event(format!("an administrator {action}"), EventData::QuorumForced {});
             let missing =
                 self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| !self.is_member(*id));
             for id in missing.collect::<Vec<_>>() {
                 self.confirm_down(id, origin.node);
             }
             self.sequence(Entry::StopWaiting);
-            self.answer(origin, Response::Done);
+            self.respond(origin, Response::Done);
         } else {
             let text = "the cluster is not waiting for nodes to establish quorum".to_owned();
-            self.answer(origin, Response::Error(CoreError::Refused { text }));
+            self.respond(origin, Response::Error(CoreError::Refused { text }));
         }
     }
 
     fn confirm_fenced(&mut self, origin: Origin, node: String) {
         let Some(id) = self.id_of(&node) else {
-            self.answer(origin, Response::Error(CoreError::UnknownNode { node }));
+            self.respond(origin, Response::Error(CoreError::UnknownNode { node }));
             return;
         };
         if self.is_member(id) {
             let text = format!("{node} is a member of the cluster: it is not down");
-            self.answer(origin, Response::Error(CoreError::Refused { text }));
+            self.respond(origin, Response::Error(CoreError::Refused { text }));
             return;
         }
         self.confirm_down(id, origin.node);
-        self.answer(origin, Response::Done);
+        self.respond(origin, Response::Done);
     }
 
-    fn confirm_down(&mut self, id: NodeId, asked_on: NodeId) {
+    fn confirm_down(&mut self, id: NodeId, requested_on: NodeId) {
         let node = self.name(id);
-        let incarnation = self.state_of(id).map_or(0, |p| p.incarnation);
+        let incarnation = self.state_of(id).map_or(0, |state| state.incarnation);
         self.event(
             format!("an administrator confirmed that {node} is down"),
             EventData::FenceConfirmed { node: node.clone() },
         );
-        self.emit(Effect::FenceConfirmed { target: node, by: asked_on });
+        self.emit(Effect::FenceConfirmed { target: node, by: requested_on });
         self.sequence(Entry::Fenced { node: id, incarnation });
     }
 }

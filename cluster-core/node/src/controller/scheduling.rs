@@ -17,6 +17,10 @@ const NOTIFY_DRAIN_MS: u64 = 20_000;
 const SCHEDULES_PER_SECOND: usize = 20;
 /// After this time without a result, the scheduler is called again.
 const SCHEDULER_TIMEOUT_MS: u64 = 120_000;
+/// The period to which [`SCHEDULES_PER_SECOND`] applies.
+const RATE_WINDOW_MS: u64 = 1000;
+/// The delay after the scheduler has failed.
+const SCHEDULER_RETRY_MS: u64 = 10_000;
 
 impl Controller {
     /// Called when the CIB has changed in a way that the transition does not expect.
@@ -34,6 +38,7 @@ impl Controller {
         }
     }
 
+    /// Advances the running transition, and calls the scheduler when the CIB has changed and no delay applies.
     pub fn tick_transition(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         self.expire_operations(cx);
@@ -63,19 +68,23 @@ impl Controller {
         } else if !self.term.in_flight.is_empty() && now < since + DRAIN_MS {
             return;
         }
-        self.recent.retain(|at| now < at + 1000);
-        self.recent.push(now);
+        self.recent_schedules.retain(|at| now < at + RATE_WINDOW_MS);
+        self.recent_schedules.push(now);
         self.term.dirty_since = None;
         self.end_phase(cx);
         let request = cx.next_schedule;
         self.phase = Phase::Scheduling { request, since: now, stale: false };
-        let picture = Box::new(cx.scheduler_input(Some(self)));
+        let snapshot = Box::new(cx.scheduler_input(Some(self)));
         let basis = Basis::new(cx, self.term.in_flight.keys().cloned().collect());
-        cx.output(Output::Schedule { request, picture, basis, now: cx.wall_s() });
+        cx.output(Output::Schedule { request, picture: snapshot, basis, now: cx.wall_s() });
     }
 
     fn schedule_not_before(&self) -> u64 {
-        if self.recent.len() < SCHEDULES_PER_SECOND { 0 } else { self.recent[0] + 1000 }
+        if self.recent_schedules.len() < SCHEDULES_PER_SECOND {
+            0
+        } else {
+            self.recent_schedules[0] + RATE_WINDOW_MS
+        }
     }
 
     pub(super) fn schedule_deadline(&self, cx: &Reads) -> Option<u64> {
@@ -100,15 +109,15 @@ impl Controller {
     fn begin_transition(&mut self, cx: &mut Context, runner: Box<Runner>) {
         let now = cx.now.mono_ms;
         let wall_s = cx.wall_s();
-        let recheck = cx.options().duration_ms("cluster-recheck-interval");
+        let interval_ms = cx.options().duration_ms("cluster-recheck-interval");
         let transition = runner.transition();
         let at = transition.recheck_at.map(|at| {
-            let ahead = u64::try_from(at - wall_s).unwrap_or(0).max(1).saturating_mul(1000);
-            now + ahead
+            let ahead_ms = u64::try_from(at - wall_s).unwrap_or(0).max(1).saturating_mul(1000);
+            now + ahead_ms
         });
         cover!(RecheckScheduled, at.is_some());
-        let regular = (recheck > 0).then_some(now + recheck);
-        self.recheck_at = [at, regular].into_iter().flatten().min();
+        let regular_at = (interval_ms > 0).then_some(now + interval_ms);
+        self.recheck_at = [at, regular_at].into_iter().flatten().min();
         self.start_failure_is_fatal = Some(transition.start_failure_is_fatal);
         if transition.actions.is_empty() {
             return;
@@ -156,7 +165,7 @@ impl Controller {
             Ok(runner) if is_wanted => self.begin_transition(cx, runner),
             Ok(runner) => cx.output(Output::Spent(runner)),
             Err(text) if is_wanted => {
-                self.recheck_at = Some(cx.now.mono_ms + 10_000);
+                self.recheck_at = Some(cx.now.mono_ms + SCHEDULER_RETRY_MS);
                 cx.event(format!("no transition: {text}"), EventData::SchedulerFailed {});
             }
             Err(_) => {}
@@ -200,11 +209,11 @@ impl Reads<'_> {
     /// The CIB with the adjustments that only the scheduler sees.
     pub fn scheduler_input(&self, controller: Option<&Controller>) -> CibSnapshot {
         let mut snapshot = self.snapshot_for(Reader::Scheduler);
-        self.show_members(&mut snapshot.configuration);
+        self.list_members_without_quorum(&mut snapshot.configuration);
         if let Some(controller) = controller {
-            controller.stop_removals(&mut snapshot.configuration);
+            controller.apply_stop_leases(&mut snapshot.configuration);
         }
-        self.allow_panic(&mut snapshot.configuration);
+        self.allow_self_fencing(&mut snapshot.configuration);
         self.standby_newcomers(&mut snapshot.status);
         self.standby_for_watchdogs(&mut snapshot.status);
         self.standby_if_unfencing_failed(&mut snapshot.status);

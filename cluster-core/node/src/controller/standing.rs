@@ -18,20 +18,21 @@ impl Controller {
         self.next_standing(cx).map(|(at, _)| at)
     }
 
+    /// When the next change is due, and the nodes whose votes count after it.
     fn next_standing(&self, cx: &Reads) -> Option<(u64, BTreeSet<NodeId>)> {
         let view =
             cx.view().filter(|view| view.dc == cx.me() && !planted!(cx.config, IgnoresLastManStanding))?;
         let change = standing::change(&cx.config, cx.quorum_memory(), &view.quorum, &view.ids())?;
         let is_persisted = || cx.members_not_durable(view).is_empty();
         cover!(StandingAwaitsDisks, self.term.standing.is_some() && !is_persisted());
-        let waits = self.term.standing.is_some_and(|first| !self.all_have(cx, first) || !is_persisted());
-        if waits || cx.quorum_lost() {
+        let must_wait = self.term.standing.is_some_and(|first| !self.all_have(cx, first) || !is_persisted());
+        if must_wait || cx.quorum_lost() {
             return None;
         }
-        let began = cx.installed_at();
+        let installed_at = cx.installed_at();
         Some(match change {
-            Change::TakeBack(nodes) => (began, nodes),
-            Change::GiveUp(nodes) => (began + cx.config.corosync.quorum.window_ms(), nodes),
+            Change::TakeBack(nodes) => (installed_at, nodes),
+            Change::GiveUp(nodes) => (installed_at + cx.config.corosync.quorum.window_ms(), nodes),
         })
     }
 

@@ -106,24 +106,24 @@ fn invalid_change_is_refused() {
         }
     };
     for (id, name) in [("a", "primitive"), ("b", "primitiv")] {
-        let answer = change(&mut single, add(id, name));
-        assert!(matches!(answer, Response::Error(CoreError::Invalid { .. })), "{answer:?}");
+        let response = change(&mut single, add(id, name));
+        assert!(matches!(response, Response::Error(CoreError::Invalid { .. })), "{response:?}");
     }
-    let answer = change(&mut single, add("b", "primitive"));
-    assert!(matches!(answer, Response::Applied { .. }), "{answer:?}");
+    let response = change(&mut single, add("b", "primitive"));
+    assert!(matches!(response, Response::Applied { .. }), "{response:?}");
 }
 
 #[test]
 fn a_change_cannot_remove_a_member_from_the_node_list() {
     let mut single =
         SingleNode::new("<nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources/>");
-    let answer = change(&mut single, |cib| {
+    let response = change(&mut single, |cib| {
         let nodes = cib.nodes().unwrap();
         for node in cib.children(nodes).collect::<Vec<_>>() {
             cib.remove(node);
         }
     });
-    assert!(matches!(answer, Response::Applied { .. }), "{answer:?}");
+    assert!(matches!(response, Response::Applied { .. }), "{response:?}");
     let xml = single.node.configuration().to_xml();
     assert!(xml.contains("uname=\"n1\"") && !xml.contains("uname=\"n2\""), "{xml}");
 }
@@ -189,7 +189,7 @@ fn shutdown_waits_for_probes_unless_they_need_unfencing() {
         let id = probe.id;
         let mut transition =
             rhapsody_transition::Transition { actions: vec![first, probe, leave], ..Default::default() };
-        crate::transition::ordering::shutdowns(&mut transition);
+        crate::transition::ordering::order_shutdowns_after_probes(&mut transition);
         assert_eq!(transition.actions[2].inputs.contains(&id), waits);
     }
 }
@@ -435,7 +435,7 @@ fn ticket_change_is_acknowledged_once_all_members_confirm_it() {
         controller.handle_receipt(cx, member, cx.view_id().unwrap(), 1);
         controller.tick_tickets(cx);
     }
-    assert!(matches!(effects(cx)[..], [Effect::Answer(Origin { request: 7, .. }, Response::Done)]));
+    assert!(matches!(effects(cx)[..], [Effect::Respond(Origin { request: 7, .. }, Response::Done)]));
     assert_eq!(controller.check_invariants(cx), Ok(()));
 }
 

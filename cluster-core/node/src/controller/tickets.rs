@@ -7,9 +7,13 @@ use crate::replica::entry::{Entry, Origin};
 use crate::replica::tickets::is_restriction;
 use rhapsody_protocol::{CoreError, Response};
 
+/// The first protocol version with [`Entry::TicketRestricted`].
+const RESTRICTION_VERSION: u16 = 3;
+
 pub(super) struct PendingTicket {
     pub origin: Origin,
     pub entry: Entry,
+    /// The entry's sequence number.
     pub number: u64,
     /// Members of an older version send no receipts. If the view is intact until this time, they have the entry too.
     pub until: u64,
@@ -18,15 +22,17 @@ pub(super) struct PendingTicket {
 impl Controller {
     pub(super) fn set_ticket(&mut self, cx: &mut Context, origin: Origin, entry: Entry) {
         // A minority must not grant a ticket that the majority revokes.
-        let refusal = match cx.view().is_some() && cx.may_decide() {
-            true => cx.fence_race_refusal(cx.cib()).map(|text| CoreError::Refused { text }),
-            false => Some(CoreError::NoQuorum),
+        let refusal = if cx.view().is_some() && cx.may_decide() {
+            cx.fence_race_refusal(cx.cib()).map(|text| CoreError::Refused { text })
+        } else {
+            Some(CoreError::NoQuorum)
         };
+        // A restriction that is sequenced again is decided again, because this view may have quorum.
         let entry = match entry {
             Entry::TicketRestricted { ticket, values } => Entry::Ticket { ticket, values: Some(values) },
             entry => entry,
         };
-        let can_restrict = cx.view().is_some_and(|view| view.version >= 3);
+        let can_restrict = cx.view().is_some_and(|view| view.version >= RESTRICTION_VERSION);
         let entry = match (refusal, entry) {
             (None, entry) => entry,
             // The other site takes the ticket whether or not its revocation succeeds here.
@@ -38,19 +44,19 @@ impl Controller {
                     cx.sequence(entry);
                     let text = "the ticket is changed in this partition only; nodes outside of it were running \
                                 resources, and keep the ticket until they rejoin";
-                    return cx.answer(origin, Response::Error(CoreError::Refused { text: text.to_owned() }));
+                    return cx.respond(origin, Response::Error(CoreError::Refused { text: text.to_owned() }));
                 }
                 entry
             }
-            (Some(error), _) => return cx.answer(origin, Response::Error(error)),
+            (Some(error), _) => return cx.respond(origin, Response::Error(error)),
         };
         cx.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
     }
 
     /// Sequences the unanswered changes again, because their entries may have been lost with the last view.
     pub fn resequence_tickets(&mut self, cx: &mut Context) {
-        for unanswered in std::mem::take(&mut self.tickets) {
-            self.set_ticket(cx, unanswered.origin, unanswered.entry);
+        for pending_ticket in std::mem::take(&mut self.tickets) {
+            self.set_ticket(cx, pending_ticket.origin, pending_ticket.entry);
         }
     }
 
@@ -60,11 +66,11 @@ impl Controller {
         let is_confirmed = |pending: &PendingTicket| {
             self.all_have(cx, pending.number) || (is_view_intact && now >= pending.until)
         };
-        let (confirmed, open): (Vec<PendingTicket>, _) = tickets.into_iter().partition(is_confirmed);
-        cover!(TicketAwaitsReceipts, !open.is_empty());
-        self.tickets = open;
+        let (confirmed, unconfirmed): (Vec<PendingTicket>, _) = tickets.into_iter().partition(is_confirmed);
+        cover!(TicketAwaitsReceipts, !unconfirmed.is_empty());
+        self.tickets = unconfirmed;
         for ticket in confirmed {
-            cx.answer(ticket.origin, Response::Done);
+            cx.respond(ticket.origin, Response::Done);
         }
     }
 

@@ -10,6 +10,7 @@ use crate::ocf::Task;
 use rhapsody_transition::{Action, Transition};
 
 impl Controller {
+    /// The operations in flight that change a role or migrate, and that `transition` does not repeat.
     pub(super) fn unplanned_operations(&self, cx: &Reads, transition: &Transition) -> Vec<InFlightOp> {
         let is_planned = |(node, key): &(NodeId, String)| {
             transition
@@ -26,13 +27,17 @@ impl Controller {
         in_flight.map(|(_, op)| op.clone()).collect()
     }
 
-    /// A migration may hang on a dead peer, so it blocks only its own resource. Without quorum, stops never wait.
+    /// Whether the action must wait for such an operation. A migration may hang on a dead peer, so it blocks only its
+    /// own resource. Without quorum, stops never wait.
     pub(super) fn awaits_unplanned(&self, cx: &Reads, action: &Action, resource: &str) -> bool {
-        let holds = |op: &InFlightOp| match op.task.is_migration() {
-            true => op.resource == resource,
-            false => cx.may_decide() || matches!(Task::of(action), Task::Start | Task::Promote),
+        let blocks_action = |op: &InFlightOp| {
+            if op.task.is_migration() {
+                op.resource == resource
+            } else {
+                cx.may_decide() || matches!(Task::of(action), Task::Start | Task::Promote)
+            }
         };
         !matches!(Task::of(action), Task::Monitor | Task::Cancel)
-            && matches!(&self.phase, Phase::Running { unplanned, .. } if unplanned.iter().any(holds))
+            && matches!(&self.phase, Phase::Running { unplanned, .. } if unplanned.iter().any(blocks_action))
     }
 }

@@ -7,7 +7,7 @@ use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The key of the started fence devices.
+/// The executor's key for the list of started fence devices.
 pub(super) const DEVICES: &str = "stonith";
 /// The pause between two calls of a fence device's monitor. Some devices take one connection at a time.
 const DEVICE_RETRY_MS: u64 = 1_000;
@@ -15,6 +15,8 @@ const DEVICE_RETRY_MS: u64 = 1_000;
 const SPAWN_RETRY_MS: u64 = 200;
 const RC_ERROR: i32 = 1;
 const RC_NOT_RUNNING: i32 = 7;
+/// The default of `pcmk_monitor_retries`.
+const DEVICE_ATTEMPTS_DEFAULT: u32 = 2;
 
 /// One attempt at an operation.
 #[derive(Debug, Clone)]
@@ -30,7 +32,8 @@ pub struct Call {
 /// The data that is needed to handle the result of a call. It is stored, so its fields must stay compatible.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Purpose {
-    asked_mono_ms: u64,
+    #[serde(rename = "asked_mono_ms")]
+    ordered_mono_ms: u64,
     /// A fence device and the task, which may start or stop it.
     #[serde(default)]
     device: Option<(String, String)>,
@@ -42,7 +45,7 @@ pub struct Purpose {
 impl Purpose {
     /// When the node ordered the operation, on the monotonic clock.
     pub fn ordered_ms(&self) -> u64 {
-        self.asked_mono_ms
+        self.ordered_mono_ms
     }
 }
 
@@ -51,6 +54,7 @@ pub(super) struct Agents {
     running: BTreeMap<OperationId, Running>,
     /// The fence devices that were started on this node in this boot.
     devices: BTreeSet<String>,
+    /// The agents whose metadata the node has.
     described: BTreeSet<String>,
     /// The agents that are being asked for their metadata, with the results that wait for them.
     describing: BTreeMap<String, Vec<Executed>>,
@@ -67,9 +71,11 @@ struct Retry {
     call: Call,
     /// The attempts that are left. As in Pacemaker, a failed device is retried unless most of the timeout is used up.
     attempts: u32,
+    /// A failure is retried only before this time.
     fail_before_ms: u64,
     /// An agent that could not be started is retried until then.
     spawn_before_ms: u64,
+    /// When the next attempt starts; `None` while one is running.
     due_ms: Option<u64>,
 }
 
@@ -105,7 +111,7 @@ impl Driver {
         }
         let needs_metadata = resource.class == "ocf" && needs_agent(&operation.task, operation.interval_ms);
         let purpose = Purpose {
-            asked_mono_ms: self.now.mono_ms,
+            ordered_mono_ms: self.now.mono_ms,
             device: is_device.then(|| (resource.id.clone(), operation.task.clone())),
             described: needs_metadata.then(|| resource.clone()),
         };
@@ -140,7 +146,10 @@ impl Driver {
         }
         if running.is_cancelled && executed.status != OpStatus::NotExecuted {
             executed.status = OpStatus::Cancelled;
-        } else if running.retry.as_mut().is_some_and(|it| it.schedule(now.mono_ms, &executed, never_started))
+        } else if running
+            .retry
+            .as_mut()
+            .is_some_and(|retry| retry.schedule(now.mono_ms, &executed, never_started))
         {
             self.agents.running.insert(executed.id, running);
             return;
@@ -196,13 +205,13 @@ impl Driver {
 impl Retry {
     fn new(now_ms: u64, call: Call) -> Retry {
         let operation = &call.operation;
-        let asks_device =
+        let queries_device =
             call.purpose.device.is_some() && matches!(operation.task.as_str(), "start" | "monitor");
         let configured = operation.params.get("pcmk_monitor_retries").and_then(|n| n.trim().parse().ok());
         // The executor refuses a later activation, which would never count as a failure.
         let limit_ms = call.start_before_ms.map_or(u64::MAX, |at| at.saturating_sub(2 * SPAWN_RETRY_MS));
         Retry {
-            attempts: if asks_device { configured.unwrap_or(2) } else { 1 },
+            attempts: if queries_device { configured.unwrap_or(DEVICE_ATTEMPTS_DEFAULT) } else { 1 },
             fail_before_ms: now_ms.saturating_add(operation.timeout_ms / 10 * 7),
             spawn_before_ms: now_ms.saturating_add(operation.timeout_ms).min(limit_ms),
             due_ms: None,
@@ -210,7 +219,7 @@ impl Retry {
         }
     }
 
-    /// Returns false if this result is final.
+    /// Schedules another attempt if this result allows one. Returns false if the result is final.
     fn schedule(&mut self, now_ms: u64, executed: &Executed, never_started: bool) -> bool {
         let has_failed = executed.status == OpStatus::Done && executed.rc != 0;
         if never_started && now_ms < self.spawn_before_ms {
@@ -229,6 +238,7 @@ impl Retry {
     }
 }
 
+/// The result of an operation that ends without a call of its agent.
 fn without_agent(id: OperationId, status: OpStatus, rc: i32) -> Input {
     let (exit_reason, stderr) = Default::default();
     Input::Executed(Executed { id, status, rc, exit_reason, stderr, exec_ms: 0, queue_ms: 0 })

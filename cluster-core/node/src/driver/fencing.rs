@@ -1,11 +1,13 @@
-//! Refuses calls of fence agents that would do harm.
+//! Refuses the calls of fence agents that would do harm: a poison pill that the target would not read, and any call
+//! from a node that has read a pill itself.
 
 use super::{Driver, Effect};
 use crate::coverage::cover;
 use crate::{FenceRequest, FenceResult, Input, Now};
 
 #[derive(Default)]
-pub(super) struct Waiting {
+pub(super) struct FeederCheck {
+    /// This machine has a watchdog, whose feeder reads the poison pills.
     pub has_feeder: bool,
     /// The call that waits for the feeder's state.
     request: Option<Box<FenceRequest>>,

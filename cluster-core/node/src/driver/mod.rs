@@ -31,12 +31,15 @@ const OWN_REQUEST: u64 = u64::MAX;
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Effect {
+    /// Send these bytes to this peer.
     Datagram(NodeId, Vec<u8>),
     Witness(rhapsody_witness::client::Output),
     Advertise(Beacon),
     /// The request's number, the input, and the time in seconds since 1970.
     Schedule(u64, Box<CibSnapshot>, Box<Basis>, i64),
+    /// Drop this finished transition off the event loop.
     Spent(Box<Runner>),
+    /// Write the configuration to disk, and report the result under this number.
     Persist(u64, Document),
     /// A configuration that lost a merge, with a description of its origin.
     KeepLoser(String, Document),
@@ -53,12 +56,16 @@ pub enum Effect {
     ReplaceExecutor(u64),
     /// The executor's successor has not reported the run either. Report its result as lost.
     GiveUp(u64),
+    /// The cluster no longer manages this resource, which may keep running.
     LeftAlone(Box<ActionResource>),
     Watchdog(rhapsody_watchdog::feeder::Lease),
+    /// A permit of [`Driver::request_permit`] was granted, refused or revoked.
     Permit(PermitEvent),
+    /// Save a value in the executor under this key; `None` deletes it.
     Remember(String, Option<Vec<u8>>),
     /// Keep this text in the executor, under a key that begins with [`OWN_KEYS`].
     RememberText(String, String),
+    /// The response to the client request with this id.
     Reply(u64, Response),
     Event(Event),
     /// An event that also belongs in the daemon's own log.
@@ -76,6 +83,7 @@ pub enum Effect {
     Restart(String),
 }
 
+/// A [`Node`], with the retries, timeouts and saved state that surround it.
 pub struct Driver {
     node: Node,
     config: Config,
@@ -85,7 +93,7 @@ pub struct Driver {
     effects: VecDeque<Effect>,
     agents: agents::Agents,
     runs: overdue::Runs,
-    fencing: fencing::Waiting,
+    fencing: fencing::FeederCheck,
     storing: reload::Storing,
     resumed: Resumed,
 }
@@ -124,6 +132,7 @@ impl Driver {
         self.inputs.push_back(input);
     }
 
+    /// Runs the timers of the node and of the driver.
     pub fn on_timer(&mut self, now: Now) {
         self.on_input(now, Input::Timer);
         self.retry_calls();

@@ -7,6 +7,7 @@ use super::{Driver, Effect};
 use crate::coverage::cover;
 use std::collections::BTreeMap;
 
+/// Added to a run's time limit before its report counts as late.
 const GRACE_MS: u64 = 10_000;
 /// A second wait, because this process may have stalled as well, and the result may be on its way.
 const RECHECK_MS: u64 = 2_000;
@@ -38,6 +39,7 @@ impl Runs {
         self.0.insert(id, Run { limit_ms, due_ms: now_ms.saturating_add(limit_ms), stage: Stage::Awaited });
     }
 
+    /// Moves the first overdue run to its next stage, and returns the effect that this needs.
     fn overdue(&mut self, now_ms: u64) -> Option<Effect> {
         let (&id, run) = self.0.iter_mut().find(|(_, run)| now_ms >= run.due_ms)?;
         match run.stage {
@@ -66,6 +68,7 @@ impl Driver {
         self.runs.add(now_ms, id, limit_ms);
     }
 
+    /// Notes that the executor has reported the end of a run.
     pub fn on_run_reported(&mut self, id: u64) {
         self.runs.0.remove(&id);
     }

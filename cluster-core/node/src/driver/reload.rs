@@ -6,6 +6,7 @@ use crate::coverage::cover;
 use crate::{Input, NodeId, Now, journal};
 use rhapsody_protocol::{CoreError, EventData, Response};
 
+/// The delay before a failed write is retried.
 const RETRY_MS: u64 = 5000;
 
 #[derive(Default)]
@@ -53,7 +54,8 @@ impl Driver {
         self.effects.push_back(Effect::Reply(id, Response::Error(CoreError::Refused { text })));
     }
 
-    /// A node that loses power before the write starts with the older file, and needs quorum by both.
+    /// Applies the file at once, and stores it afterwards. A node that loses power before the write starts with the
+    /// older file, and needs quorum by both.
     pub(super) fn adopt_corosync_conf(&mut self, corosync: Box<CorosyncConf>) {
         self.effects.push_back(Effect::ApplyCorosyncConf(corosync.clone()));
         self.store_corosync_conf(corosync);
@@ -71,7 +73,9 @@ impl Driver {
         storing.pending = storing.pending.saturating_sub(1);
         storing.retry_at = (result.is_err() && storing.pending == 0).then_some(now.mono_ms + RETRY_MS);
         let has_failed_before = std::mem::replace(&mut storing.has_failed, result.is_err());
-        if let (Err(error), false) = (result, has_failed_before) {
+        if let Err(error) = result
+            && !has_failed_before
+        {
             let data = EventData::CorosyncConf { version: self.node.corosync().version, taken: true };
             let text = format!("corosync.conf is in force, but cannot be stored yet: {error}");
             self.effects.push_back(Effect::Warning(journal::event_at(now, text, data)));

@@ -10,21 +10,33 @@ use crate::{Incarnation, NodeId};
 
 /// A device may act this long after its report. A node whose heartbeats lasted longer has failed for another reason.
 const LATE_ACTION_MS: u64 = 2_000;
+/// The backoff begins with this round of a reboot loop.
+const FIRST_DELAYED_ROUND: u32 = 2;
+/// The delay doubles at most this often.
+const DOUBLINGS_MAX: u32 = 5;
 
 /// The last incarnation of a node that a transition was to fence.
 #[derive(Default)]
-pub(super) struct Round {
+pub(super) struct RebootLoop {
     incarnation: Incarnation,
     /// How many incarnations in a row were lost while the one before was being rebooted.
     count: u32,
     not_before: u64,
-    /// The last reboot that a device has reported: the incarnation, the time of the report, and the duration.
-    reported: Option<(Incarnation, u64, u64)>,
+    /// The last reboot that a device has reported.
+    reported: Option<Reboot>,
+}
+
+#[derive(Clone, Copy)]
+struct Reboot {
+    incarnation: Incarnation,
+    reported_at: u64,
+    took_ms: u64,
 }
 
 impl Fencer {
     pub(super) fn note_reboot(&mut self, cx: &Reads, node: NodeId, incarnation: Incarnation, took_ms: u64) {
-        self.rounds.entry(node).or_default().reported = Some((incarnation, cx.now.mono_ms, took_ms));
+        self.reboot_loops.entry(node).or_default().reported =
+            Some(Reboot { incarnation, reported_at: cx.now.mono_ms, took_ms });
     }
 
     /// How long to delay the fencing of the target's current incarnation.
@@ -39,16 +51,22 @@ impl Fencer {
             .map(|op| op.since);
         // The survivors of a loss may have to wait for a witness before they can fence.
         let vote_ms = cx.config.corosync.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
-        let round = self.rounds.entry(node).or_default();
+        let round = self.reboot_loops.entry(node).or_default();
         if round.incarnation != incarnation {
-            let just_done = round.reported.filter(|(rebooted, at, _)| {
-                *rebooted < incarnation && now < at + 3 * token_ms + cx.net().consensus_ms + vote_ms
+            let recent_reboot = round.reported.filter(|reboot| {
+                reboot.incarnation < incarnation
+                    && now < reboot.reported_at + 3 * token_ms + cx.net().consensus_ms + vote_ms
             });
             let last_heard = cx.net().last_heard.get(&node).copied().unwrap_or(0);
-            let just_done = just_done.filter(|(_, at, _)| last_heard <= at + LATE_ACTION_MS);
-            let took_ms = just_done.map(|(_, _, took_ms)| took_ms).or(running_since.map(|since| now - since));
+            let recent_reboot =
+                recent_reboot.filter(|reboot| last_heard <= reboot.reported_at + LATE_ACTION_MS);
+            let took_ms =
+                recent_reboot.map(|reboot| reboot.took_ms).or(running_since.map(|since| now - since));
             (round.incarnation, round.count) = (incarnation, took_ms.map_or(0, |_| round.count + 1));
-            let factor = round.count.checked_sub(2).map_or(0, |more| 1 << more.min(5));
+            let factor = round
+                .count
+                .checked_sub(FIRST_DELAYED_ROUND)
+                .map_or(0, |doublings| 1 << doublings.min(DOUBLINGS_MAX));
             cover!(RebootLoopBacksOff, factor > 0);
             round.not_before = now + factor * (took_ms.unwrap_or(0) + token_ms);
         }

@@ -12,12 +12,18 @@ use rhapsody_protocol::{CoreError, EventData, Response};
 /// The interval and the number of retries for a delegate that has not installed the view yet.
 const DEFERRAL_MS: u64 = 50;
 const DEFERRALS_MAX: u32 = 40;
+/// The delay after a failed operation is this time, doubled for each attempt, up to [`RETRY_MAX_MS`].
+const RETRY_BASE_MS: u64 = 500;
+const RETRY_MAX_MS: u64 = 10_000;
 
 impl Fencer {
+    /// Handles the result of a call, from the delegate `from`.
     pub fn handle_fence_end(&mut self, cx: &mut Context, from: NodeId, id: u64, end: End) {
         let now = cx.now.mono_ms;
-        let awaits_call = |a: &FenceOperation| {
-            a.delegation().is_some_and(|delegation| delegation.call.id == id && delegation.member == from)
+        let awaits_call = |candidate: &FenceOperation| {
+            candidate
+                .delegation()
+                .is_some_and(|delegation| delegation.call.id == id && delegation.member == from)
         };
         let Some(i) = self.operations.iter().position(awaits_call) else { return };
         let op = &mut self.operations[i];
@@ -36,21 +42,21 @@ impl Fencer {
                 EventData::FenceDeviceFailed { node: target, device: device.clone(), reason: why.to_owned() };
             cx.event(text, data);
         }
-        if self.operations[i].lost {
+        if self.operations[i].target_was_lost {
             self.note_possible_fabric_fencing(cx, &delegation.call, &end);
         }
         let op = &mut self.operations[i];
         match end {
             End::Done => {
-                if op.escalation.done() {
+                if op.escalation.on_step_succeeded() {
                     self.record_success(cx, self.operations[i].number, from);
                     self.operation_succeeded(cx, i, &delegation.call.device);
-                } else if op.lost {
+                } else if op.target_was_lost {
                     self.note_partial_level(&delegation.call);
                 }
             }
-            End::Failed(why) => op.escalation.failed(from, why),
-            End::Cannot(why) => op.escalation.cannot(from, why),
+            End::Failed(why) => op.escalation.on_step_failed(from, why),
+            End::Cannot(why) => op.escalation.on_delegate_unable(from, why),
             End::Foreign => {
                 op.escalation.skip_level(Some(format!("{} does not fence it", delegation.call.device)));
             }
@@ -58,7 +64,7 @@ impl Fencer {
                 op.deferrals += 1;
                 op.state = State::Waiting { until: now + DEFERRAL_MS };
                 if op.deferrals > DEFERRALS_MAX {
-                    op.escalation.cannot(from, "a member is in another view".to_owned());
+                    op.escalation.on_delegate_unable(from, "a member is in another view".to_owned());
                 }
             }
         }
@@ -67,26 +73,26 @@ impl Fencer {
     /// Reports the success. The operation may continue afterwards, to power the target on again.
     fn operation_succeeded(&mut self, cx: &mut Context, i: usize, device: &str) {
         let op = &mut self.operations[i];
-        let took = cx.now.mono_ms.saturating_sub(op.since);
-        let (target, action, incarnation, planned) =
-            (op.target.clone(), op.action, op.incarnation, op.planned);
+        let took_ms = cx.now.mono_ms.saturating_sub(op.since);
+        let (target, action, incarnation, for_transition) =
+            (op.target.clone(), op.action, op.incarnation, op.for_transition);
         let (origins, attributes) = (std::mem::take(&mut op.origins), std::mem::take(&mut op.attributes));
-        self.log_success(cx, &target, action, device, took);
+        self.log_success(cx, &target, action, device, took_ms);
         for origin in origins {
-            cx.emit(Effect::Answer(origin, Response::Done));
+            cx.emit(Effect::Respond(origin, Response::Done));
         }
         let node = cx.id_of(&target);
         if let (Some(node), FenceAction::Reboot) = (node, action) {
-            self.note_reboot(cx, node, incarnation, took);
+            self.note_reboot(cx, node, incarnation, took_ms);
         }
         cover!(
             LateReportSparesNewIncarnation,
             node.and_then(|id| cx.state_of(id)).is_some_and(|s| s.incarnation > incarnation)
         );
-        cover!(PowerOnIsNotFencing, action == FenceAction::On && !planned);
+        cover!(PowerOnIsNotFencing, action == FenceAction::On && !for_transition);
         match node {
             Some(node) if action.is_off_or_reboot() => self.confirm_fenced(cx, node, incarnation),
-            Some(node) if planned => self.record_unfencing(cx, node, attributes),
+            Some(node) if for_transition => self.record_unfencing(cx, node, attributes),
             _ => {}
         }
         // For a cluster node, `Entry::Fenced` confirms the action instead.
@@ -108,7 +114,7 @@ impl Fencer {
         for (name, value) in
             [(UNFENCED_IN.to_owned(), view), (UNFENCED.to_owned(), now)].into_iter().chain(attributes)
         {
-            cx.emit(Effect::SubmitPlanned(Entry::Attribute { node, name, value }));
+            cx.emit(Effect::SubmitForTransition(Entry::Attribute { node, name, value }));
         }
         self.clear_failed_unfencing(cx, node);
     }
@@ -125,14 +131,14 @@ impl Fencer {
         self.record_failure(cx, &op);
         let (why, target) = (&op.escalation.error, &op.target);
         let mut attempt = 1;
-        if op.planned {
+        if op.for_transition {
             let max_attempts = cx.options().score("fencing-max-attempts");
             let failures = self.failures.entry((target.clone(), op.action.is_off_or_reboot())).or_default();
             failures.count += 1;
             attempt = failures.count;
-            let wait = (500 << attempt.min(5)).min(10_000);
+            let wait_ms = (RETRY_BASE_MS << attempt.min(5)).min(RETRY_MAX_MS);
             let is_exhausted = i64::from(attempt) >= i64::from(max_attempts.0);
-            failures.not_before = cx.now.mono_ms + if is_exhausted { SLOW_RETRY_MS } else { wait };
+            failures.not_before = cx.now.mono_ms + if is_exhausted { SLOW_RETRY_MS } else { wait_ms };
         }
         cx.event(
             format!("{target} could not be {} (attempt {attempt}): {why}", op.action.done()),
@@ -145,7 +151,7 @@ impl Fencer {
         );
         self.on_unfencing_failed(cx, &op);
         for origin in op.origins {
-            cx.emit(Effect::Answer(origin, Response::Error(CoreError::FenceFailed { text: why.clone() })));
+            cx.emit(Effect::Respond(origin, Response::Error(CoreError::FenceFailed { text: why.clone() })));
         }
         cx.emit(Effect::Finished { target: op.target, action: op.action, ok: false });
     }
@@ -154,7 +160,7 @@ impl Fencer {
     pub(super) fn cancel_operations_on(&mut self, target: &str, incarnation: Incarnation) {
         for op in self.operations.iter_mut().filter(|op| op.target == target && op.incarnation <= incarnation)
         {
-            op.obsolete |= op.planned && op.action.is_off_or_reboot();
+            op.obsolete |= op.for_transition && op.action.is_off_or_reboot();
         }
     }
 }

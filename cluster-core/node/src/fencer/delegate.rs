@@ -14,7 +14,7 @@ use rhapsody_cib::sbd::WATCHDOG_AGENT;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// How long the result of `list` is cached.
-const LIST_MS: u64 = 60_000;
+const LIST_CACHE_MS: u64 = 60_000;
 /// The pause between two attempts. Some devices take one connection at a time.
 const RETRY_MS: u64 = 1_000;
 /// The daemon kills an agent at its timeout. The result is awaited this much longer.
@@ -26,6 +26,8 @@ const METADATA_TIMEOUT_MS: u64 = 5_000;
 const METADATA_RETRY_TIMEOUT_MS: u64 = 120_000;
 /// How many results are kept for owners that repeat a call.
 const RESULTS_MAX: usize = 200;
+/// The exit code with which `status` reports that the machine is off.
+const RC_POWERED_OFF: i32 = 2;
 
 #[derive(Default)]
 pub(crate) struct Calls {
@@ -34,9 +36,10 @@ pub(crate) struct Calls {
     agents: BTreeMap<String, Option<Agent>>,
     /// By device: when `list` ran, and its targets in lower case (`None`: it failed).
     lists: BTreeMap<String, (u64, Option<BTreeSet<String>>)>,
-    answers: VecDeque<(NodeId, u64, End)>,
+    /// The latest results, each with its owner and the owner's id for the call.
+    results: VecDeque<(NodeId, u64, End)>,
     /// Running metadata requests by id: the agent and the deadline.
-    describing: BTreeMap<u64, (String, u64)>,
+    metadata_requests: BTreeMap<u64, (String, u64)>,
 }
 
 impl Calls {
@@ -45,7 +48,7 @@ impl Calls {
     }
 
     pub fn is_idle(&self) -> bool {
-        self.active.is_empty() && self.describing.is_empty()
+        self.active.is_empty() && self.metadata_requests.is_empty()
     }
 }
 
@@ -53,26 +56,28 @@ struct DeviceCall {
     call: Call,
     /// The owners that have made this call, with their ids for it.
     owners: Vec<(NodeId, u64)>,
-    running: Option<Run>,
+    running: Option<AgentRun>,
     /// No agent is left to run, and the target has yet to reset itself.
     reset: Option<ResetWait>,
     /// `status` has shown that the device knows the target.
-    status: bool,
+    covers_target: bool,
     /// The device was already queried for whether this node is fabric-fenced.
-    own_status: bool,
+    has_checked_own_status: bool,
     /// The failed attempts at the current `list` or `status`, and when the first began.
     query_tries: u32,
     query_began: u64,
     /// The call has waited for a monitor of the device, and may have missed its time slot in a fence race.
     delayed: bool,
+    /// The attempts at the action itself.
     tries: u32,
     /// Until when the call waits for the queries that it has cancelled to end.
     queries_end_by: u64,
+    /// When the first of those attempts began.
     began: u64,
     not_before: u64,
 }
 
-struct Run {
+struct AgentRun {
     id: u64,
     query: Query,
     agent: String,
@@ -89,12 +94,13 @@ enum Query {
     Action,
 }
 
+/// The next step of a call.
 enum Next {
-    Ask(Query, Box<Device>, Agent),
+    RunAgent(Query, Box<Device>, Agent),
     /// The agent's metadata has not arrived, or the device is busy.
     Wait,
     /// A monitor uses the device.
-    Monitored,
+    AwaitMonitor,
     AwaitReset(ResetWait),
     End(End),
 }
@@ -102,7 +108,7 @@ enum Next {
 impl Fencer {
     pub fn handle_fence_call(&mut self, cx: &mut Context, from: NodeId, call: Call) {
         let calls = &mut self.calls;
-        if let Some((_, id, end)) = calls.answers.iter().find(|(node, id, _)| (*node, *id) == (from, call.id))
+        if let Some((_, id, end)) = calls.results.iter().find(|(node, id, _)| (*node, *id) == (from, call.id))
         {
             let (id, end) = (*id, end.clone());
             self.send_result(cx, from, id, end);
@@ -117,31 +123,29 @@ impl Fencer {
             return;
         }
         self.power.yield_to_fencing(cx);
-        let same = |other: &&mut DeviceCall| {
+        let is_same_call = |other: &&mut DeviceCall| {
             let c = &other.call;
             (&c.device, &c.target, c.incarnation, c.action)
                 == (&call.device, &call.target, call.incarnation, call.action)
         };
-        match self.calls.active.iter_mut().find(same) {
-            Some(same) => same.owners.push(owner),
+        match self.calls.active.iter_mut().find(is_same_call) {
+            Some(existing) => existing.owners.push(owner),
             None => {
-                let (running, not_before) = (None, cx.now.mono_ms);
-                let (status, own_status, tries, began) = (false, false, 0, 0);
-                let owners = vec![owner];
+                let now = cx.now.mono_ms;
                 self.calls.active.push(DeviceCall {
                     call,
-                    owners,
-                    running,
+                    owners: vec![owner],
+                    running: None,
                     reset: None,
-                    status,
-                    own_status,
+                    covers_target: false,
+                    has_checked_own_status: false,
                     query_tries: 0,
                     query_began: 0,
                     delayed: false,
-                    tries,
-                    queries_end_by: not_before + QUERY_END_MS,
-                    began,
-                    not_before,
+                    tries: 0,
+                    queries_end_by: now + QUERY_END_MS,
+                    began: 0,
+                    not_before: now,
                 });
             }
         }
@@ -165,19 +169,21 @@ impl Fencer {
                 i += 1;
                 continue;
             }
-            match self.next_of_call(cx, entry) {
+            match self.next_step_of(cx, entry) {
                 Next::Wait => i += 1,
                 Next::AwaitReset(reset) => self.calls.active[i].reset = Some(reset),
-                Next::Monitored => {
+                Next::AwaitMonitor => {
                     self.calls.active[i].delayed = true;
                     i += 1;
                 }
-                Next::Ask(Query::Action, ..) if entry.delayed && entry.call.action.is_off_or_reboot() => {
+                Next::RunAgent(Query::Action, ..)
+                    if entry.delayed && entry.call.action.is_off_or_reboot() =>
+                {
                     let slot = self.next_race_slot(cx, &entry.call.target);
                     let entry = &mut self.calls.active[i];
                     (entry.delayed, entry.not_before) = (false, slot);
                 }
-                Next::Ask(query, device, agent) => {
+                Next::RunAgent(query, device, agent) => {
                     self.run_agent(cx, i, query, &device, agent);
                     i += 1;
                 }
@@ -186,13 +192,14 @@ impl Fencer {
         }
     }
 
+    /// Whether a power check or a client may still have a session on the device.
     fn is_queried(&self, cx: &Reads, device: &str) -> bool {
         self.power.is_ending(device)
             || self.permits.is_held_by_client(device)
             || cx.local.is_lent(device, cx.me())
     }
 
-    fn next_of_call(&self, cx: &Reads, entry: &DeviceCall) -> Next {
+    fn next_step_of(&self, cx: &Reads, entry: &DeviceCall) -> Next {
         let call = &entry.call;
         let cannot = |why: String| Next::End(End::Cannot(why));
         let Some(device) = cx.own_device(&call.device) else {
@@ -206,32 +213,32 @@ impl Fencer {
             Some(Some(agent)) => agent.clone(),
             _ => return Next::Wait,
         };
-        let here = cx.name(cx.me()) == call.target;
-        if call.action == FenceAction::On && agent.on_target && !here {
+        let is_target = cx.name(cx.me()) == call.target;
+        if call.action == FenceAction::On && agent.on_target && !is_target {
             return cannot(format!("{} unfences only the node where it runs", device.id));
         }
-        let ask = |query| {
-            self.wait_for(cx, &device)
-                .unwrap_or_else(|| Next::Ask(query, Box::new(device.clone()), agent.clone()))
+        let query_step = |query| {
+            self.wait_reason(cx, &device)
+                .unwrap_or_else(|| Next::RunAgent(query, Box::new(device.clone()), agent.clone()))
         };
         match device.check(&call.target, &agent) {
             Check::Yes => {}
             Check::No => return Next::End(End::Foreign),
-            _ if entry.status => {}
-            Check::Status => return ask(Query::Status),
+            _ if entry.covers_target => {}
+            Check::Status => return query_step(Query::Status),
             Check::List => match calls.lists.get(&device.id) {
-                Some((at, Some(list))) if cx.now.mono_ms < at + LIST_MS => {
+                Some((at, Some(list))) if cx.now.mono_ms < at + LIST_CACHE_MS => {
                     if !list.contains(&device.port(&call.target).to_ascii_lowercase()) {
                         return Next::End(End::Foreign);
                     }
                 }
-                Some((at, None)) if cx.now.mono_ms < at + LIST_MS => {
+                Some((at, None)) if cx.now.mono_ms < at + LIST_CACHE_MS => {
                     if device.must_list() || !agent.has_status {
                         return cannot(format!("{} does not list its targets", device.id));
                     }
-                    return ask(Query::Status);
+                    return query_step(Query::Status);
                 }
-                _ => return ask(Query::List),
+                _ => return query_step(Query::List),
             },
         }
         // Checked while waiting too: by the time the device is free, the target may have shut down cleanly.
@@ -240,32 +247,33 @@ impl Fencer {
             let failed = || End::Failed(format!("{} failed, and is not tried again", device.id));
             return Next::End(if entry.tries == 0 { End::NotNow } else { failed() });
         }
-        if let Some(wait) = self.wait_for(cx, &device) {
+        if let Some(wait) = self.wait_reason(cx, &device) {
             return wait;
         }
         if call.action.is_off_or_reboot() && cx.local.is_declared_fenced() {
             return cannot("this node is fenced itself".to_owned());
         }
-        if agent.has_status && !entry.own_status && cx.may_be_fabric_fenced(&device, &call.target) {
-            return Next::Ask(Query::OwnStatus, Box::new(device), agent);
+        if agent.has_status && !entry.has_checked_own_status && cx.may_be_fabric_fenced(&device, &call.target)
+        {
+            return Next::RunAgent(Query::OwnStatus, Box::new(device), agent);
         }
-        Next::Ask(Query::Action, Box::new(device), agent)
+        Next::RunAgent(Query::Action, Box::new(device), agent)
     }
 
     /// The reason to wait for the device, or `None` if it is free. `pcmk_action_limit` counts queries and monitors too.
-    fn wait_for(&self, cx: &Reads, device: &Device) -> Option<Next> {
+    fn wait_reason(&self, cx: &Reads, device: &Device) -> Option<Next> {
         let active = self.calls.active.iter();
         let fencing = active.filter(|c| c.running.is_some() && c.call.device == device.id).count();
         if fencing >= device.limit() {
             return Some(Next::Wait);
         }
-        (fencing + cx.local.monitors_of(&device.id) >= device.limit()).then_some(Next::Monitored)
+        (fencing + cx.local.monitors_of(&device.id) >= device.limit()).then_some(Next::AwaitMonitor)
     }
 
     fn run_agent(&mut self, cx: &mut Context, i: usize, query: Query, device: &Device, agent: Agent) {
         let now = cx.now.mono_ms;
-        let id = self.number(cx.config.incarnation);
-        let default = cx.fencing_timeout_ms();
+        let id = self.next_id(cx.config.incarnation);
+        let default_ms = cx.fencing_timeout_ms();
         let exec_before_ms = now + cx.token_ms();
         let me = cx.name(cx.me());
         let Some(entry) = self.calls.active.get_mut(i) else { return };
@@ -279,7 +287,7 @@ impl Fencer {
             Query::OwnStatus => Some(me),
             Query::Status | Query::Action => Some(entry.call.target.clone()),
         };
-        let mut timeout_ms = device.timeout_ms(action, default);
+        let mut timeout_ms = device.timeout_ms(action, default_ms);
         if query == Query::Action {
             if entry.tries == 0 {
                 entry.began = now;
@@ -292,7 +300,7 @@ impl Fencer {
             }
             timeout_ms = timeout_ms.saturating_sub(now - entry.query_began).max(1);
         }
-        entry.running = Some(Run {
+        entry.running = Some(AgentRun {
             id,
             query,
             agent: device.agent.clone(),
@@ -313,22 +321,22 @@ impl Fencer {
     }
 
     pub fn handle_fence_result(&mut self, cx: &mut Context, id: u64, result: FenceResult) {
-        if let Some((agent, _)) = self.calls.describing.remove(&id) {
+        if let Some((agent, _)) = self.calls.metadata_requests.remove(&id) {
             self.handle_metadata(cx, &agent, &result);
             return;
         }
         self.power.handle_result(cx, id, &result);
-        let mine = |c: &DeviceCall| c.running.as_ref().is_some_and(|run| run.id == id);
-        if let Some(i) = self.calls.active.iter().position(mine) {
-            self.handle_device_answer(cx, i, result);
+        let is_this_run = |c: &DeviceCall| c.running.as_ref().is_some_and(|run| run.id == id);
+        if let Some(i) = self.calls.active.iter().position(is_this_run) {
+            self.handle_device_result(cx, i, result);
         }
     }
 
-    fn handle_device_answer(&mut self, cx: &mut Context, i: usize, result: FenceResult) {
+    fn handle_device_result(&mut self, cx: &mut Context, i: usize, result: FenceResult) {
         let now = cx.now.mono_ms;
-        let default = cx.fencing_timeout_ms();
+        let default_ms = cx.fencing_timeout_ms();
         let device = self.calls.active.get(i).map(|c| c.call.device.clone()).unwrap_or_default();
-        let known = cx.own_device(&device);
+        let configured = cx.own_device(&device);
         let retry_at =
             self.calls.active.get(i).map_or(now, |c| self.race_slot(cx, &c.call.target, now + RETRY_MS));
         let calls = &mut self.calls;
@@ -336,17 +344,16 @@ impl Fencer {
         let Some(run) = entry.running.take() else { return };
         let query = match (run.query, &result) {
             (Query::List, FenceResult::Failed { .. }) => Some("list"),
-            // Exit code 2 is not a failure: it means that the machine is off.
-            (Query::Status, FenceResult::Failed { rc, .. }) if *rc != 2 => Some("status"),
+            (Query::Status, FenceResult::Failed { rc, .. }) if *rc != RC_POWERED_OFF => Some("status"),
             _ => None,
         };
-        if let Some((action, device)) = query.zip(known.as_ref()) {
+        if let Some((action, device)) = query.zip(configured.as_ref()) {
             entry.query_tries += 1;
             if may_retry(
                 entry.query_tries,
                 device.tries(action),
                 now - entry.query_began,
-                device.timeout_ms(action, default),
+                device.timeout_ms(action, default_ms),
             ) {
                 entry.not_before = now + RETRY_MS;
                 return;
@@ -365,13 +372,13 @@ impl Fencer {
                 return;
             }
             // Whether the target is on or off, the device knows it.
-            (Query::Status, FenceResult::Ok { .. } | FenceResult::Failed { rc: 2, .. }) => {
-                entry.status = true;
+            (Query::Status, FenceResult::Ok { .. } | FenceResult::Failed { rc: RC_POWERED_OFF, .. }) => {
+                entry.covers_target = true;
                 return;
             }
-            (Query::OwnStatus, answer) => {
-                entry.own_status = true;
-                if matches!(answer, FenceResult::Failed { rc: 2, .. }) {
+            (Query::OwnStatus, result) => {
+                entry.has_checked_own_status = true;
+                if matches!(result, FenceResult::Failed { rc: RC_POWERED_OFF, .. }) {
                     cover!(FabricFencedNodeYieldsRace);
                     cx.emit(Effect::FabricFenced(device));
                 }
@@ -389,10 +396,10 @@ impl Fencer {
             (Query::Action, FenceResult::NotRun { reason }) => End::Cannot(reason),
             (Query::Action, FenceResult::Failed { rc, reason }) => {
                 let name = entry.call.action.as_str();
-                let params = known.as_ref().map(|d| d.params.clone()).unwrap_or_default();
+                let params = configured.as_ref().map(|d| d.params.clone()).unwrap_or_default();
                 let reason = rhapsody_cib::secrets::scrub_given(reason, &params);
                 let (tries, timeout_ms) =
-                    known.map_or((1, default), |d| (d.tries(name), d.timeout_ms(name, default)));
+                    configured.map_or((1, default_ms), |d| (d.tries(name), d.timeout_ms(name, default_ms)));
                 if may_retry(entry.tries, tries, now - entry.began, timeout_ms) {
                     entry.not_before = retry_at;
                     return;
@@ -420,9 +427,9 @@ impl Fencer {
         }
         for (node, id) in entry.owners {
             if end != End::NotNow {
-                let answers = &mut self.calls.answers;
-                answers.truncate(RESULTS_MAX - 1);
-                answers.push_front((node, id, end.clone()));
+                let results = &mut self.calls.results;
+                results.truncate(RESULTS_MAX - 1);
+                results.push_front((node, id, end.clone()));
             }
             self.send_result(cx, node, id, end.clone());
         }
@@ -450,8 +457,10 @@ impl Fencer {
     }
 
     fn run_metadata(&mut self, cx: &mut Context, device: Device, timeout_ms: u64) {
-        let id = self.number(cx.config.incarnation);
-        self.calls.describing.insert(id, (device.agent.clone(), cx.now.mono_ms + timeout_ms + GRACE_MS));
+        let id = self.next_id(cx.config.incarnation);
+        self.calls
+            .metadata_requests
+            .insert(id, (device.agent.clone(), cx.now.mono_ms + timeout_ms + GRACE_MS));
         let request = FenceRequest {
             id,
             device: device.id,
@@ -483,16 +492,17 @@ impl Fencer {
         self.calls.agents.insert(agent.to_owned(), Some(read));
     }
 
+    /// Treats the agents whose results are overdue as timed out.
     pub fn tick_calls(&mut self, cx: &mut Context) {
         if self.calls.is_idle() {
             return;
         }
         let now = cx.now.mono_ms;
         let calls = &self.calls;
-        let late = |run: &&Run| now >= run.deadline;
+        let late = |run: &&AgentRun| now >= run.deadline;
         let mut overdue: Vec<u64> =
             calls.active.iter().filter_map(|c| c.running.as_ref()).filter(late).map(|run| run.id).collect();
-        overdue.extend(calls.describing.iter().filter(|(_, (_, at))| now >= *at).map(|(id, _)| *id));
+        overdue.extend(calls.metadata_requests.iter().filter(|(_, (_, at))| now >= *at).map(|(id, _)| *id));
         for id in overdue {
             self.handle_fence_result(cx, id, FenceResult::Timeout);
         }
@@ -505,7 +515,7 @@ impl Fencer {
         let active =
             active.chain(calls.active.iter().filter(|c| c.running.is_none()).map(|c| c.queries_end_by));
         // A call that waits for a device needs no timer.
-        active.chain(calls.describing.values().map(|(_, at)| *at)).filter(|at| *at > now).min()
+        active.chain(calls.metadata_requests.values().map(|(_, at)| *at)).filter(|at| *at > now).min()
     }
 
     /// The device of each call that runs or waits here.

@@ -11,6 +11,9 @@ use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::wire::Message;
 use crate::{Incarnation, NodeId};
 
+/// Added to the deadline of a call, for retries, metadata and the network.
+const CALL_GRACE_MS: u64 = 30_000;
+
 /// The call whose result an operation is waiting for.
 pub(crate) struct Delegation {
     pub call: Call,
@@ -24,7 +27,8 @@ impl Fencer {
     /// may have been the fencing.
     pub fn members_being_fenced(&self, cx: &Reads) -> impl Iterator<Item = &str> {
         let is_busy = |op: &&FenceOperation| {
-            op.lost && op.delegation().is_some_and(|delegation| delegation.call.action.is_off_or_reboot())
+            op.target_was_lost
+                && op.delegation().is_some_and(|delegation| delegation.call.action.is_off_or_reboot())
         };
         let has_rejoined = |op: &&FenceOperation| {
             let state = cx.id_of(&op.target).and_then(|id| cx.state_of(id));
@@ -33,14 +37,15 @@ impl Fencer {
         self.operations.iter().filter(is_busy).filter(has_rejoined).map(|op| op.target.as_str())
     }
 
+    /// Sends the current step of operation `i` to this member.
     pub(super) fn delegate_to(&mut self, cx: &mut Context, i: usize, member: NodeId, step: Step) {
         let Some((view, incarnation)) = cx.view().and_then(|v| Some((v.id, *v.members.get(&member)?))) else {
             return;
         };
-        let id = self.number(cx.config.incarnation);
+        let id = self.next_id(cx.config.incarnation);
         let device = devices::device(cx.cib(), &step.device, &cx.name(member), cx.wall_s());
-        let default = cx.fencing_timeout_ms();
-        let timeout = device.map_or(default, |d| d.timeout_ms(step.action.as_str(), default));
+        let default_ms = cx.fencing_timeout_ms();
+        let timeout_ms = device.map_or(default_ms, |d| d.timeout_ms(step.action.as_str(), default_ms));
         let op = &mut self.operations[i];
         let call = Call {
             id,
@@ -49,14 +54,17 @@ impl Fencer {
             action: step.action,
             target: op.target.clone(),
             incarnation: op.incarnation,
-            unless_back: op.only_planned() && op.lost && !step.is_power_on && !op.escalation.is_partial(),
+            unless_back: op.is_only_for_transition()
+                && op.target_was_lost
+                && !step.is_power_on
+                && !op.escalation.is_partial(),
             decides: step.action.is_off_or_reboot()
                 && !op.escalation.has_succeeded()
                 && op.escalation.is_last(),
             then_on: op.escalation.power_ons(),
         };
         // The deadline allows one timeout each for `list`, for waiting at the device, and for the action.
-        let deadline = cx.now.mono_ms + 3 * timeout + 30_000;
+        let deadline = cx.now.mono_ms + 3 * timeout_ms + CALL_GRACE_MS;
         op.state = State::Delegated(Delegation { call: call.clone(), member, incarnation, deadline });
         self.send_call(cx, member, call);
     }
@@ -106,13 +114,17 @@ impl Reads<'_> {
             elements.any(|e| cib.name(e) == "rule" || cib.attr(e, "id-ref").is_some())
         };
         let members = self.view().map(|view| view.ids()).unwrap_or_default();
-        let elsewhere = |id: &str| {
-            let mut all =
+        let covering_variant = |id: &str| {
+            let mut variants =
                 members.iter().filter_map(|m| devices::device(cib, id, &self.name(*m), self.wall_s()));
-            all.find(|device| !device.excludes(target))
+            variants.find(|device| !device.excludes(target))
         };
-        let choose = |own: Device| {
-            if own.excludes(target) && has_rules(&own.id) { elsewhere(&own.id).unwrap_or(own) } else { own }
+        let choose = |local: Device| {
+            if local.excludes(target) && has_rules(&local.id) {
+                covering_variant(&local.id).unwrap_or(local)
+            } else {
+                local
+            }
         };
         self.own_devices().into_iter().map(choose).collect()
     }
@@ -125,24 +137,24 @@ impl Reads<'_> {
         let target = self.id_of(&op.target);
         let device = self.own_device(&step.device)?;
         let excludes = |id: NodeId| {
-            let there = devices::device(cib, &step.device, &self.name(id), self.wall_s());
-            there.is_some_and(|device| device.excludes(&op.target))
+            let as_seen_there = devices::device(cib, &step.device, &self.name(id), self.wall_s());
+            as_seen_there.is_some_and(|device| device.excludes(&op.target))
         };
-        let own_first = step.action == FenceAction::On && device.unfences;
+        let prefers_target = step.action == FenceAction::On && device.unfences;
         // A stalled target could power itself on between the two `off` calls of a later fencing.
         let excludes_target = step.is_power_on
             || (step.action == FenceAction::On && !device.unfences && op.escalation.has_several_devices());
         view.members
             .keys()
             .copied()
-            .filter(|id| op.escalation.may_ask(&step.device, *id))
+            .filter(|id| op.escalation.may_delegate_to(&step.device, *id))
             .filter(|id| !bans::is_banned(cib, &step.device, &self.name(*id), self.wall_s()))
             .filter(|id| !(excludes_target && Some(*id) == target))
             .min_by_key(|id| {
-                let own = Some(*id) == target;
+                let is_target = Some(*id) == target;
                 (
                     excludes(*id),
-                    own != own_first,
+                    is_target != prefers_target,
                     !self.device_runs_on(&step.device, *id),
                     *id != self.me(),
                     *id,

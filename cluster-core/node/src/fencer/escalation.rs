@@ -22,12 +22,13 @@ pub(crate) struct Escalation {
     levels: Vec<Level>,
     action: Option<FenceAction>,
     /// The levels that have not been tried in this round. `steps` has the rest of the current level.
-    ahead: VecDeque<Level>,
+    remaining_levels: VecDeque<Level>,
     steps: VecDeque<Step>,
     /// Devices and the delegates that failed with them. The next round uses other delegates.
     failed: BTreeSet<(String, NodeId)>,
     failed_in_round: bool,
     progress: Progress,
+    /// The reason that is reported if the operation fails.
     pub error: String,
     /// An earlier operation's `on` may arrive between two `off` calls, so all but the last `off` are repeated.
     pub repeats: bool,
@@ -46,9 +47,9 @@ enum Progress {
 
 impl Escalation {
     pub fn new(levels: Vec<Level>, action: FenceAction) -> Escalation {
-        let ahead = levels.clone().into();
+        let remaining_levels = levels.clone().into();
         let error = "no device can fence it".to_owned();
-        Escalation { levels, action: Some(action), ahead, error, ..Escalation::default() }
+        Escalation { levels, action: Some(action), remaining_levels, error, ..Escalation::default() }
     }
 
     /// An escalation that only powers the target on again, after a successful reboot.
@@ -75,28 +76,33 @@ impl Escalation {
         self.levels.iter().any(|level| level.len() > 1)
     }
 
+    /// The devices that have yet to switch the target on again.
     pub fn power_ons(&self) -> Vec<String> {
         self.steps.iter().filter(|step| step.is_power_on).map(|step| step.device.clone()).collect()
     }
 
-    /// The current step; `None` if the operation is complete, or nothing is left to try.
-    pub fn next(&mut self) -> Option<Step> {
+    /// The step to run, which enters the next level if the current one is over. `None` if the operation is complete, or
+    /// nothing is left to try.
+    pub fn current_step(&mut self) -> Option<Step> {
         while self.steps.is_empty() && !self.has_succeeded() {
             self.progress = Progress::Untouched;
-            match self.ahead.pop_front() {
+            match self.remaining_levels.pop_front() {
                 Some(level) => {
                     self.steps = steps(&level, self.action?);
                     if self.repeats {
                         self.repeat_offs(level.len());
                     }
                 }
-                None if std::mem::take(&mut self.failed_in_round) => self.ahead = self.levels.clone().into(),
+                None if std::mem::take(&mut self.failed_in_round) => {
+                    self.remaining_levels = self.levels.clone().into()
+                }
                 None => return None,
             }
         }
         self.steps.front().cloned()
     }
 
+    /// Repeats all but the last `off` of a level with this many devices, before the first `on`.
     fn repeat_offs(&mut self, devices: usize) {
         let first = self.steps.iter().take(devices.saturating_sub(1));
         let repeated: Vec<Step> = first.filter(|step| step.action == FenceAction::Off).cloned().collect();
@@ -106,7 +112,7 @@ impl Escalation {
     }
 
     /// Records that the current step has succeeded. Returns true if the operation has succeeded with it.
-    pub fn done(&mut self) -> bool {
+    pub fn on_step_succeeded(&mut self) -> bool {
         self.steps.pop_front();
         let succeeds = !self.has_succeeded() && self.steps.iter().all(|step| step.is_power_on);
         self.progress =
@@ -115,7 +121,7 @@ impl Escalation {
     }
 
     /// Records that the current device has failed on this member. The next level follows, and later other members.
-    pub fn failed(&mut self, member: NodeId, why: String) {
+    pub fn on_step_failed(&mut self, member: NodeId, why: String) {
         let Some(step) = self.steps.front() else { return };
         if step.is_power_on {
             self.steps.pop_front();
@@ -127,7 +133,7 @@ impl Escalation {
     }
 
     /// Records that this member cannot use the current device. Another member may try it at once.
-    pub fn cannot(&mut self, member: NodeId, why: String) {
+    pub fn on_delegate_unable(&mut self, member: NodeId, why: String) {
         let Some(step) = self.steps.front() else { return };
         // An error from the device itself is more useful.
         if self.failed.iter().all(|(device, _)| *device != step.device) {
@@ -152,7 +158,8 @@ impl Escalation {
         self.steps.iter().skip(1).all(|step| step.is_power_on)
     }
 
-    pub fn may_ask(&self, device: &str, member: NodeId) -> bool {
+    /// Whether this member has not failed with the device yet.
+    pub fn may_delegate_to(&self, device: &str, member: NodeId) -> bool {
         !self.failed.contains(&(device.to_owned(), member))
     }
 }
@@ -186,22 +193,23 @@ mod tests {
     fn run(mut escalation: Escalation, fails: &[&str]) -> String {
         let mut calls = Vec::new();
         for _ in 0..50 {
-            let Some(step) = escalation.next() else { break };
+            let Some(step) = escalation.current_step() else { break };
             if step.device == "gone" {
                 escalation.skip_level(Some("gone".to_owned()));
                 continue;
             }
-            let Some(member) = [1, 2].into_iter().find(|m| escalation.may_ask(&step.device, *m)) else {
+            let Some(member) = [1, 2].into_iter().find(|m| escalation.may_delegate_to(&step.device, *m))
+            else {
                 escalation.skip_level(None);
                 continue;
             };
             let call = format!("{} {}@{member}", step.device, step.action.as_str());
             if fails.contains(&call.as_str()) {
                 calls.push(format!("({call})"));
-                escalation.failed(member, "no".to_owned());
+                escalation.on_step_failed(member, "no".to_owned());
             } else {
                 calls.push(call);
-                if escalation.done() {
+                if escalation.on_step_succeeded() {
                     calls.push("fenced".to_owned());
                 }
             }

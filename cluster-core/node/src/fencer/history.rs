@@ -9,25 +9,26 @@ use crate::replica::fencings::Key;
 use rhapsody_protocol::{EventData, FenceEvent, FenceState};
 
 /// The names of clients and delegates, as Pacemaker's history shows them.
-const CLUSTER: &str = "rhapsody-core";
-const PERSON: &str = "stonith_admin";
-const MANUAL: &str = "a human";
+const CLIENT_CLUSTER: &str = "rhapsody-core";
+const CLIENT_ADMIN: &str = "stonith_admin";
+const DELEGATE_MANUAL: &str = "a human";
 
 impl Fencer {
-    /// Records a pending operation, and returns its number.
+    /// Records a pending operation, and returns its number. `requested_on` is the client's node; `None` for a
+    /// transition.
     pub(super) fn record_start(
         &mut self,
         cx: &mut Context,
         target: &str,
         action: &str,
-        by: Option<NodeId>,
+        requested_on: Option<NodeId>,
     ) -> u64 {
-        let number = self.number(cx.config.incarnation);
+        let number = self.next_id(cx.config.incarnation);
         let event = FenceEvent {
             target: target.to_owned(),
             action: action.to_owned(),
-            client: if by.is_some() { PERSON } else { CLUSTER }.to_owned(),
-            origin: cx.name(by.unwrap_or(cx.me())),
+            client: if requested_on.is_some() { CLIENT_ADMIN } else { CLIENT_CLUSTER }.to_owned(),
+            origin: cx.name(requested_on.unwrap_or(cx.me())),
             ..FenceEvent::default()
         };
         self.publish(cx, number, Some(event));
@@ -80,11 +81,12 @@ impl Fencer {
         self.publish(cx, number, None);
     }
 
-    pub fn record_confirmation(&mut self, cx: &mut Context, target: &str, by: NodeId) {
-        let number = self.record_start(cx, target, "off", Some(by));
+    /// Records an administrator's confirmation that the target is down.
+    pub fn record_confirmation(&mut self, cx: &mut Context, target: &str, requested_on: NodeId) {
+        let number = self.record_start(cx, target, "off", Some(requested_on));
         self.record_end(cx, number, |event| FenceEvent {
             state: FenceState::Success,
-            delegate: Some(MANUAL.to_owned()),
+            delegate: Some(DELEGATE_MANUAL.to_owned()),
             ..event
         });
     }
@@ -103,7 +105,10 @@ impl Fencer {
     /// An operation's final entry need not be resent once it is sequenced.
     pub(super) fn on_history_entry(&mut self, cx: &Reads, (owner, number): Key, event: Option<&FenceEvent>) {
         let is_end = event.is_none_or(|event| event.state != FenceState::Pending);
-        if owner == cx.me() && is_end && self.history.get(&number).is_some_and(|t| t.as_ref() == event) {
+        if owner == cx.me()
+            && is_end
+            && self.history.get(&number).is_some_and(|published| published.as_ref() == event)
+        {
             self.history.remove(&number);
         }
     }

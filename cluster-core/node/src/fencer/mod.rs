@@ -4,7 +4,7 @@
 //! ([`dispatch`]), which runs the agent ([`delegate`]). So a device that only one member reaches can fence for all.
 //!
 //! An operation is about one incarnation of its target. Only an `off` or `reboot` that a device or an administrator has
-//! confirmed counts as fencing (S6), and is submitted until a view has sequenced it.
+//! confirmed counts as fencing (invariant S6 in protocol.md), and is submitted until a view has sequenced it.
 
 mod backoff;
 mod completion;
@@ -21,7 +21,7 @@ mod sbd;
 mod two_node;
 mod unfencing;
 
-use crate::context::{PartContext, extends};
+use crate::context::{ComponentContext, extends};
 use crate::fencing::DIGESTS;
 use crate::fencing::wire::{Call, End, FenceAction};
 use crate::invariant::{Checked, ensure};
@@ -33,7 +33,7 @@ use crate::replica::log::Log;
 use crate::watchdog::Watchdog;
 use crate::{Incarnation, NodeId};
 use delegate::Calls;
-use operation::{FenceOperation, Order};
+use operation::{FenceOperation, FenceOrder};
 use rhapsody_cib::duration;
 use rhapsody_protocol::{FenceEvent, Response};
 use rhapsody_transition::Action;
@@ -41,10 +41,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The retry interval after `fencing-max-attempts` failures.
 const SLOW_RETRY_MS: u64 = 60_000;
+/// An id is the incarnation, shifted by this many bits, plus a counter.
+const ID_COUNTER_BITS: u32 = 16;
 
 #[derive(Default)]
 pub(crate) struct Fencer {
-    last_number: u64,
+    last_id: u64,
     operations: Vec<FenceOperation>,
     calls: Calls,
     permits: permits::Permits,
@@ -60,7 +62,7 @@ pub(crate) struct Fencer {
     failures: BTreeMap<(String, bool), Failures>,
     /// For each target, the devices that have switched it off for a level that was not completed.
     partly_off: BTreeMap<String, BTreeSet<String>>,
-    rounds: BTreeMap<NodeId, backoff::Round>,
+    reboot_loops: BTreeMap<NodeId, backoff::RebootLoop>,
     /// The length of a time slot, fixed while a two-node cluster is split.
     slot_ms: Option<u64>,
     latency: two_node::Latency,
@@ -78,9 +80,10 @@ extends!(Reads, cluster: Cluster<'a>);
 
 #[derive(Debug)]
 pub(crate) enum Effect {
-    Answer(Origin, Response),
+    /// The response to a client's request.
+    Respond(Origin, Response),
     /// Submits an entry that the running transition expects, so that it is not aborted for it.
-    SubmitPlanned(Entry),
+    SubmitForTransition(Entry),
     /// An operation has ended without an [`Entry::Fenced`].
     Finished {
         target: String,
@@ -91,7 +94,7 @@ pub(crate) enum Effect {
     /// A call of this device has ended.
     DeviceFree(String),
     /// Requests a permit from the node that has the resource's queue, which may be this one.
-    AskPermit {
+    RequestPermit {
         grantor: NodeId,
         id: u64,
         resource: String,
@@ -105,7 +108,7 @@ pub(crate) enum Effect {
     FabricFenced(String),
 }
 
-pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
 #[derive(Default)]
 struct Failures {
@@ -131,6 +134,7 @@ impl Fencer {
         self.operations.iter().all(FenceOperation::is_abandoned)
     }
 
+    /// Whether an `off` or `reboot` of the target has failed recently.
     pub fn has_failed(&self, target: &str) -> bool {
         self.failures.contains_key(&(target.to_owned(), true))
     }
@@ -140,9 +144,9 @@ impl Fencer {
     }
 
     /// Returns a new id. It is unique across incarnations, so that a late result cannot match a newer call.
-    fn number(&mut self, incarnation: Incarnation) -> u64 {
-        self.last_number += 1;
-        (incarnation << 16) + self.last_number
+    fn next_id(&mut self, incarnation: Incarnation) -> u64 {
+        self.last_id += 1;
+        (incarnation << ID_COUNTER_BITS) + self.last_id
     }
 
     /// Whether a transition's fencing action must wait because of a recent failure.
@@ -153,18 +157,19 @@ impl Fencer {
         !is_new && self.is_backing_off(target, action, cx.now.mono_ms)
     }
 
-    pub fn handle_action(&mut self, cx: &mut Context, planned: &Action) {
-        let Some(target) = planned.node.clone() else { return };
-        let action = FenceAction::of(planned);
-        let mut order = Order { planned: true, ..Order::new(&target, action) };
-        order.reason = planned.reason.clone().unwrap_or_else(|| "the cluster needs it".to_owned());
+    /// Starts the operation for a fencing action of the running transition.
+    pub fn handle_action(&mut self, cx: &mut Context, transition_action: &Action) {
+        let Some(target) = transition_action.node.clone() else { return };
+        let action = FenceAction::of(transition_action);
+        let mut order = FenceOrder { for_transition: true, ..FenceOrder::new(&target, action) };
+        order.reason = transition_action.reason.clone().unwrap_or_else(|| "the cluster needs it".to_owned());
         if action == FenceAction::On {
             for (name, meta) in DIGESTS {
-                let value = planned.meta(meta).filter(|digests| !digests.is_empty());
+                let value = transition_action.meta(meta).filter(|digests| !digests.is_empty());
                 order.attributes.push((name.to_owned(), value.map(str::to_owned)));
             }
         } else {
-            let delay = planned.meta("priority_fencing_delay").and_then(duration::parse_ms);
+            let delay = transition_action.meta("priority_fencing_delay").and_then(duration::parse_ms);
             let delay = delay.unwrap_or(0);
             order.wait_ms = self.race_wait_ms(cx, &target, delay) + cx.boot_wait_ms(&target);
             order.wait_ms += self.backoff_ms(cx, &target);
@@ -174,9 +179,9 @@ impl Fencer {
 
     /// Records that an incarnation is fenced, and submits that.
     fn confirm_fenced(&mut self, cx: &mut Context, node: NodeId, incarnation: Incarnation) {
-        let known = self.confirmed.entry(node).or_insert(incarnation);
-        *known = (*known).max(incarnation);
-        let incarnation = *known;
+        let latest = self.confirmed.entry(node).or_insert(incarnation);
+        *latest = (*latest).max(incarnation);
+        let incarnation = *latest;
         cx.submit(Entry::Fenced { node, incarnation });
     }
 
@@ -201,15 +206,14 @@ impl Fencer {
         self.republish_history(cx);
         self.redelegate(cx);
         let status = cx.status();
-        let known = |node: &NodeId, incarnation: &Incarnation| {
-            status
-                .nodes
-                .get(node)
-                .is_some_and(|p| p.incarnation > *incarnation || (p.fenced && p.incarnation == *incarnation))
+        let is_in_status = |node: &NodeId, incarnation: &Incarnation| {
+            status.nodes.get(node).is_some_and(|state| {
+                state.incarnation > *incarnation || (state.fenced && state.incarnation == *incarnation)
+            })
         };
         let confirmed = std::mem::take(&mut self.confirmed);
         let confirmed: BTreeMap<_, _> =
-            confirmed.into_iter().filter(|(node, incarnation)| !known(node, incarnation)).collect();
+            confirmed.into_iter().filter(|(node, incarnation)| !is_in_status(node, incarnation)).collect();
         for (node, incarnation) in &confirmed {
             cx.submit(Entry::Fenced { node: *node, incarnation: *incarnation });
         }
@@ -239,7 +243,7 @@ impl Fencer {
     }
 
     pub fn handle_request(&mut self, cx: &mut Context, origin: Origin, target: &str, action: FenceAction) {
-        self.begin_fencing(cx, Order { origin: Some(origin), ..Order::new(target, action) });
+        self.begin_fencing(cx, FenceOrder { origin: Some(origin), ..FenceOrder::new(target, action) });
     }
 
     pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
@@ -279,10 +283,12 @@ impl Fencer {
         self.confirmed.get(&node).is_some_and(|fenced| *fenced >= incarnation)
     }
 
+    /// Whether the retry delay of a failed operation lasts beyond this time.
     pub fn has_failed_since(&self, since: u64) -> bool {
         self.failures.values().any(|failures| failures.not_before > since)
     }
 
+    /// The number of operations that this process has begun.
     pub fn begun(&self) -> u64 {
         self.begun
     }

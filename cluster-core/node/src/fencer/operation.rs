@@ -12,11 +12,15 @@ use crate::{Incarnation, NodeId};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeSet;
 
-pub(super) struct Order {
+/// A safeguard for the loop that skips unusable devices.
+const STEPS_MAX: usize = 1000;
+
+/// A request to fence or unfence a node, from a transition or a client.
+pub(super) struct FenceOrder {
     pub target: String,
     pub action: FenceAction,
     /// Requested by a transition. A client's request needs no quorum and is never cancelled.
-    pub planned: bool,
+    pub for_transition: bool,
     pub origin: Option<Origin>,
     pub wait_ms: u64,
     /// The reason, for the log.
@@ -25,11 +29,11 @@ pub(super) struct Order {
     pub attributes: Vec<(String, Option<String>)>,
 }
 
-impl Order {
-    pub fn new(target: &str, action: FenceAction) -> Order {
-        let (planned, origin, wait_ms, attributes) = (false, None, 0, Vec::new());
+impl FenceOrder {
+    pub fn new(target: &str, action: FenceAction) -> FenceOrder {
+        let (for_transition, origin, wait_ms, attributes) = (false, None, 0, Vec::new());
         let reason = "it was asked for".to_owned();
-        Order { target: target.to_owned(), action, planned, origin, wait_ms, reason, attributes }
+        FenceOrder { target: target.to_owned(), action, for_transition, origin, wait_ms, reason, attributes }
     }
 }
 
@@ -42,16 +46,19 @@ pub(super) struct FenceOperation {
     pub incarnation: Incarnation,
     pub escalation: Escalation,
     pub state: State,
+    /// The delegate that the history names if the operation fails.
     pub last_member: Option<NodeId>,
-    pub(super) planned: bool,
+    pub(super) for_transition: bool,
+    /// The clients that wait for the result.
     pub(super) origins: Vec<Origin>,
     pub(super) attributes: Vec<(String, Option<String>)>,
     /// The target was not a member at the start, so the operation is cancelled if it rejoins.
-    pub lost: bool,
+    pub target_was_lost: bool,
     /// The operation is not needed any more. Only a running call is still awaited.
     pub(super) obsolete: bool,
     /// The devices whose delays have been applied.
     delayed: BTreeSet<String>,
+    /// How often a delegate has responded with [`End::NotNow`].
     pub(super) deferrals: u32,
     pub(super) since: u64,
 }
@@ -75,7 +82,7 @@ impl FenceOperation {
         }
     }
 
-    fn new(order: Order, incarnation: Incarnation, escalation: Escalation, now: u64) -> FenceOperation {
+    fn new(order: FenceOrder, incarnation: Incarnation, escalation: Escalation, now: u64) -> FenceOperation {
         FenceOperation {
             number: 0,
             target: order.target,
@@ -84,10 +91,10 @@ impl FenceOperation {
             escalation,
             state: State::Waiting { until: now + order.wait_ms },
             last_member: None,
-            planned: order.planned,
+            for_transition: order.for_transition,
             origins: order.origin.into_iter().collect(),
             attributes: order.attributes,
-            lost: false,
+            target_was_lost: false,
             obsolete: false,
             delayed: BTreeSet::new(),
             deferrals: 0,
@@ -112,13 +119,13 @@ impl FenceOperation {
     }
 
     /// Whether only a transition waits for the operation, and no client.
-    pub fn only_planned(&self) -> bool {
-        self.planned && self.origins.is_empty()
+    pub fn is_only_for_transition(&self) -> bool {
+        self.for_transition && self.origins.is_empty()
     }
 
     /// Whether no client waits for the operation, and no device has acted.
     pub(super) fn may_be_dropped(&self) -> bool {
-        self.only_planned()
+        self.is_only_for_transition()
             && self.delegation().is_none()
             && !self.escalation.is_partial()
             && !self.escalation.has_succeeded()
@@ -126,31 +133,34 @@ impl FenceOperation {
 }
 
 impl Fencer {
-    pub(super) fn begin_fencing(&mut self, cx: &mut Context, order: Order) {
+    /// Starts an operation, or adds the order to an equivalent one that is running.
+    pub(super) fn begin_fencing(&mut self, cx: &mut Context, order: FenceOrder) {
         let now = cx.now.mono_ms;
-        let Order { ref target, action, planned, origin, wait_ms, ref reason, .. } = order;
+        let FenceOrder { ref target, action, for_transition, origin, wait_ms, ref reason, .. } = order;
         let id = cx.id_of(target);
-        let member = id.and_then(|id| cx.view()?.members.get(&id).copied());
+        let member_incarnation = id.and_then(|id| cx.view()?.members.get(&id).copied());
         let state = id.and_then(|id| cx.state_of(id));
-        let incarnation = member.or(state.map(|p| p.incarnation)).unwrap_or(0);
-        if let (true, true, Some(id)) = (planned, action.is_off_or_reboot(), id)
+        let incarnation = member_incarnation.or(state.map(|state| state.incarnation)).unwrap_or(0);
+        if for_transition
+            && action.is_off_or_reboot()
+            && let Some(id) = id
             && self.has_fenced(id, incarnation)
         {
             self.confirm_fenced(cx, id, incarnation);
             return;
         }
         // For a transition, `off` and `reboot` are interchangeable; for a client they are not.
-        let same = |op: &&mut FenceOperation| {
-            let is_same =
-                op.action == action || (planned && action.is_off_or_reboot() && op.action.is_off_or_reboot());
+        let is_equivalent = |op: &&mut FenceOperation| {
+            let is_same = op.action == action
+                || (for_transition && action.is_off_or_reboot() && op.action.is_off_or_reboot());
             is_same
                 && op.target == *target
                 && op.incarnation == incarnation
                 && !op.escalation.has_succeeded()
                 && !op.obsolete
         };
-        if let Some(op) = self.operations.iter_mut().find(same) {
-            op.planned |= planned;
+        if let Some(op) = self.operations.iter_mut().find(is_equivalent) {
+            op.for_transition |= for_transition;
             if origin.is_some()
                 && op.delayed.is_empty()
                 && let State::Waiting { until } = &mut op.state
@@ -167,21 +177,21 @@ impl Fencer {
         let mut escalation = Escalation::new(levels(cib, &devices, target, action), action);
         escalation.repeats = cx.may_yet_be_switched_on(target);
         self.begun += 1;
-        let text = action.as_str();
-        let done = action.done();
+        let action_name = action.as_str();
+        let past_tense = action.done();
         cx.event(
-            format!("{target} is to be {done} ({text}): {reason}"),
+            format!("{target} is to be {past_tense} ({action_name}): {reason}"),
             EventData::FenceStarted {
                 node: target.to_owned(),
-                action: text.to_owned(),
+                action: action_name.to_owned(),
                 wait_ms: Some(wait_ms),
                 reason: Some(reason.to_owned()),
             },
         );
-        let number = self.record_start(cx, target, text, origin.as_ref().map(|origin| origin.node));
+        let number = self.record_start(cx, target, action_name, origin.as_ref().map(|origin| origin.node));
         self.operations.push(FenceOperation {
             number,
-            lost: member.is_none(),
+            target_was_lost: member_incarnation.is_none(),
             ..FenceOperation::new(order, incarnation, escalation, now)
         });
     }
@@ -202,7 +212,7 @@ impl Fencer {
         devices: &[String],
     ) {
         let (order, escalation) =
-            (Order::new(target, FenceAction::Reboot), Escalation::power_on_only(devices));
+            (FenceOrder::new(target, FenceAction::Reboot), Escalation::power_on_only(devices));
         self.operations.push(FenceOperation::new(order, incarnation, escalation, cx.now.mono_ms));
     }
 
@@ -248,7 +258,7 @@ impl Fencer {
             return true;
         }
         let op = &self.operations[i];
-        if op.only_planned()
+        if op.is_only_for_transition()
             && op.action.is_off_or_reboot()
             && !op.escalation.is_partial()
             && !op.escalation.has_succeeded()
@@ -261,8 +271,8 @@ impl Fencer {
             }
         }
         // Each iteration either removes a device from the escalation or returns.
-        for _ in 0..1000 {
-            let Some(step) = self.operations[i].escalation.next() else { return false };
+        for _ in 0..STEPS_MAX {
+            let Some(step) = self.operations[i].escalation.current_step() else { return false };
             if cx.own_device(&step.device).is_none() {
                 cover!(MissingDeviceFailsLevel);
                 let why = format!("{} is disabled or does not exist", step.device);
@@ -293,11 +303,11 @@ impl Fencer {
         if op.obsolete {
             return true;
         }
-        let (Some(view), true) = (cx.view(), op.only_planned()) else { return false };
+        let Some(view) = cx.view().filter(|_| op.is_only_for_transition()) else { return false };
         let member = cx.id_of(&op.target).and_then(|id| view.members.get(&id).copied());
         let why = if !cx.is_dc() {
             "another node is the DC"
-        } else if op.lost && !cx.may_decide() {
+        } else if op.target_was_lost && !cx.may_decide() {
             "there is no quorum"
         } else if op.action == FenceAction::On {
             if member == Some(op.incarnation) {
@@ -306,7 +316,7 @@ impl Fencer {
             "it is gone"
         } else if !op.escalation.is_partial()
             && cx.has_rejoined(&op.target, op.incarnation)
-            && (op.lost || member != Some(op.incarnation))
+            && (op.target_was_lost || member != Some(op.incarnation))
         {
             "it is back"
         } else {
@@ -350,13 +360,14 @@ impl Reads<'_> {
     /// `token` to join, and more if their heartbeats already arrive or they are catching up.
     fn may_be_joining(&self, op: &FenceOperation) -> bool {
         let (now, token_ms) = (self.now.mono_ms, self.token_ms());
-        let Some(id) = self.id_of(&op.target).filter(|_| op.lost && op.only_planned()) else {
+        let Some(id) = self.id_of(&op.target).filter(|_| op.target_was_lost && op.is_only_for_transition())
+        else {
             return false;
         };
-        let heals = self.is_healing() && !self.was_just_found_off(id);
-        cover!(JoiningNodeAwaited, heals);
+        let is_healing = self.is_healing() && !self.was_just_found_off(id);
+        cover!(JoiningNodeAwaited, is_healing);
         let is_connected = self.membership.connected_peers(self).contains(&id)
             && !self.membership.is_declared_fenced(self, id);
-        heals || (is_connected && (now < op.since + 2 * token_ms || self.is_catching_up(id)))
+        is_healing || (is_connected && (now < op.since + 2 * token_ms || self.is_catching_up(id)))
     }
 }

@@ -7,7 +7,7 @@ use crate::fencing::wire::{Call, End};
 use crate::replica::entry::Entry;
 
 /// An attribute with the time at which powering the member on was last requested, in seconds since 1970.
-const SWITCHED_ON: &str = "#switched-on";
+const SWITCHED_ON_ATTRIBUTE: &str = "#switched-on";
 
 impl Fencer {
     /// Notes that a device has acted on a lost node, and that the level is not complete.
@@ -19,22 +19,25 @@ impl Fencer {
 
     /// A failed call may have fabric-fenced the node anyway, and a slow one its next incarnation.
     pub(super) fn note_possible_fabric_fencing(&mut self, cx: &Reads, call: &Call, end: &End) {
-        let may_have = match end {
+        let may_have_acted = match end {
             End::Failed(_) => true,
             End::Done => cx.has_rejoined(&call.target, call.incarnation + 1),
             _ => false,
         };
         let device = cx.own_device(&call.device);
-        if may_have && device.is_some_and(|device| device.unfences) {
+        if may_have_acted && device.is_some_and(|device| device.unfences) {
             self.note_partial_level(call);
         }
     }
 
+    /// Restores the power or the storage of one target that has rejoined.
     pub(super) fn undo_partial_levels(&mut self, cx: &mut Context) {
         // Wait while an operation on the target runs, because it may still complete the level.
         let has_rejoined = |target: &&String| {
-            let is_free = cx.is_dc() || !cx.status().fencings.is_pending(target);
-            cx.id_of(target).is_some_and(|id| cx.is_member(id)) && !self.has_operation_on(target) && is_free
+            let is_not_fenced_elsewhere = cx.is_dc() || !cx.status().fencings.is_pending(target);
+            cx.id_of(target).is_some_and(|id| cx.is_member(id))
+                && !self.has_operation_on(target)
+                && is_not_fenced_elsewhere
         };
         let Some(target) = self.partly_off.keys().find(has_rejoined).cloned() else { return };
         // Another DC may be fencing it, and an `on` would undo a part of that.
@@ -51,7 +54,7 @@ impl Fencer {
         }
         if !power.is_empty() {
             let value = Some(cx.wall_s().to_string());
-            cx.submit(Entry::Attribute { node, name: SWITCHED_ON.to_owned(), value });
+            cx.submit(Entry::Attribute { node, name: SWITCHED_ON_ATTRIBUTE.to_owned(), value });
             self.power_on_after_reboot(cx, &target, 0, &power);
             self.advance_operations(cx);
         }
@@ -64,7 +67,7 @@ impl Reads<'_> {
         let since = self.wall_s() - (2 * self.fencing_timeout_ms() / 1000) as i64;
         let status = self.status();
         let state = self.id_of(target).and_then(|id| status.nodes.get(&id));
-        let requested_at = state.and_then(|state| state.attributes.get(SWITCHED_ON)?.parse().ok());
+        let requested_at = state.and_then(|state| state.attributes.get(SWITCHED_ON_ATTRIBUTE)?.parse().ok());
         requested_at >= Some(since) || status.fencings.has_ended_since(target, since)
     }
 }

@@ -15,16 +15,18 @@ pub(super) struct Permits {
     events: VecDeque<PermitEvent>,
 }
 
+/// The origin of a request for a permit.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Asker {
+pub(super) enum Requester {
     Client,
+    /// The power check's verification of a device.
     Verification,
     /// The power check of a silent node. It does not need the grant of a silent member.
     Silence,
 }
 
 struct Request {
-    asker: Asker,
+    requester: Requester,
     resource: String,
     kind: PermitKind,
     timeout_ms: u64,
@@ -32,14 +34,15 @@ struct Request {
     deadline: Option<u64>,
     /// The grantors are asked one at a time and in ascending order, so that two requests cannot wait for each other.
     grantors: Vec<NodeId>,
-    asked: usize,
+    /// How many of the grantors have been sent the request.
+    contacted: usize,
     state: State,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum State {
-    Unasked,
-    Asking,
+    NotSent,
+    AwaitingGrant,
     Granted,
     /// Refused or revoked. The grants are kept until the holder has ended its agent.
     Denied,
@@ -48,7 +51,7 @@ pub(super) enum State {
 
 /// How long a request waits for its grants. A query must outlast the device's monitor, while a validation is not worth
 /// waiting for a start.
-fn wait_ms(kind: PermitKind, timeout_ms: u64) -> u64 {
+fn grant_timeout_ms(kind: PermitKind, timeout_ms: u64) -> u64 {
     match kind {
         PermitKind::Probe => 3_000,
         PermitKind::Query => 30_000,
@@ -57,11 +60,13 @@ fn wait_ms(kind: PermitKind, timeout_ms: u64) -> u64 {
 }
 
 impl Permits {
-    pub fn add(&mut self, id: u64, asker: Asker, resource: &str, kind: PermitKind, timeout_ms: u64) {
-        let (resource, state) = (base(resource).to_owned(), State::Unasked);
-        let (deadline, grantors, asked) = Default::default();
-        self.requests
-            .insert(id, Request { asker, resource, kind, timeout_ms, deadline, grantors, asked, state });
+    pub fn add(&mut self, id: u64, requester: Requester, resource: &str, kind: PermitKind, timeout_ms: u64) {
+        let (resource, state) = (base(resource).to_owned(), State::NotSent);
+        let (deadline, grantors, contacted) = Default::default();
+        self.requests.insert(
+            id,
+            Request { requester, resource, kind, timeout_ms, deadline, grantors, contacted, state },
+        );
     }
 
     pub fn state(&self, id: u64) -> State {
@@ -77,23 +82,26 @@ impl Permits {
 
     pub fn is_held_by_client(&self, device: &str) -> bool {
         let is_held = |request: &Request| matches!(request.state, State::Granted | State::Denied);
-        self.requests.values().any(|r| r.asker == Asker::Client && r.resource == device && is_held(r))
+        self.requests.values().any(|r| r.requester == Requester::Client && r.resource == device && is_held(r))
     }
 
     /// Releases the power check's permits, except those that it still needs.
     pub fn retain_own(&mut self, is_needed: impl Fn(u64, &str) -> bool) {
-        for (id, request) in self.requests.iter_mut().filter(|(_, request)| request.asker != Asker::Client) {
+        for (id, request) in
+            self.requests.iter_mut().filter(|(_, request)| request.requester != Requester::Client)
+        {
             if !is_needed(*id, &request.resource) {
                 request.state = State::Released;
             }
         }
     }
 
+    /// Grants or denies a request that is still open, and informs a client.
     fn decide(&mut self, id: u64, result: Result<(), String>) {
         let is_open = |request: &&mut Request| !matches!(request.state, State::Denied | State::Released);
         let Some(request) = self.requests.get_mut(&id).filter(is_open) else { return };
         request.state = if result.is_ok() { State::Granted } else { State::Denied };
-        if request.asker == Asker::Client {
+        if request.requester == Requester::Client {
             self.events.push_back(PermitEvent { id, result });
         }
     }
@@ -101,19 +109,19 @@ impl Permits {
     /// Denies the matching queries. Requests that have not contacted a grantor yet keep waiting.
     fn deny_queries(&mut self, reason: &str, applies: impl Fn(&Request) -> bool) {
         let queries =
-            self.requests.iter().filter(|(_, r)| r.kind == PermitKind::Query && r.state != State::Unasked);
+            self.requests.iter().filter(|(_, r)| r.kind == PermitKind::Query && r.state != State::NotSent);
         for id in queries.filter(|(_, request)| applies(request)).map(|(id, _)| *id).collect::<Vec<_>>() {
             self.decide(id, Err(reason.to_owned()));
         }
     }
 
-    fn ask_next(&mut self, cx: &mut Context, id: u64) {
+    fn request_next_grant(&mut self, cx: &mut Context, id: u64) {
         let Some(request) = self.requests.get_mut(&id) else { return };
-        let Some(&grantor) = request.grantors.get(request.asked) else { return self.decide(id, Ok(())) };
-        (request.asked, request.state) = (request.asked + 1, State::Asking);
+        let Some(&grantor) = request.grantors.get(request.contacted) else { return self.decide(id, Ok(())) };
+        (request.contacted, request.state) = (request.contacted + 1, State::AwaitingGrant);
         cover!(PermitOfAnotherMember, grantor != cx.me());
         let (resource, kind, timeout_ms) = (request.resource.clone(), request.kind, request.timeout_ms);
-        cx.emit(Effect::AskPermit { grantor, id, resource, kind, timeout_ms });
+        cx.emit(Effect::RequestPermit { grantor, id, resource, kind, timeout_ms });
     }
 
     pub fn on_entry(&mut self, entry: &Entry) {
@@ -130,10 +138,11 @@ impl Permits {
         self.deny_queries("the members have changed", |r| r.grantors.iter().any(|node| *node != cx.me()));
     }
 
+    /// Releases finished permits, denies those that must yield or have timed out, and sends new requests.
     pub fn advance(&mut self, cx: &mut Context, is_fencing: bool) {
         self.requests.retain(|&id, request| {
             let is_released = request.state == State::Released;
-            for grantor in request.grantors[..request.asked].iter().filter(|_| is_released) {
+            for grantor in request.grantors[..request.contacted].iter().filter(|_| is_released) {
                 cx.emit(Effect::Permit(*grantor, PermitMessage::Release { id }));
             }
             !is_released
@@ -144,25 +153,27 @@ impl Permits {
         });
         let now = cx.now.mono_ms;
         for id in self.requests.keys().copied().collect::<Vec<_>>() {
-            let is_waiting = |request: &&mut Request| matches!(request.state, State::Unasked | State::Asking);
+            let is_waiting =
+                |request: &&mut Request| matches!(request.state, State::NotSent | State::AwaitingGrant);
             let Some(request) = self.requests.get_mut(&id).filter(is_waiting) else { continue };
             if now
                 >= *request
                     .deadline
-                    .get_or_insert(now.saturating_add(wait_ms(request.kind, request.timeout_ms)))
+                    .get_or_insert(now.saturating_add(grant_timeout_ms(request.kind, request.timeout_ms)))
             {
                 self.decide(id, Err("the cluster is using it".to_owned()));
-            } else if request.state == State::Unasked
+            } else if request.state == State::NotSent
                 && let Some(grantors) = cx.grantors(request, is_fencing)
             {
                 request.grantors = grantors;
-                self.ask_next(cx, id);
+                self.request_next_grant(cx, id);
             }
         }
     }
 
     pub fn deadline(&self) -> Option<u64> {
-        let waiting = self.requests.values().filter(|r| matches!(r.state, State::Unasked | State::Asking));
+        let waiting =
+            self.requests.values().filter(|r| matches!(r.state, State::NotSent | State::AwaitingGrant));
         waiting.filter_map(|request| request.deadline).min()
     }
 
@@ -174,13 +185,13 @@ impl Permits {
 impl Fencer {
     pub fn request_permit(
         &mut self,
-        own: Incarnation,
+        incarnation: Incarnation,
         resource: &str,
         kind: PermitKind,
         timeout_ms: u64,
     ) -> u64 {
-        let id = self.number(own);
-        self.permits.add(id, Asker::Client, resource, kind, timeout_ms);
+        let id = self.next_id(incarnation);
+        self.permits.add(id, Requester::Client, resource, kind, timeout_ms);
         id
     }
 
@@ -194,9 +205,9 @@ impl Fencer {
 
     pub fn handle_grant(&mut self, cx: &mut Context, from: NodeId, id: u64) {
         match self.permits.state(id) {
-            State::Asking => self.permits.ask_next(cx, id),
+            State::AwaitingGrant => self.permits.request_next_grant(cx, id),
             State::Released => cx.emit(Effect::Permit(from, PermitMessage::Release { id })),
-            State::Unasked | State::Granted | State::Denied => {}
+            State::NotSent | State::Granted | State::Denied => {}
         }
     }
 
@@ -212,7 +223,7 @@ impl Reads<'_> {
             return Some(vec![self.me()]);
         }
         // A silent node's pending operation may never end.
-        let is_urgent = request.asker == Asker::Silence;
+        let is_urgent = request.requester == Requester::Silence;
         let view = if is_urgent { self.last_view() } else { self.view() }?;
         if is_fencing || (!is_urgent && self.has_pending_operation(&request.resource)) {
             return None;

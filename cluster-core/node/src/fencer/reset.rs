@@ -82,14 +82,16 @@ impl ResetWait {
         }
     }
 
-    /// Computed at each step, because other members may bring a newer record of the target.
+    /// How long the target must have been outside a quorate view to count as reset, or why its watchdog cannot be
+    /// relied on. It is computed at each step, because other members may bring a newer record of the target.
     fn wait_ms(&self, cx: &Reads, call: &Call) -> Result<u64, String> {
         let name = &call.target;
         let armed =
             cx.watchdog_of(self.target).ok_or_else(|| format!("{name} has announced no armed watchdog"))?;
         // The timeout may have been raised on all nodes since an unseen target announced its own.
-        let own = cx.watchdog_of(cx.me()).filter(|_| cx.state_of(self.target).is_none());
-        let computed_ms = cx.computed_wait_ms(armed.timeout_s.max(own.map_or(0, |own| own.timeout_s)));
+        let local_watchdog = cx.watchdog_of(cx.me()).filter(|_| cx.state_of(self.target).is_none());
+        let computed_ms =
+            cx.computed_wait_ms(armed.timeout_s.max(local_watchdog.map_or(0, |local| local.timeout_s)));
         // If the power check was wrong, the target counts the witness's vote until it notices the loss itself.
         let is_early =
             cx.config.corosync.quorum.device.is_some() && cx.net().powered_off.contains_key(&self.target);
@@ -97,7 +99,7 @@ impl ResetWait {
         if self.pill_read_at.is_some() {
             return Ok(computed_ms);
         }
-        let least_ms =
+        let configured_ms =
             sbd::watchdog_wait_ms(cx.cib(), cx.wall_s()).ok_or("stonith-watchdog-timeout is not set")?;
         if !armed.is_diskless() {
             return Err(format!("{name} keeps running while it can read its sbd disks"));
@@ -113,7 +115,7 @@ impl ResetWait {
                 ABSENCE_MS / 1000
             ));
         }
-        Ok(least_ms.max(computed_ms + if is_detached { ABSENCE_MS } else { 0 }))
+        Ok(configured_ms.max(computed_ms + if is_detached { ABSENCE_MS } else { 0 }))
     }
 
     fn order_reset(&mut self, cx: &mut Context) {

@@ -21,8 +21,8 @@ impl Cluster<'_> {
     pub fn adds_unread_sbd_device(&self, next: &Cib) -> Option<String> {
         let mut devices = sbd::devices(next);
         if !devices.is_empty() {
-            let known = sbd::devices(self.cib());
-            devices.retain(|device| !known.contains(device));
+            let existing = sbd::devices(self.cib());
+            devices.retain(|device| !existing.contains(device));
         }
         let members = self.view()?.ids();
         devices.iter().find_map(|device| {
@@ -94,7 +94,7 @@ mod tests {
     const DEVICE: &str = "<resources><primitive id='pill' class='stonith' type='fence_sbd'><instance_attributes id='i'>\
         <nvpair id='p' name='devices' value='/dev/a'/></instance_attributes></primitive></resources>";
 
-    fn reading(configuration: &str, disks: Option<&str>) -> SingleNode {
+    fn node_reading(configuration: &str, disks: Option<&str>) -> SingleNode {
         let mut single = SingleNode::new(configuration);
         let (name, value) = (DISKS_ATTRIBUTE.to_owned(), disks.map(str::to_owned));
         single.handle(Input::Request {
@@ -114,7 +114,7 @@ mod tests {
             ("<resources/>", Some("/dev/a"), false),
             (DEVICE, None, false),
         ] {
-            let refusal = reading(stored, disks).cluster().adds_unread_sbd_device(&next);
+            let refusal = node_reading(stored, disks).cluster().adds_unread_sbd_device(&next);
             assert_eq!(refusal.is_some(), is_refused, "{stored} {disks:?}");
         }
     }
@@ -131,7 +131,7 @@ mod tests {
             timeout_ms: 1000,
             exec_before_ms: 0,
         };
-        let (without, with) = (reading(DEVICE, None).node, reading(DEVICE, Some("/dev/a")).node);
+        let (without, with) = (node_reading(DEVICE, None).node, node_reading(DEVICE, Some("/dev/a")).node);
         for target in ["n1", "never-seen"] {
             assert!(without.sbd_refusal(&request("fence_sbd", "reboot", target)).is_some());
             assert!(without.sbd_refusal(&request("external/sbd", "off", target)).is_some());

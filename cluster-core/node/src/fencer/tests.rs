@@ -14,7 +14,7 @@ use rhapsody_transition::{ActionId, ActionKind};
 /// A node with one device, whose agent offers `actions`.
 fn with_device(params: &[(&str, &str)], actions: &[&str]) -> SingleNode {
     let mut single = awaiting_metadata(params);
-    describe(&mut single, actions);
+    return_metadata(&mut single, actions);
     single
 }
 
@@ -28,10 +28,10 @@ fn awaiting_metadata(params: &[(&str, &str)]) -> SingleNode {
     ))
 }
 
-fn describe(single: &mut SingleNode, actions: &[&str]) {
+fn return_metadata(single: &mut SingleNode, actions: &[&str]) {
     let actions: String = actions.iter().map(|name| format!("<action name='{name}'/>")).collect();
     assert_eq!(calls(single), ["metadata"]);
-    answer(single, ok(&format!("<resource-agent><actions>{actions}</actions></resource-agent>")));
+    finish_agent(single, ok(&format!("<resource-agent><actions>{actions}</actions></resource-agent>")));
 }
 
 fn calls(single: &SingleNode) -> Vec<&str> {
@@ -39,7 +39,7 @@ fn calls(single: &SingleNode) -> Vec<&str> {
 }
 
 /// Ends the oldest running agent with this result.
-fn answer(single: &mut SingleNode, result: FenceResult) {
+fn finish_agent(single: &mut SingleNode, result: FenceResult) {
     let id = single.fences.remove(0).id;
     single.handle(Input::Fenced { id, result });
 }
@@ -63,11 +63,11 @@ fn fence(single: &mut SingleNode, action: FenceAction) {
 fn slow_metadata_is_requested_again_and_delays_no_call() {
     let mut single = awaiting_metadata(&[("pcmk_host_check", "none")]);
     let first_timeout_ms = single.fences[0].timeout_ms;
-    answer(&mut single, FenceResult::Timeout);
+    finish_agent(&mut single, FenceResult::Timeout);
     fence(&mut single, FenceAction::On);
     assert_eq!(calls(&single), ["metadata", "on"]);
     assert!(single.fences[0].timeout_ms > 10 * first_timeout_ms);
-    answer(&mut single, FenceResult::Timeout);
+    finish_agent(&mut single, FenceResult::Timeout);
     assert_eq!(calls(&single), ["on"]);
 }
 
@@ -76,11 +76,11 @@ fn busy_device_is_retried_after_a_second() {
     let mut single = with_device(&[("pcmk_host_check", "none")], &["on", "off", "reboot"]);
     fence(&mut single, FenceAction::On);
     assert_eq!(calls(&single), ["on"]);
-    answer(&mut single, busy());
+    finish_agent(&mut single, busy());
     assert!(calls(&single).is_empty(), "not at once");
     single.advance(1000);
     assert_eq!(calls(&single), ["on"]);
-    answer(&mut single, busy());
+    finish_agent(&mut single, busy());
     single.advance(5000);
     assert!(calls(&single).is_empty(), "two attempts, as in Pacemaker");
     assert!(matches!(single.replies[..], [Response::Error(_)]), "{:?}", single.replies);
@@ -92,7 +92,7 @@ fn a_slow_failure_is_not_tried_again() {
     fence(&mut single, FenceAction::On);
     assert_eq!(single.fences[0].timeout_ms, 10_000);
     single.advance(7500);
-    answer(&mut single, busy());
+    finish_agent(&mut single, busy());
     single.advance(3000);
     assert!(calls(&single).is_empty() && single.replies.len() == 1);
 }
@@ -105,7 +105,7 @@ fn device_obeys_its_action_limit() {
         fence(&mut single, FenceAction::On);
         fence(&mut single, FenceAction::Off);
         assert_eq!(calls(&single), want);
-        answer(&mut single, ok(""));
+        finish_agent(&mut single, ok(""));
         assert_eq!(calls(&single), ["off"]);
     }
 }
@@ -116,7 +116,7 @@ fn list_or_status_decides_whether_the_device_covers_the_target() {
     let mut single = with_device(&[], &actions);
     fence(&mut single, FenceAction::On);
     assert_eq!(calls(&single), ["list"]);
-    answer(&mut single, ok("n2,\nn3,\n"));
+    finish_agent(&mut single, ok("n2,\nn3,\n"));
     assert!(
         calls(&single).is_empty() && matches!(single.replies[..], [Response::Error(_)]),
         "n1 is not in the list"
@@ -124,11 +124,11 @@ fn list_or_status_decides_whether_the_device_covers_the_target() {
     // If `list` fails, `status` decides. Both on and off show that the device knows the target.
     let mut single = with_device(&[("pcmk_list_retries", "1")], &actions);
     fence(&mut single, FenceAction::On);
-    answer(&mut single, busy());
+    finish_agent(&mut single, busy());
     assert_eq!(calls(&single), ["status"]);
-    answer(&mut single, FenceResult::Failed { rc: 2, reason: String::new() });
+    finish_agent(&mut single, FenceResult::Failed { rc: 2, reason: String::new() });
     assert_eq!(calls(&single), ["on"]);
-    answer(&mut single, ok(""));
+    finish_agent(&mut single, ok(""));
     assert!(matches!(single.replies[..], [Response::Done]));
 }
 
@@ -150,7 +150,7 @@ fn node_outside_the_nodelist_can_be_fenced() {
     single.run_transition(vec![stonith, start]);
     assert_eq!(calls(&single), ["off"]);
     assert!(single.executing.is_empty());
-    answer(&mut single, ok(""));
+    finish_agent(&mut single, ok(""));
     assert_eq!(single.executing.len(), 1);
 }
 
@@ -160,7 +160,7 @@ fn device_is_retried_as_configured() {
     fence(&mut single, FenceAction::Off);
     for _ in 0..4 {
         assert_eq!(calls(&single), ["off"]);
-        answer(&mut single, busy());
+        finish_agent(&mut single, busy());
         single.advance(1000);
     }
     assert!(calls(&single).is_empty() && single.replies.len() == 1);
@@ -171,7 +171,7 @@ fn password_in_a_device_error_is_scrubbed() {
     let params = [("pcmk_host_check", "none"), ("pcmk_off_retries", "1"), ("passwd", "tiger")];
     let mut single = with_device(&params, &["on", "off", "reboot"]);
     fence(&mut single, FenceAction::Off);
-    answer(&mut single, FenceResult::Failed { rc: 1, reason: "no login with tiger".to_owned() });
+    finish_agent(&mut single, FenceResult::Failed { rc: 1, reason: "no login with tiger".to_owned() });
     let replies = format!("{:?}", single.replies);
     assert!(replies.contains("no login with ****"), "{replies}");
 }
@@ -180,7 +180,7 @@ fn password_in_a_device_error_is_scrubbed() {
 fn names_in_a_list_match_in_any_case() {
     let mut single = with_device(&[], &["on", "list"]);
     fence(&mut single, FenceAction::On);
-    answer(&mut single, ok("other,\nN1,\n"));
+    finish_agent(&mut single, ok("other,\nN1,\n"));
     assert_eq!(calls(&single), ["on"]);
 }
 
@@ -194,11 +194,11 @@ fn list_and_status_are_retried_as_configured() {
             fence(&mut single, FenceAction::On);
             for _ in 0..2 {
                 assert_eq!(calls(&single), [action]);
-                answer(&mut single, busy());
+                finish_agent(&mut single, busy());
                 assert!(calls(&single).is_empty() && single.replies.is_empty());
                 single.advance(1000);
             }
-            answer(&mut single, if succeeds { ok("n1,\n") } else { busy() });
+            finish_agent(&mut single, if succeeds { ok("n1,\n") } else { busy() });
             single.advance(1000);
             assert_eq!(
                 (calls(&single) == ["on"], single.replies.is_empty()),
@@ -220,10 +220,10 @@ fn monitors_count_in_the_action_limit() {
         assert_eq!((single.executing.len(), calls(&single).is_empty()), (1, limit == "1"));
         single.finish_last(0);
         assert_eq!(calls(&single), ["list"]);
-        answer(&mut single, ok("n1,\n"));
+        finish_agent(&mut single, ok("n1,\n"));
         single.advance(4000);
         assert_eq!((calls(&single), single.executing.is_empty()), (vec!["on"], limit == "1"));
-        answer(&mut single, ok(""));
+        finish_agent(&mut single, ok(""));
         assert_eq!(single.executing.len(), 1);
     }
 }

@@ -59,20 +59,21 @@ impl Fencer {
         }
     }
 
-    /// `by_priority` is the scheduler's delay for fencing the node with the more important resources.
-    pub(super) fn race_wait_ms(&self, cx: &Reads, target: &str, by_priority: u64) -> u64 {
-        let Some(peer) = cx.slotted_peer(target) else { return by_priority };
+    /// How long this node waits before it fences the target. `priority_delay_ms` is the scheduler's
+    /// `priority-fencing-delay` for a target with the more important resources.
+    pub(super) fn race_wait_ms(&self, cx: &Reads, target: &str, priority_delay_ms: u64) -> u64 {
+        let Some(peer) = cx.slotted_peer(target) else { return priority_delay_ms };
         let (me, slot_ms) = (cx.me(), self.slot_ms(cx));
-        if by_priority > 0 {
-            return by_priority.max(2 * slot_ms);
+        if priority_delay_ms > 0 {
+            return priority_delay_ms.max(2 * slot_ms);
         }
         if cx.was_just_found_off(peer) {
             return 0;
         }
         // With equal priorities, the scheduler delays neither node.
-        let by_priorities = cx.options().duration_ms("priority-fencing-delay") > 0;
+        let uses_priorities = cx.options().duration_ms("priority-fencing-delay") > 0;
         let slots_to_wait =
-            slots_to_wait(me < peer, by_priorities || cx.active_resources(me) >= cx.active_resources(peer));
+            slots_to_wait(me < peer, uses_priorities || cx.active_resources(me) >= cx.active_resources(peer));
         cover!(RaceDelaysFencing, slots_to_wait > 0);
         (self.race_began(cx, peer) + slot_ms * slots_to_wait).saturating_sub(cx.now.mono_ms)
     }
@@ -93,10 +94,12 @@ impl Fencer {
         };
         // The early slots begin when the device's answer is expected.
         let latency_ms = slot_ms.saturating_sub(cx.race_late_ms() + POWER_OFF_MS) / 2;
-        let answered =
+        let response_at =
             began.saturating_sub(cx.lost_after_ms()) + silent_after_ms(cx.token_ms(), 1) + latency_ms;
-        let early =
-            cx.was_just_found_off(peer).then(|| slot_from(answered)).filter(|slot| slot + slot_ms <= began);
+        let early = cx
+            .was_just_found_off(peer)
+            .then(|| slot_from(response_at))
+            .filter(|slot| slot + slot_ms <= began);
         cover!(RaceUsesEarlySlot, early.is_some());
         early.unwrap_or_else(|| slot_from(began))
     }
@@ -117,7 +120,7 @@ impl Fencer {
     /// When the first of the two nodes lost the other.
     fn race_began(&self, cx: &Reads, peer: NodeId) -> u64 {
         match cx.net().last_heard.get(&peer).zip(cx.net().in_touch.get(&peer)) {
-            Some((heard, in_touch)) => heard.min(in_touch) + cx.lost_after_ms(),
+            Some((last_heard, in_touch)) => last_heard.min(in_touch) + cx.lost_after_ms(),
             // This process started after the split. The peer gets the first slots, even if it has restarted too.
             None if cx.quorum_memory().met.contains(&peer) => {
                 cx.installed_at()
@@ -162,8 +165,8 @@ impl Fencer {
         cover!(LeavingNodeYieldsRace);
         let delays =
             devices.iter().flat_map(|device| [target, &me].map(|node| device.longest_delay_ms(node)));
-        let by_priority = cx.options().duration_ms("priority-fencing-delay");
-        let delay = delays.max().unwrap_or(0).saturating_add(by_priority);
+        let priority_delay_ms = cx.options().duration_ms("priority-fencing-delay");
+        let delay = delays.max().unwrap_or(0).saturating_add(priority_delay_ms);
         (self.race_began(cx, peer) + YIELD_SLOTS * self.slot_ms(cx)).saturating_add(delay)
     }
 
@@ -173,8 +176,8 @@ impl Fencer {
     }
 }
 
-fn slots_to_wait(lower: bool, has_more: bool) -> u64 {
-    match (lower, has_more) {
+fn slots_to_wait(has_lower_id: bool, has_at_least_as_many: bool) -> u64 {
+    match (has_lower_id, has_at_least_as_many) {
         (false, _) => 1,
         (true, true) => 0,
         (true, false) => 2,
@@ -185,10 +188,12 @@ fn slots_to_wait(lower: bool, has_more: bool) -> u64 {
 const YIELD_SLOTS: u64 = 4;
 
 impl Reads<'_> {
+    /// The racing peer, if this node is shutting down and so lets it win.
     pub fn yields_to_peer(&self) -> Option<NodeId> {
         self.racing_peer().filter(|_| self.local.is_leaving())
     }
 
+    /// How much longer a target that was never seen gets to boot (`dc-deadtime`).
     pub(super) fn boot_wait_ms(&self, target: &str) -> u64 {
         let until = self.id_of(target).map_or(0, |id| self.awaited_until(id));
         cover!(BootingNodeAwaited, until > self.now.mono_ms);
@@ -208,19 +213,22 @@ impl Reads<'_> {
         let peer = self.racing_peer().filter(|id| self.id_of(target) == Some(*id));
         let has_own_delays = || {
             // Only the first device is certain to be used.
-            let wait = |node: &str, fenced_by: &str| {
-                let all = devices::devices(cib, fenced_by, self.wall_s());
-                let mut members = levels(cib, &all, node, FenceAction::Reboot).into_iter().flatten();
-                let first = members.find_map(|member| all.iter().find(|d| d.id == member.device));
+            let delay_range = |node: &str, fenced_by: &str| {
+                let candidates = devices::devices(cib, fenced_by, self.wall_s());
+                let mut members = levels(cib, &candidates, node, FenceAction::Reboot).into_iter().flatten();
+                let first = members.find_map(|member| candidates.iter().find(|d| d.id == member.device));
                 let device = first.filter(|device| device.has_delay())?;
                 Some((device.delay_ms(node, 0), device.longest_delay_ms(node)))
             };
             let me = self.name(self.me());
-            cover!(EqualDelaysUseTimeSlots, wait(target, &me).is_some_and(|w| wait(&me, target) == Some(w)));
-            match (wait(target, &me), wait(&me, target)) {
+            cover!(
+                EqualDelaysUseTimeSlots,
+                delay_range(target, &me).is_some_and(|range| delay_range(&me, target) == Some(range))
+            );
+            match (delay_range(target, &me), delay_range(&me, target)) {
                 // Equal fixed delays separate nothing. An explicit 0 turns the slots off.
-                (Some((least, most)), mine) if mine == Some((least, most)) && least == most => most == 0,
-                (theirs, mine) => theirs.or(mine).is_some(),
+                (Some((least, most)), ours) if ours == Some((least, most)) && least == most => most == 0,
+                (theirs, ours) => theirs.or(ours).is_some(),
             }
         };
         peer.filter(|_| !has_own_delays())
@@ -236,6 +244,7 @@ impl Reads<'_> {
         starts.map(|op| op.exec_ms).max().unwrap_or(0)
     }
 
+    /// How late in its slot a fencing may still start.
     fn race_late_ms(&self) -> u64 {
         LATE_MS + interval_ms(self.token_ms())
     }

@@ -7,7 +7,7 @@
 //! An agent may need the storage even to probe. An error or a timeout there counts as "not running", rather than
 //! causing a stop that cannot work. The resource is probed again after unfencing.
 
-use super::operation::{FenceOperation, Order};
+use super::operation::{FenceOperation, FenceOrder};
 use super::{Context, Fencer, Reads};
 use crate::NodeId;
 use crate::coverage::cover;
@@ -21,7 +21,8 @@ use rhapsody_protocol::EventData;
 /// How long transitions wait for unfencing.
 const TIMEOUT_MS: u64 = 10_000;
 
-fn digests(state: &NodeState) -> Option<Vec<(String, Option<String>)>> {
+/// For a member whose unfencing has failed: the digest attributes to set when it succeeds.
+fn pending_digests(state: &NodeState) -> Option<Vec<(String, Option<String>)>> {
     let values = state.attributes.get(UNFENCING_FAILED).filter(|_| state.member)?.split('|');
     let values = values.map(|value| (!value.is_empty()).then(|| value.to_owned()));
     Some(DIGESTS.iter().map(|(name, _)| (*name).to_owned()).zip(values).collect())
@@ -50,16 +51,18 @@ impl Fencer {
     /// Clears the marker and the unreliable probe results of a node that is unfenced, or does not need to be.
     pub(super) fn clear_failed_unfencing(&mut self, cx: &mut Context, id: NodeId) {
         self.failures.remove(&(cx.name(id), false));
-        let found_nothing = |history: &History| {
+        let found_only_stopped = |history: &History| {
             history.shutdown_lock.is_none()
                 && history
                     .ops
                     .values()
                     .all(|op| op.task == Task::Monitor && op.interval_ms == 0 && op.rc == OcfCode::NotRunning)
         };
-        let state = cx.state_of(id).filter(|state| digests(state).is_some());
-        let probed =
-            state.iter().flat_map(|state| &state.resources).filter(|(_, history)| found_nothing(history));
+        let state = cx.state_of(id).filter(|state| pending_digests(state).is_some());
+        let probed = state
+            .iter()
+            .flat_map(|state| &state.resources)
+            .filter(|(_, history)| found_only_stopped(history));
         for resource in probed.map(|(resource, _)| resource.clone()).collect::<Vec<_>>() {
             cx.submit(Entry::Forget { node: id, resource, slot: None, transition_key: None });
         }
@@ -67,12 +70,13 @@ impl Fencer {
     }
 
     fn set_unfencing_marker(&mut self, cx: &mut Context, node: NodeId, value: Option<String>) {
-        let noted = cx.state_of(node).and_then(|state| state.attributes.get(UNFENCING_FAILED));
-        if noted != value.as_ref() {
+        let current = cx.state_of(node).and_then(|state| state.attributes.get(UNFENCING_FAILED));
+        if current != value.as_ref() {
             cx.submit(Entry::Attribute { node, name: UNFENCING_FAILED.to_owned(), value });
         }
     }
 
+    /// Stops waiting for slow unfencings, and retries the failed ones.
     pub fn tick_unfencing(&mut self, cx: &mut Context) {
         // An unapplied entry may record an unfencing.
         if !cx.is_dc() || !cx.may_decide() || !cx.log.is_applied() {
@@ -87,7 +91,7 @@ impl Fencer {
         }
         let nodes = cx.status().nodes.iter();
         for (id, attributes) in
-            nodes.filter_map(|(id, state)| Some((*id, digests(state)?))).collect::<Vec<_>>()
+            nodes.filter_map(|(id, state)| Some((*id, pending_digests(state)?))).collect::<Vec<_>>()
         {
             let target = cx.name(id);
             let devices = cx.own_devices();
@@ -99,7 +103,12 @@ impl Fencer {
                 let reason = "it gets no resources before".to_owned();
                 self.begin_fencing(
                     cx,
-                    Order { planned: true, attributes, reason, ..Order::new(&target, FenceAction::On) },
+                    FenceOrder {
+                        for_transition: true,
+                        attributes,
+                        reason,
+                        ..FenceOrder::new(&target, FenceAction::On)
+                    },
                 );
             }
         }
@@ -109,7 +118,7 @@ impl Fencer {
 impl Reads<'_> {
     /// The target, and the value for its [`UNFENCING_FAILED`] attribute.
     fn unfencing_marker(&self, op: &FenceOperation) -> Option<(NodeId, String)> {
-        let is_needed = op.planned && op.action == FenceAction::On;
+        let is_needed = op.for_transition && op.action == FenceAction::On;
         let is_there =
             |id: &NodeId| self.view().is_some_and(|view| view.members.get(id) == Some(&op.incarnation));
         let id = self.id_of(&op.target).filter(|id| is_needed && is_there(id))?;
@@ -118,16 +127,17 @@ impl Reads<'_> {
     }
 
     pub(super) fn unfencing_has_failed(&self, id: NodeId) -> bool {
-        self.state_of(id).and_then(digests).is_some()
+        self.state_of(id).and_then(pending_digests).is_some()
     }
 
+    /// Shows the members whose unfencing has failed as unfenced and in standby, in the scheduler's copy of the status.
     pub fn standby_if_unfencing_failed(&self, status: &mut Status) {
         // With all members in standby, resources that need no unfencing would stop too.
-        if status.nodes.values().all(|state| !state.member || digests(state).is_some()) {
+        if status.nodes.values().all(|state| !state.member || pending_digests(state).is_some()) {
             return;
         }
         for state in status.nodes.values_mut() {
-            let Some(digests) = digests(state) else { continue };
+            let Some(digests) = pending_digests(state) else { continue };
             digests.iter().for_each(|(name, value)| state.set_attribute(name, value.as_deref()));
             state.set_attribute(UNFENCED, Some("1"));
             cover!(FailedUnfencingMeansStandby);

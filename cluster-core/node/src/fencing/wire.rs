@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 pub use rhapsody_fencing::FenceAction;
 
+/// The released name of [`FenceAction`].
 pub type Word = FenceAction;
 
 /// Asks the delegate to run a device.
@@ -34,6 +35,7 @@ pub struct Call {
 /// The result of a [`Call`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum End {
+    /// The device has performed the action.
     Done,
     /// The agent ran and failed.
     Failed(String),

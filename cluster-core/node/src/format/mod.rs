@@ -55,6 +55,7 @@ impl Versions {
 // All formats, here and in `crate::kept`, share one deserializer (`Tree`) and one erased serializer. With generic ones
 // for each format, the derived code would take longer to build than the rest of this crate.
 
+/// Encodes a value as MessagePack with named fields.
 pub fn write<T: Serialize>(value: &T) -> Vec<u8> {
     let value: &dyn erased_serde::Serialize = value;
     // This cannot fail: it writes plain data to memory, and all lengths are known.
@@ -62,6 +63,7 @@ pub fn write<T: Serialize>(value: &T) -> Vec<u8> {
     rmp_serde::encode::write_named(&mut bytes, value).map(|()| bytes).unwrap_or_default()
 }
 
+/// Decodes a value; `None` if the bytes are not one of this type.
 pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     T::deserialize(rmp_serde::from_slice::<Tree>(bytes).ok()?).ok()
 }

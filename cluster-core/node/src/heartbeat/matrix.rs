@@ -80,6 +80,7 @@ impl Beacon {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Row {
     pub beacon: Beacon,
+    /// The peers whose heartbeats the node receives.
     pub hears: BTreeSet<NodeId>,
 }
 

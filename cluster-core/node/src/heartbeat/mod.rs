@@ -25,7 +25,7 @@ use crate::coverage::cover;
 use crate::{Config, Incarnation, NodeId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use touch::Touch;
+use touch::TwoWayContact;
 
 pub use matrix::{Beacon, Connectivity, Row};
 pub(crate) use silence::silent_after_ms;
@@ -36,7 +36,10 @@ pub use wire::Beat;
 const FEW_PEERS: usize = 7;
 /// For how many heartbeats the sending time is kept.
 const SENT_MAX: usize = 64;
+/// The scheduling delay that does not count as a stall.
+const STALL_MARGIN_MS: u64 = 20;
 
+/// The failure detector of one node.
 #[derive(Debug)]
 pub struct Heartbeat {
     id: NodeId,
@@ -73,10 +76,10 @@ struct PeerState {
     heard_before_loss: Option<u64>,
     /// The number of our latest heartbeat that the peer has relayed, and when that was sent.
     echo: Option<(u64, u64)>,
-    touch: Touch,
+    touch: TwoWayContact,
     /// The peer does not count as connected before this time, because a link that was lost must be stable for a while.
     trusted_from: u64,
-    heard: bool,
+    is_connected: bool,
     /// See [`Connectivity::silent`].
     silent_since: Option<u64>,
     /// See [`Connectivity::powered_off`].
@@ -140,9 +143,10 @@ impl Heartbeat {
     /// peers, so both nodes of a split two-node cluster keep the same one.
     fn agree_on_consensus(&mut self) {
         let own = self.own.beacon.consensus_ms;
-        let latest = self.rows.values().map(|heard| heard.seen).max().unwrap_or(0);
-        let recent = self.rows.values().filter(|heard| latest - heard.seen <= 2 * (self.token_ms + own));
-        let shortest = recent.map(|heard| heard.row.beacon.consensus_ms).fold(own, u64::min);
+        let latest = self.rows.values().map(|received| received.seen).max().unwrap_or(0);
+        let recent =
+            self.rows.values().filter(|received| latest - received.seen <= 2 * (self.token_ms + own));
+        let shortest = recent.map(|received| received.row.beacon.consensus_ms).fold(own, u64::min);
         if std::mem::replace(&mut self.consensus_ms, shortest) != shortest {
             (self.reported, self.dirty) = (None, true);
         }
@@ -225,7 +229,7 @@ impl Heartbeat {
         self.heard(now_ms, from);
         cover!(UntrustedLinkNotCounted, self.peers.get(&from).is_some_and(|peer| now_ms < peer.trusted_from));
         // A link that is not trusted yet does not count as contact, because the peer gets no echo over it.
-        if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.heard)
+        if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.is_connected)
             && let Some((_, sent)) = peer.echo
         {
             peer.touch.renew(
@@ -239,7 +243,7 @@ impl Heartbeat {
 
     /// Records a sign of life: any authenticated packet of the peer's current incarnation.
     pub fn heard(&mut self, now_ms: u64, from: NodeId) {
-        let speaks = self.rows.get(&from).map(|heard| heard.row.beacon.speaks);
+        let speaks = self.rows.get(&from).map(|received| received.row.beacon.speaks);
         let understood = speaks.is_some_and(|speaks| self.own.beacon.speaks.common(speaks).is_some());
         if let Some(peer) = self.peers.get_mut(&from) {
             if !understood {
@@ -274,21 +278,22 @@ impl Heartbeat {
         self.sequence += 1;
         self.sent.truncate(SENT_MAX - 1);
         self.sent.push_front(now_ms);
-        let heard = || self.rows.iter().filter(|(id, _)| self.own.hears.contains(id));
-        let is_missed =
-            |id: &NodeId| heard().any(|(other, heard)| other != id && !heard.row.hears.contains(id));
-        let rows = heard().filter(|(id, _)| self.peers.len() <= FEW_PEERS || is_missed(id));
-        let rows = rows.map(|(id, heard)| (*id, heard.sequence, heard.row.clone())).collect();
+        let connected_rows = || self.rows.iter().filter(|(id, _)| self.own.hears.contains(id));
+        let is_missed = |id: &NodeId| {
+            connected_rows().any(|(other, received)| other != id && !received.row.hears.contains(id))
+        };
+        let rows = connected_rows().filter(|(id, _)| self.peers.len() <= FEW_PEERS || is_missed(id));
+        let rows = rows.map(|(id, received)| (*id, received.sequence, received.row.clone())).collect();
         Some(Beat { sequence: self.sequence, row: self.own.clone(), rows })
     }
 
     /// When to call [`poll`](Self::poll) next.
     pub fn deadline(&self) -> u64 {
-        let suspect = self.lost_after_ms();
-        let expiry = self.peers.values().filter(|p| p.heard).filter_map(|p| p.last_heard).min();
-        let trust = self.peers.values().filter(|p| !p.heard && p.last_heard.is_some());
+        let timeout_ms = self.lost_after_ms();
+        let expiry = self.peers.values().filter(|p| p.is_connected).filter_map(|p| p.last_heard).min();
+        let trust = self.peers.values().filter(|p| !p.is_connected && p.last_heard.is_some());
         let trust = trust.map(|p| p.trusted_from).filter(|t| *t > self.last_poll.unwrap_or(0)).min();
-        [Some(self.next_send_at), expiry.map(|at| at + suspect), trust, self.silence_deadline()]
+        [Some(self.next_send_at), expiry.map(|at| at + timeout_ms), trust, self.silence_deadline()]
             .into_iter()
             .flatten()
             .min()
@@ -308,11 +313,11 @@ impl Heartbeat {
         }
         self.dirty = false;
         let mut rows = BTreeMap::from([(self.id, self.own.clone())]);
-        for (id, heard) in &self.rows {
+        for (id, received) in &self.rows {
             // Rows that were not renewed within their lifetime are left out, and so are stand-ins that were found off.
-            let is_off = heard.row.beacon.is_of_stand_in() && self.peers[id].found_off_by.is_some();
-            if now_ms.saturating_sub(heard.seen) <= lifetime && !is_off {
-                rows.insert(*id, heard.row.clone());
+            let is_off = received.row.beacon.is_of_stand_in() && self.peers[id].found_off_by.is_some();
+            if now_ms.saturating_sub(received.seen) <= lifetime && !is_off {
+                rows.insert(*id, received.row.clone());
             }
         }
         if self.late_ms == 0 && self.reported.as_ref() == Some(&rows) {
@@ -320,7 +325,7 @@ impl Heartbeat {
         }
         let late_ms = std::mem::take(&mut self.late_ms);
         self.reported = Some(rows.clone());
-        let counted = |p: &PeerState| if p.heard { p.last_heard } else { p.heard_before_loss };
+        let counted = |p: &PeerState| if p.is_connected { p.last_heard } else { p.heard_before_loss };
         let last_heard = self.peers.iter().filter_map(|(id, p)| Some((*id, counted(p)?))).collect();
         let in_touch = self.peers.iter().filter_map(|(id, p)| Some((*id, p.touch.until()?))).collect();
         Some(Connectivity {
@@ -363,12 +368,12 @@ impl Heartbeat {
     fn detect_stall(&mut self, now_ms: u64) {
         let last = self.last_poll.replace(now_ms).unwrap_or(now_ms);
         let gap = now_ms.saturating_sub(last);
-        if gap > 2 * self.interval_ms + 20 {
+        if gap > 2 * self.interval_ms + STALL_MARGIN_MS {
             self.late_ms = self.late_ms.max(gap);
-            let suspect = self.lost_after_ms();
-            let excused = (now_ms + grace_ms(self.token_ms)).saturating_sub(suspect);
+            let timeout_ms = self.lost_after_ms();
+            let excused = (now_ms + grace_ms(self.token_ms)).saturating_sub(timeout_ms);
             let excused = if self.excuses_silence { now_ms } else { excused };
-            for peer in self.peers.values_mut().filter(|peer| peer.heard) {
+            for peer in self.peers.values_mut().filter(|peer| peer.is_connected) {
                 peer.last_heard = peer.last_heard.map(|at| (at + gap).min(excused).max(at));
             }
             for row in self.rows.values_mut() {
@@ -378,11 +383,11 @@ impl Heartbeat {
     }
 
     fn update_connections(&mut self, now_ms: u64) {
-        let suspect = self.lost_after_ms();
+        let timeout_ms = self.lost_after_ms();
         for (id, peer) in &mut self.peers {
-            let fresh = peer.last_heard.is_some_and(|at| now_ms.saturating_sub(at) < suspect);
-            if peer.heard && !fresh {
-                (peer.heard, peer.heard_before_loss) = (false, peer.last_heard);
+            let fresh = peer.last_heard.is_some_and(|at| now_ms.saturating_sub(at) < timeout_ms);
+            if peer.is_connected && !fresh {
+                (peer.is_connected, peer.heard_before_loss) = (false, peer.last_heard);
                 Arc::make_mut(&mut self.own).hears.remove(id);
                 self.dirty = true;
                 // This is about as long as Corosync tests a link. A longer time would get a node fenced after its
@@ -390,15 +395,15 @@ impl Heartbeat {
                 peer.trusted_from = now_ms + self.token_ms / 2;
                 // Advertise the change at once.
                 self.next_send_at = 0;
-            } else if !peer.heard && fresh && now_ms >= peer.trusted_from {
-                (peer.heard, peer.found_off_by) = (true, None);
+            } else if !peer.is_connected && fresh && now_ms >= peer.trusted_from {
+                (peer.is_connected, peer.found_off_by) = (true, None);
                 Arc::make_mut(&mut self.own).hears.insert(*id);
                 self.dirty = true;
                 // The peer is waiting for this confirmation.
                 self.next_send_at = 0;
             }
         }
-        self.judge_silence(now_ms);
+        self.update_silence(now_ms);
     }
 }
 

@@ -31,12 +31,12 @@ impl Heartbeat {
     fn agree_on_interval(&mut self) {
         let is_older = |row: &Row| row.beacon.speaks.1 < VERSION;
         let has_older = is_older(&self.own)
-            || self.rows.iter().any(|(id, heard)| is_older(&heard.row) && self.own.hears.contains(id));
+            || self.rows.iter().any(|(id, received)| is_older(&received.row) && self.own.hears.contains(id));
         self.send_interval_ms =
             if has_older { self.interval_ms } else { send_interval_ms(self.token_ms, self.peers.len()) };
     }
 
-    pub(super) fn judge_silence(&mut self, now_ms: u64) {
+    pub(super) fn update_silence(&mut self, now_ms: u64) {
         if self.dirty {
             self.agree_on_interval();
         }
@@ -44,8 +44,8 @@ impl Heartbeat {
         let (mut silent, lifetime) = (Vec::new(), self.row_lifetime_ms());
         for (id, peer) in &mut self.peers {
             let since = peer.watched_since(self.rows.get(id));
-            let since =
-                since.filter(|at| now_ms >= at + silent_after && (peer.heard || now_ms <= at + lifetime));
+            let since = since
+                .filter(|at| now_ms >= at + silent_after && (peer.is_connected || now_ms <= at + lifetime));
             if std::mem::replace(&mut peer.silent_since, since) != since {
                 (self.reported, self.dirty) = (None, true);
             }
@@ -54,7 +54,7 @@ impl Heartbeat {
         for id in silent {
             let (Some(by), Some(peer)) = (self.found_off_by(id), self.peers.get_mut(&id)) else { continue };
             // The link is not penalised: if the device was wrong, the peer's next heartbeat counts.
-            (peer.heard, peer.heard_before_loss) = (false, peer.silent_since.take());
+            (peer.is_connected, peer.heard_before_loss) = (false, peer.silent_since.take());
             (peer.last_heard, peer.found_off_by) = (None, Some(by));
             Arc::make_mut(&mut self.own).hears.remove(&id);
             (self.next_send_at, self.dirty) = (0, true);
@@ -65,7 +65,7 @@ impl Heartbeat {
     fn found_off_by(&self, peer: NodeId) -> Option<NodeId> {
         let incarnation = self.rows.get(&peer)?.row.beacon.incarnation;
         let connected = self.rows.iter().filter(|(id, _)| self.own.hears.contains(id));
-        let mut rows = connected.map(|(id, heard)| (*id, &heard.row)).chain([(self.id, &self.own)]);
+        let mut rows = connected.map(|(id, received)| (*id, &received.row)).chain([(self.id, &self.own)]);
         rows.find(|(_, row)| row.beacon.powered_off.get(&peer) == Some(&incarnation)).map(|(id, _)| id)
     }
 
@@ -80,9 +80,11 @@ impl Heartbeat {
 impl PeerState {
     /// The time of the last packet from a connected peer, or from the stand-in of a detached one.
     fn watched_since(&self, row: Option<&ReceivedRow>) -> Option<u64> {
-        match row.filter(|heard| heard.row.beacon.is_of_stand_in()) {
-            Some(heard) => (!heard.row.beacon.broken && self.found_off_by.is_none()).then_some(heard.seen),
-            None => self.last_heard.filter(|_| self.heard),
+        match row.filter(|received| received.row.beacon.is_of_stand_in()) {
+            Some(received) => {
+                (!received.row.beacon.broken && self.found_off_by.is_none()).then_some(received.seen)
+            }
+            None => self.last_heard.filter(|_| self.is_connected),
         }
     }
 }

@@ -148,9 +148,9 @@ fn a_lost_link_always_counts_again_after_half_a_token() {
     for from in (500..8500).step_by(2000) {
         run(&mut m, from, from + 1100, |_, _, _| true);
         run(&mut m, from + 1100, from + 1300, |_, _, _| false);
-        assert!(!m[0].peers[&2].heard, "{from}");
+        assert!(!m[0].peers[&2].is_connected, "{from}");
         run(&mut m, from + 1300, from + 2000, |_, _, _| false);
-        assert!(m[0].peers[&2].heard, "{from}");
+        assert!(m[0].peers[&2].is_connected, "{from}");
     }
 }
 

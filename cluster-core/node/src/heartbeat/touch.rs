@@ -6,7 +6,7 @@
 use crate::coverage::cover;
 
 #[derive(Debug, Default)]
-pub(super) struct Touch {
+pub(super) struct TwoWayContact {
     latest: Option<u64>,
     /// The peer has a new incarnation, and knows of no gap before it.
     is_new: bool,
@@ -14,7 +14,7 @@ pub(super) struct Touch {
     lag_ms: u64,
 }
 
-impl Touch {
+impl TwoWayContact {
     /// Records that heartbeats have gone both ways until `at`. Both nodes send one each `interval_ms`.
     pub fn renew(&mut self, at: u64, interval_ms: u64, token_ms: u64, consensus_ms: u64) {
         let step = at.saturating_sub(self.latest.unwrap_or(at));

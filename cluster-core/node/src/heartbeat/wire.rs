@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A heartbeat: the sender's own row and the rows that it relays, each with the number of the heartbeat that it came
+/// One heartbeat: the sender's own row and the rows that it relays, each with the number of the heartbeat that it came
 /// from.
 #[derive(Debug)]
 pub struct Beat {
@@ -66,6 +66,7 @@ impl Beat {
         format::write(&wire)
     }
 
+    /// Decodes a heartbeat of any protocol version.
     pub fn read(bytes: &[u8]) -> Option<Beat> {
         let Some::<Wire>(wire) = format::read(bytes) else { return super::version0::read(bytes) };
         let mut rows = wire.rows.into_iter().map(|row| {

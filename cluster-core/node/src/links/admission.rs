@@ -23,6 +23,7 @@ pub struct Incumbent {
     contested_ms: Option<u64>,
 }
 
+/// The decision about a handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Admission {
@@ -38,6 +39,7 @@ impl Incumbent {
         Incumbent { boot, heard_ms: now_ms, contested_ms: None }
     }
 
+    /// Notes that a packet of the incumbent has arrived.
     pub fn on_packet(&mut self, now_ms: u64) {
         self.heard_ms = now_ms;
     }

@@ -17,7 +17,7 @@ const RECENT_MINUTES: u64 = 10;
 
 #[derive(Debug, Default)]
 pub(super) struct Health {
-    heard_at: Option<u64>,
+    received_at: Option<u64>,
     /// The longest silence that ended in each recent minute.
     silences: VecDeque<(u64, u64)>,
     pinged_at: Option<u64>,
@@ -26,8 +26,8 @@ pub(super) struct Health {
 }
 
 impl Health {
-    pub fn heard(&mut self, now: u64) {
-        let Some(before) = self.heard_at.replace(now) else { return };
+    pub fn on_packet(&mut self, now: u64) {
+        let Some(before) = self.received_at.replace(now) else { return };
         let (minute, silence_ms) = (now / 60_000, now.saturating_sub(before));
         match self.silences.back_mut() {
             Some((last, longest)) if *last == minute => *longest = silence_ms.max(*longest),
@@ -40,11 +40,11 @@ impl Health {
 
     /// Discards the current silence, because the peer's core was not running and the link is not at fault.
     pub fn peer_restarted(&mut self) {
-        self.heard_at = None;
+        self.received_at = None;
     }
 
-    pub fn is_heard_within(&self, now: u64, ms: u64) -> bool {
-        self.heard_at.is_some_and(|at| now.saturating_sub(at) <= ms)
+    pub fn has_received_within(&self, now: u64, ms: u64) -> bool {
+        self.received_at.is_some_and(|at| now.saturating_sub(at) <= ms)
     }
 
     /// The longest of the silences that have ended recently.
@@ -63,7 +63,7 @@ impl Health {
         is_due
     }
 
-    pub fn answered(&mut self, is_long: bool) {
+    pub fn on_pong(&mut self, is_long: bool) {
         self.short_only = if is_long { 0 } else { self.short_only.saturating_add(1) };
     }
 
@@ -79,10 +79,10 @@ mod tests {
     #[test]
     fn a_silence_is_remembered_for_ten_minutes_unless_the_peer_restarted() {
         let mut link = Health::default();
-        [0, 100, 2100, 2200].into_iter().for_each(|at| link.heard(at));
+        [0, 100, 2100, 2200].into_iter().for_each(|at| link.on_packet(at));
         link.peer_restarted();
         (300..7000).for_each(|tenth| {
-            link.heard(tenth * 100);
+            link.on_packet(tenth * 100);
             assert_eq!(link.longest_silence_ms(tenth * 100), Some(if tenth < 6600 { 2000 } else { 100 }));
         });
     }
@@ -93,11 +93,11 @@ mod tests {
             let mut link = Health::default();
             for now in 0..6000 {
                 if link.take_ping(now) {
-                    answers.iter().for_each(|is_long| link.answered(*is_long));
+                    answers.iter().for_each(|is_long| link.on_pong(*is_long));
                 }
             }
             assert_eq!(link.drops_long(), drops);
-            link.answered(true);
+            link.on_pong(true);
             assert!(!link.drops_long());
         }
     }

@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 pub(super) const PING_INTERVAL_MS: u64 = 2000;
 /// The average follows about this many of the latest samples.
 const WINDOW: u64 = 32;
+/// The length without padding: a tag, and the clock.
+const ECHO_BYTES: usize = 9;
 
 /// A ping or a pong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,7 +38,7 @@ impl Echo {
 
     /// The length of its encoding.
     pub fn bytes(self) -> usize {
-        if self.is_long() && !self.is_pong { crate::DATAGRAM_MAX } else { 9 }
+        if self.is_long() && !self.is_pong { crate::DATAGRAM_MAX } else { ECHO_BYTES }
     }
 
     pub fn encode(self) -> Vec<u8> {
@@ -51,6 +53,7 @@ impl Echo {
     }
 }
 
+/// The round-trip times of one link.
 #[derive(Debug, Default, Clone, Copy)]
 pub struct Latency {
     samples: u64,

@@ -26,13 +26,14 @@ const LINKS_MAX: usize = 8;
 /// A peer, and the number of a link to it.
 pub type Link = (NodeId, usize);
 
+/// The failure detector, and the health and latency of each link.
 pub struct PeerLinks {
     heartbeat: Heartbeat,
     token_ms: u64,
     health: BTreeMap<Link, Health>,
     latency: BTreeMap<Link, Latency>,
     /// For each peer, the links on which it last reported receiving this node's packets, and the time of that report.
-    heard_by: BTreeMap<NodeId, (u8, u64)>,
+    peer_reports: BTreeMap<NodeId, (u8, u64)>,
 }
 
 impl PeerLinks {
@@ -48,15 +49,15 @@ impl PeerLinks {
 
     fn with(mut heartbeat: Heartbeat, config: &Config, consensus_ms: u64) -> PeerLinks {
         heartbeat.set_consensus(consensus_ms);
-        let (health, latency, heard_by) = Default::default();
-        PeerLinks { heartbeat, token_ms: config.corosync.token_ms, health, latency, heard_by }
+        let (health, latency, peer_reports) = Default::default();
+        PeerLinks { heartbeat, token_ms: config.corosync.token_ms, health, latency, peer_reports }
     }
 
     pub fn set_corosync_conf(&mut self, corosync: &CorosyncConf, consensus_ms: u64) {
         self.token_ms = corosync.token_ms;
         self.heartbeat.set_corosync_conf(corosync);
         self.heartbeat.set_consensus(consensus_ms);
-        self.heard_by.retain(|id, _| corosync.nodes.iter().any(|peer| peer.id == *id));
+        self.peer_reports.retain(|id, _| corosync.nodes.iter().any(|peer| peer.id == *id));
     }
 
     /// Forgets the links whose addresses have changed.
@@ -75,29 +76,29 @@ impl PeerLinks {
         self.heartbeat.beat_now();
     }
 
-    /// `heard_on` is the sender's [`heard_on`](Self::heard_on), and `beat` is `None` if it cannot be read. Returns true
-    /// if the routes may have changed.
-    pub fn on_heartbeat(&mut self, now_ms: u64, link: Link, heard_on: u8, beat: Option<&Beat>) -> bool {
-        let before = self.heard_by.insert(link.0, (heard_on, now_ms));
-        if let Some(beat) = beat.filter(|_| self.counts(link)) {
-            self.heartbeat.take(now_ms, link.0, beat);
+    /// `heard_on` is the sender's [`heard_on`](Self::heard_on), and `heartbeat` is `None` if it cannot be read. Returns
+    /// true if the routes may have changed.
+    pub fn on_heartbeat(&mut self, now_ms: u64, link: Link, heard_on: u8, heartbeat: Option<&Beat>) -> bool {
+        let before = self.peer_reports.insert(link.0, (heard_on, now_ms));
+        if let Some(heartbeat) = heartbeat.filter(|_| self.is_sign_of_life(link)) {
+            self.heartbeat.take(now_ms, link.0, heartbeat);
         }
-        self.health.entry(link).or_default().heard(now_ms);
+        self.health.entry(link).or_default().on_packet(now_ms);
         before.is_none_or(|(links, _)| links != heard_on)
     }
 
     /// Data is a sign of life too, because it can crowd out heartbeats on a narrow link.
     pub fn on_data(&mut self, now_ms: u64, link: Link) {
-        if self.counts(link) {
+        if self.is_sign_of_life(link) {
             self.heartbeat.heard(now_ms, link.0);
         }
-        self.health.entry(link).or_default().heard(now_ms);
+        self.health.entry(link).or_default().on_packet(now_ms);
     }
 
     /// Returns the reply, which goes back on the same link.
     pub fn on_echo(&mut self, now_us: u64, link: Link, echo: Echo) -> Option<Echo> {
         let Some(sent_us) = echo.returned_us() else { return Some(echo.reply()) };
-        self.health.entry(link).or_default().answered(echo.is_long());
+        self.health.entry(link).or_default().on_pong(echo.is_long());
         if !echo.is_long() {
             self.latency.entry(link).or_default().record(now_us.saturating_sub(sent_us));
         }
@@ -117,8 +118,8 @@ impl PeerLinks {
     /// The pings that are due. They need no deadline of their own, because heartbeats are more frequent.
     pub fn next_pings(&mut self, now_us: u64) -> Vec<(Link, Echo)> {
         let (now_ms, fresh_ms) = (now_us / 1000, self.fresh_ms());
-        let heard = self.health.iter_mut().filter(|(_, health)| health.is_heard_within(now_ms, fresh_ms));
-        let due = heard.filter_map(|(link, health)| health.take_ping(now_ms).then_some(*link));
+        let alive = self.health.iter_mut().filter(|(_, health)| health.has_received_within(now_ms, fresh_ms));
+        let due = alive.filter_map(|(link, health)| health.take_ping(now_ms).then_some(*link));
         due.flat_map(|link| [false, true].map(|is_long| (link, Echo::ping(now_us, is_long)))).collect()
     }
 
@@ -134,19 +135,22 @@ impl PeerLinks {
 
     /// The links on which this node receives the peer's packets.
     pub fn heard_on(&self, now_ms: u64, peer: NodeId) -> u8 {
-        self.links_to(peer, |health| health.is_heard_within(now_ms, self.fresh_ms()) && !health.drops_long())
+        self.links_to(peer, |health| {
+            health.has_received_within(now_ms, self.fresh_ms()) && !health.drops_long()
+        })
     }
 
     /// The links on which the peer receives this node's packets, for [`Routing::choose`]. A link may be dead in one
     /// direction.
     pub fn working(&self, now_ms: u64, peer: NodeId) -> u8 {
-        let report = self.heard_by.get(&peer).filter(|(_, at)| now_ms.saturating_sub(*at) <= self.fresh_ms());
+        let report =
+            self.peer_reports.get(&peer).filter(|(_, at)| now_ms.saturating_sub(*at) <= self.fresh_ms());
         report.map_or(0, |(links, _)| *links) & !self.links_to(peer, Health::drops_long)
     }
 
     /// The links that work in both directions.
     pub fn up(&self, now_ms: u64, peer: NodeId) -> u8 {
-        self.heard_by.get(&peer).map_or(0, |(links, _)| *links) & self.heard_on(now_ms, peer)
+        self.peer_reports.get(&peer).map_or(0, |(links, _)| *links) & self.heard_on(now_ms, peer)
     }
 
     pub fn latencies(&self) -> &BTreeMap<Link, Latency> {
@@ -164,14 +168,14 @@ impl PeerLinks {
 
     /// Whether packets on this link are signs of life. A peer that only short datagrams reach would otherwise stay a
     /// member, and hold up every change.
-    fn counts(&self, link: Link) -> bool {
+    fn is_sign_of_life(&self, link: Link) -> bool {
         let drops_long = self.health.get(&link).is_some_and(Health::drops_long);
         cover!(NarrowLinkNotCounted, drops_long);
         !drops_long || planted!(CountsNarrowLinks)
     }
 
-    fn links_to(&self, peer: NodeId, wanted: impl Fn(&Health) -> bool) -> u8 {
-        let links = self.health.range((peer, 0)..(peer, LINKS_MAX)).filter(|(_, health)| wanted(health));
+    fn links_to(&self, peer: NodeId, matches: impl Fn(&Health) -> bool) -> u8 {
+        let links = self.health.range((peer, 0)..(peer, LINKS_MAX)).filter(|(_, health)| matches(health));
         links.fold(0, |all, ((_, link), _)| all | 1 << link)
     }
 

@@ -3,15 +3,20 @@
 use super::LINKS_MAX;
 use std::cmp::Reverse;
 
+/// The `link_mode` of corosync.conf.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum LinkMode {
+    /// The working link with the highest priority.
     #[default]
     Passive,
+    /// All working links at once.
     Active,
+    /// The working links in turn.
     RoundRobin,
 }
 
+/// The settings by which the links for a datagram are chosen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Routing {
     mode: LinkMode,

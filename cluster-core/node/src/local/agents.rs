@@ -29,26 +29,31 @@ impl LocalOperations {
         self.agents.insert(agent.name.clone(), agent);
     }
 
-    /// The `restart` and `secure` digests for the record of this operation.
+    /// The `op-restart-digest` and the `op-secure-digest` for the record of this operation, each with its parameter
+    /// list.
     pub(super) fn digests(&self, intent: &Intent) -> (Option<Listed>, Option<Listed>) {
-        let compared = needs_agent(intent.task.as_str(), intent.interval_ms);
+        let is_compared = needs_agent(intent.task.as_str(), intent.interval_ms);
         let agent = self.agents.get(&agent_name(&intent.resource));
-        let Some(agent) = agent.filter(|_| compared || intent.interval_ms > 0) else { return (None, None) };
+        let Some(agent) = agent.filter(|_| is_compared || intent.interval_ms > 0) else {
+            return (None, None);
+        };
         let digest_of = |keep: &dyn Fn(&String) -> bool| {
-            let counts = |name: &str| digest::in_op_digest(name, false);
-            let selected = intent.params.iter().filter(|(name, _)| counts(name) && keep(name));
+            let is_digested = |name: &str| digest::in_op_digest(name, false);
+            let selected = intent.params.iter().filter(|(name, _)| is_digested(name) && keep(name));
             digest::op_digest(selected.map(|(name, value)| (name.as_str(), value.as_str())))
         };
-        let list = |names: &[String]| format!(" {} ", names.join(" "));
-        let restart = agent
-            .fixed
-            .as_ref()
-            .filter(|_| compared)
-            .map(|fixed| Listed { names: list(fixed), digest: digest_of(&|name| fixed.contains(name)) });
+        // Pacemaker's history separates and surrounds the names with spaces.
+        let format_names = |names: &[String]| format!(" {} ", names.join(" "));
+        let restart = agent.fixed.as_ref().filter(|_| is_compared).map(|fixed| Listed {
+            names: format_names(fixed),
+            digest: digest_of(&|name| fixed.contains(name)),
+        });
         cover!(RestartDigestRecorded, restart.is_some());
         let secret = &agent.secret;
-        let secure = (!secret.is_empty())
-            .then(|| Listed { names: list(secret), digest: digest_of(&|name| !secret.contains(name)) });
+        let secure = (!secret.is_empty()).then(|| Listed {
+            names: format_names(secret),
+            digest: digest_of(&|name| !secret.contains(name)),
+        });
         (restart, secure)
     }
 }

@@ -25,12 +25,13 @@ pub(crate) struct Trigger {
 /// A token bucket for each resource. It outlasts a restart of the resource, so that it also slows a crash loop.
 #[derive(Default)]
 pub(super) struct RateLimit {
+    /// For each resource, when its bucket is full again. A resource without an entry has a full bucket.
     full_at: BTreeMap<String, u64>,
 }
 
 impl RateLimit {
     /// Takes a token if there is one before `deadline`, and returns when it may be used.
-    pub fn take(&mut self, resource: &str, now: u64, deadline: Option<u64>) -> Option<u64> {
+    pub fn take_token(&mut self, resource: &str, now: u64, deadline: Option<u64>) -> Option<u64> {
         self.full_at.retain(|_, at| *at > now);
         let full_at = self.full_at.entry(resource.to_owned()).or_insert(now);
         let at = full_at.saturating_sub((BURST - 1) * PERIOD_MS).max(now);
@@ -42,7 +43,8 @@ impl RateLimit {
 }
 
 impl LocalOperations {
-    /// A resource that is being stopped, or is in maintenance, has no recurring monitor, so none runs.
+    /// Brings the resource's next monitor forward. A resource that is being stopped, or is in maintenance, has no
+    /// recurring monitor, so none runs.
     pub fn handle_service_event(&mut self, cx: &mut Context, resource: &str, reason: String) {
         if cx.early_monitor_setting(resource) == Some(false) {
             return;
@@ -54,13 +56,14 @@ impl LocalOperations {
         // The most frequent monitor is usually the cheapest. One with a `start-delay` may not have begun yet.
         let monitor = monitors.min_by_key(|r| (r.intent.delay_ms(), r.intent.interval_ms));
         if let Some(monitor) = monitor.filter(|monitor| monitor.trigger.is_none())
-            && let Some(at) = self.early_monitors.take(resource, cx.now.mono_ms, monitor.due)
+            && let Some(at) = self.early_monitors.take_token(resource, cx.now.mono_ms, monitor.due)
         {
             // A running monitor may have checked before the event, so another run follows it.
             monitor.trigger = Some(Trigger { at, reason });
         }
     }
 
+    /// The resource and parameters of each recurring monitor that has no `start-delay`.
     pub fn monitored(&self) -> impl Iterator<Item = (&ActionResource, &BTreeMap<String, String>)> {
         let intents = self.recurring.values().map(|recurring| &recurring.intent);
         let monitors = intents.filter(|intent| intent.task == Task::Monitor && intent.delay_ms() == 0);
@@ -73,6 +76,7 @@ impl Reads<'_> {
         meta(self.cib(), primitive(self.cib(), resource)?, name, self.wall_s())
     }
 
+    /// The meta attribute `early-monitor`, if it is set.
     pub(super) fn early_monitor_setting(&self, resource: &str) -> Option<bool> {
         boolean::parse(&self.meta(resource, "early-monitor")?)
     }
@@ -85,11 +89,11 @@ mod tests {
     use crate::testing::{SingleNode, action};
 
     /// A node on which these operations of `a` have succeeded.
-    fn after(tasks: &[&str]) -> SingleNode {
-        configured("", tasks)
+    fn node_after(tasks: &[&str]) -> SingleNode {
+        node_with("", tasks)
     }
 
-    fn configured(settings: &str, tasks: &[&str]) -> SingleNode {
+    fn node_with(settings: &str, tasks: &[&str]) -> SingleNode {
         let mut single =
             SingleNode::new(&format!("<resources><primitive id='a'>{settings}</primitive></resources>"));
         for task in tasks {
@@ -99,15 +103,15 @@ mod tests {
         single
     }
 
-    fn event(single: &mut SingleNode) {
+    fn report_exit(single: &mut SingleNode) {
         single.handle(Input::ServiceEvent { resource: "a".into(), reason: "process 7 exited".into() });
     }
 
     #[test]
     fn the_most_frequent_monitor_runs_at_once() {
-        let mut single = after(&["start", "monitor 100000", "monitor 20000"]).crash(&[]);
+        let mut single = node_after(&["start", "monitor 100000", "monitor 20000"]).crash(&[]);
         assert_eq!(single.node.monitored().count(), 2);
-        event(&mut single);
+        report_exit(&mut single);
         assert_eq!(single.finish_last(0).interval_ms, 20_000);
         assert!(single.executing.is_empty());
     }
@@ -118,18 +122,18 @@ mod tests {
 
     #[test]
     fn the_meta_attribute_disables_early_monitors() {
-        let mut single = configured(&meta("early-monitor", "false"), &["start", "monitor 20000"]);
-        event(&mut single);
+        let mut single = node_with(&meta("early-monitor", "false"), &["start", "monitor 20000"]);
+        report_exit(&mut single);
         assert!(single.executing.is_empty());
     }
 
     #[test]
     fn events_during_a_run_cause_one_more() {
-        let mut single = after(&["start"]);
+        let mut single = node_after(&["start"]);
         single.run_transition(vec![action(1, "monitor 20000", "a", "")]);
         for _ in 0..2 {
-            event(&mut single);
-            event(&mut single);
+            report_exit(&mut single);
+            report_exit(&mut single);
             single.finish_last(0);
         }
         assert_eq!(single.finish_last(0).task, "monitor");
@@ -138,25 +142,25 @@ mod tests {
 
     #[test]
     fn nothing_runs_without_a_monitor_or_during_a_stop() {
-        let mut single = after(&["start"]);
-        event(&mut single);
+        let mut single = node_after(&["start"]);
+        report_exit(&mut single);
         assert!(single.executing.is_empty());
 
-        let mut single = after(&["start", "monitor 20000"]);
+        let mut single = node_after(&["start", "monitor 20000"]);
         single.run_transition(vec![action(1, "stop", "a", "")]);
-        event(&mut single);
+        report_exit(&mut single);
         assert_eq!(single.finish_last(0).task, "stop");
         assert!(single.executing.is_empty());
     }
 
     #[test]
     fn events_over_the_limit_are_delayed() {
-        let mut single = after(&["start", "monitor 20000"]);
+        let mut single = node_after(&["start", "monitor 20000"]);
         for _ in 0..BURST {
-            event(&mut single);
+            report_exit(&mut single);
             single.finish_last(0);
         }
-        event(&mut single);
+        report_exit(&mut single);
         single.advance(PERIOD_MS / 2);
         assert!(single.executing.is_empty());
         single.advance(PERIOD_MS / 2);

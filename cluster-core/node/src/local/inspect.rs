@@ -7,7 +7,8 @@ use crate::replica::shared::Shared;
 use crate::replica::status::{History, NodeState};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The state that a node maintains for one resource. A crash of the node process must not change it (S8).
+/// The state that a node maintains for one resource. A crash of the node process must not change it (invariant S8 in
+/// protocol.md).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tended {
     /// An operation is running or queued, so the other fields are about to change.
@@ -21,34 +22,37 @@ pub struct Tended {
 impl LocalOperations {
     /// The state of each resource, by name.
     pub fn tended(&self) -> BTreeMap<String, Tended> {
-        let mut all = BTreeMap::<String, Tended>::new();
+        let mut states = BTreeMap::<String, Tended>::new();
         for (id, history) in &self.state.resources {
-            all.entry(id.clone()).or_default().history = Some(history.clone());
+            states.entry(id.clone()).or_default().history = Some(history.clone());
         }
         for (id, key) in self.recurring.keys() {
-            all.entry(id.clone()).or_default().monitors.push(key.clone());
+            states.entry(id.clone()).or_default().monitors.push(key.clone());
         }
         for (id, started) in &self.started {
-            all.entry(id.clone()).or_default().started_with = Some(started.params.clone());
+            states.entry(id.clone()).or_default().started_with = Some(started.params.clone());
         }
         for job in self.running.values().chain(self.queues.values().flatten()) {
-            all.entry(job.intent.resource.id.clone()).or_default().is_busy = true;
+            states.entry(job.intent.resource.id.clone()).or_default().is_busy = true;
         }
-        all
+        states
     }
 
     pub fn own_state(&self) -> &NodeState {
         &self.state
     }
 
+    /// The fail counts that the DC has not sequenced yet.
     pub fn uncounted(&self) -> &BTreeMap<String, String> {
         &self.uncounted
     }
 
+    /// Whether this node was asked to shut down.
     pub fn is_leaving(&self) -> bool {
         self.leaving
     }
 
+    /// The number of operations that were not executed.
     pub fn refused(&self) -> u64 {
         self.refused
     }

@@ -21,18 +21,24 @@ impl LocalOperations {
         }
     }
 
-    /// Restores arrival records that were lost by a reboot, or by a stop that the source did not see.
+    /// Restores arrival records that were lost by a reboot, or by a stop that the source did not see. `at_rest` has the
+    /// members without pending operations.
     pub fn catch_up_on_arrivals(&mut self, cx: &mut Context, at_rest: &BTreeSet<NodeId>) {
         let (me, name) = (cx.me(), cx.name(cx.me()));
-        let mut coming = Vec::new();
-        let busy = |id: &NodeId| *id != me && !at_rest.contains(id);
-        for (_, state) in cx.status().nodes.iter().filter(|(id, _)| busy(id)) {
-            for (resource, to) in state.pending().filter(|(_, to)| to.task == Task::MigrateTo) {
-                let here = to.migration.as_ref().filter(|(_, target)| *target == name && cx.sends(state, to));
-                coming.extend(here.map(|(source, _)| (resource.to_owned(), source.clone())));
+        let mut arrivals = Vec::new();
+        let may_be_migrating = |id: &NodeId| *id != me && !at_rest.contains(id);
+        for (_, state) in cx.status().nodes.iter().filter(|(id, _)| may_be_migrating(id)) {
+            for (resource, migrate_to) in
+                state.pending().filter(|(_, migrate_to)| migrate_to.task == Task::MigrateTo)
+            {
+                let to_this_node = migrate_to
+                    .migration
+                    .as_ref()
+                    .filter(|(_, target)| *target == name && cx.sends(state, migrate_to));
+                arrivals.extend(to_this_node.map(|(source, _)| (resource.to_owned(), source.clone())));
             }
         }
-        for (resource, source) in coming {
+        for (resource, source) in arrivals {
             self.publish_arrival(cx, &resource, Some(source));
         }
     }
@@ -64,8 +70,8 @@ impl Reads<'_> {
     /// A `migrate_to` waits until its target has recorded the arrival. The intent may have reached only the source.
     pub(super) fn awaits_target(&self, job: &Job) -> bool {
         let intent = &job.intent;
-        let is_sent = intent.task == Task::MigrateTo && job.purpose == Purpose::Ordered;
-        let target = intent.migration().filter(|_| is_sent).and_then(|(_, target)| self.id_of(&target));
+        let is_migrate_to = intent.task == Task::MigrateTo && job.purpose == Purpose::Ordered;
+        let target = intent.migration().filter(|_| is_migrate_to).and_then(|(_, target)| self.id_of(&target));
         let state = target.and_then(|id| self.state_of(id));
         state.is_some_and(|state| state.arrives_from(&intent.resource.id).is_none())
     }

@@ -4,12 +4,19 @@ use super::{Context, Job, LocalOperations, Purpose};
 use crate::ocf::OcfCode;
 use crate::{Executed, OpStatus};
 
+/// The delay before the probe is repeated.
 const RETRY_MS: u64 = 1000;
 
 impl LocalOperations {
-    /// Returns true if the probe is repeated, because the agent's package may just be replaced. After the probe's timeout
-    /// the result becomes an ordinary failure, so that the resource starts elsewhere only after a stop or fencing.
-    pub(super) fn awaits_agent(&mut self, cx: &mut Context, job: &Job, executed: &mut Executed) -> bool {
+    /// Returns true if the probe is repeated, because the agent's package may be in the middle of an upgrade. After the
+    /// probe's timeout the result becomes an ordinary failure, so that the resource starts elsewhere only after a stop
+    /// or fencing.
+    pub(super) fn retry_if_agent_is_missing(
+        &mut self,
+        cx: &mut Context,
+        job: &Job,
+        executed: &mut Executed,
+    ) -> bool {
         let id = &job.intent.resource.id;
         let is_missing =
             executed.status == OpStatus::NotInstalled || executed.code() == Some(OcfCode::NotInstalled);

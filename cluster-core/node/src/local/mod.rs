@@ -5,6 +5,7 @@
 
 pub(crate) mod agents;
 mod early_monitor;
+mod failed_unfencing;
 pub(crate) mod inspect;
 mod migration;
 mod missing_agent;
@@ -22,7 +23,7 @@ pub(crate) mod started;
 mod stderr;
 mod strays;
 
-use crate::context::{PartContext, extends};
+use crate::context::{ComponentContext, extends};
 use crate::coverage::cover;
 use crate::membership::Cluster;
 use crate::membership::view::View;
@@ -38,11 +39,13 @@ use rhapsody_protocol::{EventData, REPORT_FAILURE};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
-/// The timeout of a [blind](Job::blind) probe, for which starts on all nodes wait.
-const BLIND_PROBE_TIMEOUT_MS: u64 = 3000;
+/// The timeout of a probe after a [failed unfencing](failed_unfencing). It is short, because starts on all nodes wait
+/// for the probe.
+const PROBE_TIMEOUT_WITHOUT_UNFENCING_MS: u64 = 3000;
 
 #[derive(Default)]
 pub(crate) struct LocalOperations {
+    /// This node's operation history and transient attributes.
     state: NodeState,
     /// Fail counts that the DC has yet to sequence. If the DC is lost first, this node brings them into the next view.
     uncounted: BTreeMap<String, String>,
@@ -55,7 +58,7 @@ pub(crate) struct LocalOperations {
     /// The recurring operations, by resource and operation key.
     recurring: BTreeMap<(String, String), recurring::Recurring>,
     early_monitors: early_monitor::RateLimit,
-    /// Units that have become active although they are stopped here.
+    /// The systemd units that have become active although their resources are stopped here.
     strays: BTreeMap<String, early_monitor::Trigger>,
     /// The permits, in the order in which they were requested.
     permits: Vec<permits::Permit>,
@@ -105,7 +108,7 @@ pub(crate) enum Effect {
     Permit(NodeId, PermitMessage),
 }
 
-pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
 /// One operation, from its intent to its result.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -117,16 +120,17 @@ pub(crate) struct Job {
     before: Option<OpRecord>,
     queued_at: u64,
     queued_wall_s: i64,
+    /// The job was handed to the executor.
     executed: bool,
     /// In a probe with the start parameters: the second probe, with the configured parameters, that may follow it.
     #[serde(rename = "instead", default, skip_serializing_if = "Option::is_none")]
     second_probe: Option<Box<Intent>>,
     /// In that second probe: the result of the first.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    refused: Option<Box<started::FirstProbe>>,
+    #[serde(rename = "refused", default, skip_serializing_if = "Option::is_none")]
+    first_probe: Option<Box<started::FirstProbe>>,
     /// A probe on a node whose unfencing failed. An error counts as "not running".
-    #[serde(default, skip_serializing_if = "crate::format::is_default")]
-    blind: bool,
+    #[serde(rename = "blind", default, skip_serializing_if = "crate::format::is_default")]
+    lacks_unfencing: bool,
     /// When to repeat a probe whose agent was missing.
     #[serde(skip)]
     retry_at: Option<u64>,
@@ -187,7 +191,7 @@ impl LocalOperations {
         }
     }
 
-    /// Accepts an intent for this node. S5 is checked here, and again before the agent runs.
+    /// Queues the job for an intent of this node. The incarnation is checked here, and again before the agent runs.
     fn begin_intent(&mut self, cx: &mut Context, intent: &Intent) {
         if intent.incarnation != cx.config.incarnation {
             self.refused += 1;
@@ -196,7 +200,7 @@ impl LocalOperations {
         if intent.task == Task::Cancel {
             return self.cancel_recurring(cx, intent);
         }
-        if self.joins_notification(cx, intent) {
+        if self.merge_repeated_notification(cx, intent) {
             return;
         }
         let history = self.state.resources.get(&intent.resource.id);
@@ -211,20 +215,20 @@ impl LocalOperations {
         if intent.interval_ms > 0 {
             self.add_recurring(cx, intent);
         }
-        self.enqueue_remembered(cx, job);
+        self.enqueue_saved(cx, job);
     }
 
     fn new_job(&mut self, cx: &Reads, mut intent: Intent, purpose: Purpose, before: Option<OpRecord>) -> Job {
-        let blind = intent.task == Task::Monitor
+        let lacks_unfencing = intent.task == Task::Monitor
             && intent.interval_ms == 0
-            && self.probes_blind(cx, &intent.resource);
-        if blind {
-            intent.timeout_ms = intent.timeout_ms.min(BLIND_PROBE_TIMEOUT_MS);
+            && self.lacks_unfencing(cx, &intent.resource);
+        if lacks_unfencing {
+            intent.timeout_ms = intent.timeout_ms.min(PROBE_TIMEOUT_WITHOUT_UNFENCING_MS);
         }
         self.next_operation += 1;
         Job {
             id: self.next_operation,
-            blind,
+            lacks_unfencing,
             intent,
             purpose,
             before,
@@ -232,7 +236,7 @@ impl LocalOperations {
             queued_wall_s: cx.wall_s(),
             executed: false,
             second_probe: None,
-            refused: None,
+            first_probe: None,
             retry_at: None,
         }
     }
@@ -240,8 +244,8 @@ impl LocalOperations {
     pub fn on_view(&mut self, cx: &mut Context, previous: Option<&View>) {
         self.mode = Mode::Managed;
         // The view may know shutdown locks of an earlier incarnation.
-        if let Some(known) = cx.state_of(cx.me()) {
-            self.state.inherit_locks(known);
+        if let Some(replicated) = cx.state_of(cx.me()) {
+            self.state.inherit_locks(replicated);
         }
         self.cancel_queued(cx, "its target has not been informed of the migration", |cx, job| {
             cx.awaits_target(job)
@@ -260,19 +264,22 @@ impl LocalOperations {
     fn cancel_obsolete_notifications(&mut self, cx: &mut Context, previous: Option<&View>) {
         let (Some(previous), Some(view)) = (previous, cx.view()) else { return };
         let nodes = &cx.status().nodes;
-        let lost = |id: &NodeId| !view.members.contains_key(id) && nodes.get(id).is_some_and(|p| p.expected);
-        let gone: Vec<String> =
-            previous.members.keys().filter(|id| lost(id)).map(|id| cx.name(*id)).collect();
-        if gone.is_empty() {
+        let is_lost =
+            |id: &NodeId| !view.members.contains_key(id) && nodes.get(id).is_some_and(|state| state.expected);
+        let lost_names: Vec<String> =
+            previous.members.keys().filter(|id| is_lost(id)).map(|id| cx.name(*id)).collect();
+        if lost_names.is_empty() {
             return;
         }
         let is_obsolete = |job: &Job| {
-            let about = |(name, nodes): (&String, &String)| {
-                let named = name.starts_with("CRM_meta_notify_") && name.ends_with("_uname");
-                let named = named && !name.ends_with("_all_uname") && !name.ends_with("_available_uname");
-                named && nodes.split_whitespace().any(|node| gone.iter().any(|gone| gone == node))
+            let lists_lost_node = |(name, nodes): (&String, &String)| {
+                let is_node_list = name.starts_with("CRM_meta_notify_") && name.ends_with("_uname");
+                let is_node_list =
+                    is_node_list && !name.ends_with("_all_uname") && !name.ends_with("_available_uname");
+                is_node_list
+                    && nodes.split_whitespace().any(|node| lost_names.iter().any(|lost| lost == node))
             };
-            job.intent.task == Task::Notify && job.intent.params.iter().any(about)
+            job.intent.task == Task::Notify && job.intent.params.iter().any(lists_lost_node)
         };
         let running: Vec<_> =
             self.running.iter().filter(|(_, job)| is_obsolete(job)).map(|(id, _)| *id).collect();

@@ -1,4 +1,4 @@
-//! Applies `no-quorum-policy` before a view confirms the loss of quorum (S2).
+//! Applies `no-quorum-policy` before a view confirms the loss of quorum (invariant S2 in protocol.md).
 //!
 //! This node stops or demotes its own resources in the scheduler's order, and neither starts nor fences. Usually the
 //! next view is installed within milliseconds, and its DC takes over.
@@ -16,8 +16,13 @@ use rhapsody_cib::nvpair;
 use rhapsody_transition::{Action, ActionId};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// A safeguard for the loop in which each confirmed action may make others ready.
+const ROUNDS_MAX: usize = 1000;
+
+/// A transition that this node computes and runs by itself, to stop or demote its resources.
 #[derive(Default)]
 pub(crate) struct LocalStop {
+    /// The number of the scheduler request; `None` until it is made.
     request: Option<u64>,
     runner: Option<Box<Runner>>,
     /// The running actions, by operation key.
@@ -32,7 +37,7 @@ impl LocalStop {
         self.in_flight.is_empty() && self.runner.as_deref_mut().is_some_and(Runner::is_over)
     }
 
-    pub fn ended(&mut self, outcome: &Outcome) {
+    pub fn on_outcome(&mut self, outcome: &Outcome) {
         if let (Some(id), Some(runner)) = (self.in_flight.remove(&outcome.record.key), &mut self.runner) {
             // A failed stop blocks only the actions that depend on it.
             if outcome.blocks_dependents() { runner.fail(id) } else { runner.confirm(id) }
@@ -48,19 +53,19 @@ impl LocalOperations {
     }
 
     pub(super) fn tick_local_stop(&mut self, cx: &mut Context) {
-        let installed = cx.view().is_some() && !cx.quorum_lost();
+        let has_view = cx.view().is_some() && !cx.quorum_lost();
         let Some(stop) = self.mode.local_stop() else { return };
-        if installed {
+        if has_view {
             self.mode = Mode::Managed;
             return;
         }
         if stop.request.is_none() {
             let request = cx.next_schedule;
             stop.request = Some(request);
-            let picture = Box::new(self.isolated_snapshot(cx));
+            let snapshot = Box::new(self.isolated_snapshot(cx));
             cx.output(Output::Schedule {
                 request,
-                picture,
+                picture: snapshot,
                 basis: Basis::new(cx, BTreeSet::new()),
                 now: cx.wall_s(),
             });
@@ -78,9 +83,9 @@ impl LocalOperations {
             state.expected = false;
             state.resources.clear();
         }
-        let mut own = NodeState { member: true, expected: true, ..self.state.clone() };
-        own.set_attribute("terminate", None);
-        snapshot.status.nodes.insert(me, own);
+        let mut own_state = NodeState { member: true, expected: true, ..self.state.clone() };
+        own_state.set_attribute("terminate", None);
+        snapshot.status.nodes.insert(me, own_state);
         if self.is_declared_fenced() {
             let cib = &mut snapshot.configuration;
             let config = cib.crm_config_mut();
@@ -96,7 +101,7 @@ impl LocalOperations {
     }
 
     fn advance_local_stop(&mut self, cx: &mut Context) {
-        for _ in 0..1000 {
+        for _ in 0..ROUNDS_MAX {
             let me = cx.name(cx.me());
             let Some(stop) = self.mode.local_stop() else { return };
             let Some(runner) = &mut stop.runner else { return };
@@ -105,12 +110,14 @@ impl LocalOperations {
                 return;
             }
             for action in ready {
-                let here = action.node.as_deref() == Some(me.as_str());
-                let down =
+                let is_local = action.node.as_deref() == Some(me.as_str());
+                let deactivates =
                     matches!(Task::of(&action), Task::Stop | Task::Demote | Task::Notify | Task::Cancel);
-                if here && down && action.resource.is_some() {
+                if is_local && deactivates && action.resource.is_some() {
                     self.fire_locally(cx, &action);
-                } else if let Some(runner) = self.mode.local_stop().and_then(|e| e.runner.as_mut()) {
+                } else if let Some(runner) = self.mode.local_stop().and_then(|stop| stop.runner.as_mut()) {
+                    // Other stops and demotes count as done, so that the local ones can follow. Anything else is
+                    // skipped with its dependents.
                     if matches!(Task::of(&action), Task::Stop | Task::Demote) {
                         runner.confirm(action.id);
                     } else {

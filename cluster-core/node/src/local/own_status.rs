@@ -44,12 +44,12 @@ impl LocalOperations {
     /// Erases a result that crossed a refresh. The other members would rely on a monitor that no longer runs.
     pub(super) fn forget_crossed_result(&mut self, cx: &mut Context, outcome: &Outcome) {
         let (node, resource, record) = (outcome.node, &outcome.resource.id, &outcome.record);
-        let name = record.task.slot(record.interval_ms);
+        let outcome_slot = record.task.slot(record.interval_ms);
         let is_forgotten = self.state.resources.get(resource).is_none_or(|history| {
             history
                 .ops
                 .iter()
-                .all(|(slot, op)| *slot != name && op.task == Task::Monitor && op.interval_ms == 0)
+                .all(|(slot, op)| *slot != outcome_slot && op.task == Task::Monitor && op.interval_ms == 0)
         });
         if is_forgotten && outcome.recorded && outcome.incarnation == cx.config.incarnation {
             cx.submit(Entry::Forget { node, resource: resource.clone(), slot: None, transition_key: None });
@@ -58,9 +58,11 @@ impl LocalOperations {
 
     /// Shares equal histories with the replica, so that the next view change has nothing to compare or free.
     pub(super) fn share_history(&mut self, cx: &Reads, resource: &str) {
-        let known = cx.status().nodes.get(&cx.me()).and_then(|state| state.resources.get(resource));
-        if let Some(known) = known.filter(|known| self.state.resources.get(resource) == Some(known)) {
-            self.state.resources.insert(resource.to_owned(), known.clone());
+        let replicated = cx.status().nodes.get(&cx.me()).and_then(|state| state.resources.get(resource));
+        if let Some(replicated) =
+            replicated.filter(|replicated| self.state.resources.get(resource) == Some(replicated))
+        {
+            self.state.resources.insert(resource.to_owned(), replicated.clone());
         }
     }
 
@@ -76,23 +78,23 @@ impl LocalOperations {
     /// The entries that bring the view's copy up to date with this node's changes during the view change.
     pub fn unsent_entries(&self, cx: &Reads) -> Vec<Entry> {
         let me = cx.me();
-        let Some(known) = cx.state_of(me) else { return Vec::new() };
-        if known.facts == self.state.facts {
+        let Some(replicated) = cx.state_of(me) else { return Vec::new() };
+        if replicated.facts == self.state.facts {
             return Vec::new();
         }
-        let mut entries = self.unsent_attributes(cx, known);
+        let mut entries = self.unsent_attributes(cx, replicated);
         for (id, history) in &self.state.resources {
             let resource = history.resource(id);
-            let mut monitors_end = false;
-            for (name, record) in &history.ops {
-                let there = known.resources.get(id).and_then(|h| h.ops.get(name));
+            let mut has_ended_monitors = false;
+            for (slot_name, record) in &history.ops {
+                let replicated_record = replicated.resources.get(id).and_then(|h| h.ops.get(slot_name));
                 // A reload is recorded as a promotion, which erases the monitors in the view's copy.
-                let must_resend = monitors_end && record.interval_ms > 0 && !record.has_failed();
-                if (there == Some(record) && !must_resend) || record.is_pending() {
+                let must_resend = has_ended_monitors && record.interval_ms > 0 && !record.has_failed();
+                if (replicated_record == Some(record) && !must_resend) || record.is_pending() {
                     continue;
                 }
-                monitors_end |= record.ends_monitors();
-                let failed = name == "last_failure_0";
+                has_ended_monitors |= record.ends_monitors();
+                let failed = slot_name == "last_failure_0";
                 if failed && record.task.slot(record.interval_ms) == "last_0" {
                     continue;
                 }
@@ -107,14 +109,15 @@ impl LocalOperations {
                 })));
             }
         }
-        for (id, history) in &known.resources {
-            for name in history.ops.keys() {
-                let here = self.state.resources.get(id).is_some_and(|h| h.ops.contains_key(name));
-                if !here {
+        for (id, history) in &replicated.resources {
+            for slot_name in history.ops.keys() {
+                let exists_locally =
+                    self.state.resources.get(id).is_some_and(|h| h.ops.contains_key(slot_name));
+                if !exists_locally {
                     entries.push(Entry::Forget {
                         node: me,
                         resource: id.clone(),
-                        slot: Some(name.clone()),
+                        slot: Some(slot_name.clone()),
                         transition_key: None,
                     });
                 }
@@ -123,14 +126,14 @@ impl LocalOperations {
         entries
     }
 
-    fn unsent_attributes(&self, cx: &Reads, known: &NodeState) -> Vec<Entry> {
-        let (here, there) = (&self.state.attributes, &known.attributes);
-        let changed = here.iter().filter(|(name, value)| there.get(*name) != Some(*value));
+    fn unsent_attributes(&self, cx: &Reads, replicated: &NodeState) -> Vec<Entry> {
+        let (local, remote) = (&self.state.attributes, &replicated.attributes);
+        let changed = local.iter().filter(|(name, value)| remote.get(*name) != Some(*value));
         let changed = changed.map(|(name, value)| (name, Some(value.clone())));
-        let gone = there.keys().filter(|name| !here.contains_key(*name)).map(|name| (name, None));
+        let removed = remote.keys().filter(|name| !local.contains_key(*name)).map(|name| (name, None));
         let node = cx.me();
         changed
-            .chain(gone)
+            .chain(removed)
             .map(|(name, value)| Entry::Attribute { node, name: name.clone(), value })
             .collect()
     }

@@ -10,7 +10,7 @@ use crate::resources::base;
 use crate::resources::settings::Unmanaged;
 
 /// The time for the holder to kill its agent. After that, the queue continues without the release.
-const REVOKE_MS: u64 = 1_000;
+const REVOKE_TIMEOUT_MS: u64 = 1_000;
 /// Added to the call's timeout, for the signals that end the agent.
 const GRACE_MS: u64 = 6_000;
 
@@ -31,6 +31,7 @@ enum State {
 }
 
 impl Permit {
+    /// When a granted permit is revoked, or a revoked one is dropped.
     fn until(&self) -> Option<u64> {
         match self.state {
             State::Waiting => None,
@@ -41,7 +42,7 @@ impl Permit {
     fn revoke(&mut self, cx: &mut Context, reason: &str) {
         let until = match self.state {
             State::Waiting => cx.now.mono_ms,
-            State::Granted { .. } => cx.now.mono_ms + REVOKE_MS,
+            State::Granted { .. } => cx.now.mono_ms + REVOKE_TIMEOUT_MS,
             State::Revoked { .. } => return,
         };
         self.state = State::Revoked { until };
@@ -51,6 +52,7 @@ impl Permit {
         ));
     }
 
+    /// Whether the job revokes this permit instead of waiting for its release.
     fn yields_to(&self, job: &Job) -> bool {
         match self.kind {
             PermitKind::Probe => true,
@@ -59,6 +61,7 @@ impl Permit {
         }
     }
 
+    /// A validation must not touch a resource that the cluster does not manage.
     fn is_forbidden(&self, cx: &Reads) -> bool {
         if self.kind != PermitKind::Probe {
             return false;
@@ -73,6 +76,7 @@ impl Permit {
     }
 }
 
+/// The reason that is given for refusing a forbidden permit.
 const UNMANAGED: &str = "it is unmanaged or in maintenance";
 
 impl LocalOperations {
@@ -110,7 +114,8 @@ impl LocalOperations {
             self.resume_queues(cx, &permit.resource);
         }
         for i in 0..self.permits.len() {
-            if self.permits[i].state == State::Waiting && self.is_free(cx, &self.permits[i].resource) {
+            if self.permits[i].state == State::Waiting && self.is_resource_idle(cx, &self.permits[i].resource)
+            {
                 let permit = &mut self.permits[i];
                 permit.state =
                     State::Granted { until: now.saturating_add(permit.timeout_ms).saturating_add(GRACE_MS) };
@@ -119,7 +124,7 @@ impl LocalOperations {
         }
     }
 
-    fn is_free(&self, cx: &Reads, resource: &str) -> bool {
+    fn is_resource_idle(&self, cx: &Reads, resource: &str) -> bool {
         let mut jobs = self.running.values().chain(self.queues.values().flatten());
         !jobs.any(|job| base(&job.intent.resource.id) == resource)
             && !self.permits.iter().any(|p| p.resource == resource && p.state != State::Waiting)
@@ -183,7 +188,8 @@ mod tests {
         id
     }
 
-    fn answers(single: &mut SingleNode) -> Vec<bool> {
+    /// The permit events since the last call: true for a grant, false for a refusal or revocation.
+    fn grants(single: &mut SingleNode) -> Vec<bool> {
         std::iter::from_fn(|| single.node.next_permit_event()).map(|event| event.result.is_ok()).collect()
     }
 
@@ -192,15 +198,15 @@ mod tests {
         for is_released in [true, false] {
             let mut single = running("");
             let id = request(&mut single, PermitKind::Probe);
-            assert!(answers(&mut single).is_empty());
+            assert!(grants(&mut single).is_empty());
             single.finish_last(0);
-            assert_eq!(answers(&mut single), [true]);
+            assert_eq!(grants(&mut single), [true]);
             single.run_transition(vec![action(1, "stop", "a", "")]);
-            assert_eq!((answers(&mut single), single.executing.len()), (vec![false], 0));
+            assert_eq!((grants(&mut single), single.executing.len()), (vec![false], 0));
             if is_released {
                 single.node.release_permit(id);
             }
-            single.advance(if is_released { 0 } else { REVOKE_MS });
+            single.advance(if is_released { 0 } else { REVOKE_TIMEOUT_MS });
             assert_eq!(single.finish_last(0).task, "stop");
         }
     }
@@ -211,14 +217,14 @@ mod tests {
         single.finish_last(0);
         let first = request(&mut single, PermitKind::Manual);
         request(&mut single, PermitKind::Manual);
-        assert_eq!(answers(&mut single), [true]);
+        assert_eq!(grants(&mut single), [true]);
         single.node.release_permit(first);
         single.advance(0);
-        assert_eq!(answers(&mut single), [true]);
+        assert_eq!(grants(&mut single), [true]);
         single.run_transition(vec![action(1, "stop", "a", "")]);
-        assert!(answers(&mut single).is_empty() && single.executing.is_empty());
+        assert!(grants(&mut single).is_empty() && single.executing.is_empty());
         single.advance(10_000 + GRACE_MS);
-        single.advance(REVOKE_MS);
+        single.advance(REVOKE_TIMEOUT_MS);
         assert_eq!(single.finish_last(0).task, "stop");
     }
 
@@ -228,6 +234,6 @@ mod tests {
         single.finish_last(0);
         request(&mut single, PermitKind::Probe);
         request(&mut single, PermitKind::Manual);
-        assert_eq!(answers(&mut single), [false, true]);
+        assert_eq!(grants(&mut single), [false, true]);
     }
 }

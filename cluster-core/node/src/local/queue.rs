@@ -2,24 +2,22 @@
 
 use super::{Context, Job, LocalOperations, Mode, Purpose, Reads};
 use crate::coverage::cover;
-use crate::fencing::{UNFENCED, UNFENCING_FAILED, devices};
 use crate::ocf::Task;
 use crate::replica::entry::Intent;
 use crate::replica::status::NodeState;
 use crate::resources::base;
-use crate::{Cib, Operation, Output};
-use rhapsody_cib::nvpair;
-use rhapsody_transition::ActionResource;
+use crate::{Operation, Output};
 
 impl Job {
     pub(super) fn is_probe(&self) -> bool {
         self.intent.task == Task::Monitor && self.intent.interval_ms == 0
     }
 
-    /// When its `start-delay` ends. Later operations queue behind it. Recurring operations have their own timer.
+    /// When the job's `start-delay` or retry delay ends. Later jobs queue behind it. Recurring operations have their
+    /// own timer.
     pub(super) fn delayed_until(&self) -> Option<u64> {
-        let waits = self.purpose == Purpose::Ordered && self.intent.interval_ms == 0;
-        let delay = Some(self.intent.delay_ms()).filter(|ms| waits && *ms > 0);
+        let can_be_delayed = self.purpose == Purpose::Ordered && self.intent.interval_ms == 0;
+        let delay = Some(self.intent.delay_ms()).filter(|ms| can_be_delayed && *ms > 0);
         self.retry_at.or(delay.map(|ms| self.queued_at.saturating_add(ms)))
     }
 }
@@ -27,24 +25,27 @@ impl Job {
 impl LocalOperations {
     /// Resources whose next operation waits only for its `start-delay`, and until when.
     pub(super) fn delays(&self) -> impl Iterator<Item = (&String, u64)> {
-        let next = self.queues.iter().filter_map(|(id, queue)| Some((id, queue.front()?.delayed_until()?)));
-        next.filter(|(id, _)| !self.busy(id))
+        let delayed =
+            self.queues.iter().filter_map(|(id, queue)| Some((id, queue.front()?.delayed_until()?)));
+        delayed.filter(|(id, _)| !self.has_running_job(id))
     }
 
+    /// Saves the job for the next node process, and queues it.
     pub(super) fn enqueue(&mut self, cx: &mut Context, job: Job) {
         self.remember_job(cx, &job);
-        self.enqueue_remembered(cx, job);
+        self.enqueue_saved(cx, job);
     }
 
-    pub(super) fn enqueue_remembered(&mut self, cx: &mut Context, job: Job) {
-        let key = job.intent.resource.id.clone();
-        self.queues.entry(key.clone()).or_default().push_back(job);
-        self.run_queue(cx, key);
+    /// Queues a job that the caller has saved already, and runs it if it is next.
+    pub(super) fn enqueue_saved(&mut self, cx: &mut Context, job: Job) {
+        let resource = job.intent.resource.id.clone();
+        self.queues.entry(resource.clone()).or_default().push_back(job);
+        self.run_queue(cx, resource);
     }
 
-    /// A notification is not in the history, so the DC repeats one that is late. Returns true if the first one is still
-    /// the resource's last operation; its result then answers the new request.
-    pub(super) fn joins_notification(&mut self, cx: &mut Context, intent: &Intent) -> bool {
+    /// A notification is not in the history, so the DC repeats one that is late. If the original is still the
+    /// resource's last job, that job takes over the new transition key, and this returns true.
+    pub(super) fn merge_repeated_notification(&mut self, cx: &mut Context, intent: &Intent) -> bool {
         if intent.task != Task::Notify {
             return false;
         }
@@ -65,36 +66,38 @@ impl LocalOperations {
 
     /// Whether a monitor with `on-fail=block` has failed, and the DC has scheduled without that result.
     fn is_newly_blocked(&self, cx: &Reads, resource: &str) -> bool {
-        let failure = |state: &NodeState| {
+        let last_failure = |state: &NodeState| {
             let record = state.resources.get(resource)?.ops.get("last_failure_0")?;
             Some((record.key.clone(), record.call_id))
         };
-        let unknown =
-            failure(&self.state).filter(|own| cx.state_of(cx.me()).and_then(failure).as_ref() != Some(own));
-        let monitor = unknown.and_then(|(key, _)| self.recurring.get(&(resource.to_owned(), key)));
+        let unsequenced = last_failure(&self.state).filter(|local_failure| {
+            cx.state_of(cx.me()).and_then(last_failure).as_ref() != Some(local_failure)
+        });
+        let monitor = unsequenced.and_then(|(key, _)| self.recurring.get(&(resource.to_owned(), key)));
         monitor
             .and_then(|monitor| monitor.intent.params.get("CRM_meta_on_fail"))
             .is_some_and(|on_fail| on_fail.eq_ignore_ascii_case("block"))
     }
 
-    pub(super) fn busy(&self, key: &str) -> bool {
-        self.running.values().any(|j| j.intent.resource.id == key)
+    pub(super) fn has_running_job(&self, resource: &str) -> bool {
+        self.running.values().any(|job| job.intent.resource.id == resource)
     }
 
-    pub(super) fn run_queue(&mut self, cx: &mut Context, key: String) {
-        while !self.busy(&key) {
-            let Some(queue) = self.queues.get_mut(&key) else { return };
+    /// Starts the resource's next job, unless one is running or the next has to wait. Obsolete jobs are dropped.
+    pub(super) fn run_queue(&mut self, cx: &mut Context, resource: String) {
+        while !self.has_running_job(&resource) {
+            let Some(queue) = self.queues.get_mut(&resource) else { return };
             let Some(job) = queue.pop_front() else {
-                self.queues.remove(&key);
+                self.queues.remove(&resource);
                 return;
             };
-            let is_barred = job.is_restart() && !self.may_activate(cx, &key);
-            if job.purpose == Purpose::Repeat && (is_barred || !self.is_current_monitor(&job)) {
+            let is_restart_forbidden = job.is_restart() && !self.may_activate(cx, &resource);
+            if job.purpose == Purpose::Repeat && (is_restart_forbidden || !self.is_current_monitor(&job)) {
                 self.forget_job(cx, job.id);
                 continue;
             }
             if let Err(why) = self.may_execute(cx, &job) {
-                self.undo(cx, &job, &why);
+                self.report_not_executed(cx, &job, &why);
                 self.forget_job(cx, job.id);
                 continue;
             }
@@ -104,7 +107,7 @@ impl LocalOperations {
                 || self.awaits_permit(cx, &job)
             {
                 cover!(MigrationAwaitsTarget, cx.awaits_target(&job));
-                return self.queues.entry(key).or_default().push_front(job);
+                return self.queues.entry(resource).or_default().push_front(job);
             }
             if job.purpose == Purpose::Ordered && job.intent.interval_ms > 0 && job.intent.delay_ms() > 0 {
                 self.confirm_delayed_monitor(cx, &job);
@@ -119,15 +122,15 @@ impl LocalOperations {
         &mut self,
         cx: &mut Context,
         why: &str,
-        obsolete: impl Fn(&Reads, &Job) -> bool,
+        is_obsolete: impl Fn(&Reads, &Job) -> bool,
     ) {
         let waiting = self.queues.values().flatten();
-        let jobs: Vec<Job> = waiting.filter(|job| obsolete(cx, job)).cloned().collect();
+        let jobs: Vec<Job> = waiting.filter(|job| is_obsolete(cx, job)).cloned().collect();
         for job in &jobs {
             if let Some(queue) = self.queues.get_mut(&job.intent.resource.id) {
                 queue.retain(|other| other.id != job.id);
             }
-            self.undo(cx, job, why);
+            self.report_not_executed(cx, job, why);
             self.forget_job(cx, job.id);
         }
         for job in jobs {
@@ -135,7 +138,9 @@ impl LocalOperations {
         }
     }
 
-    /// S5: a resource is activated only in an installed view, for this incarnation, and if quorum was not lost since.
+    /// The last check before the agent runs; the error is the reason for refusing the job. A resource is activated only
+    /// in an installed view, for this incarnation, and if quorum was not lost since (invariant S5 in
+    /// `docs/internals/protocol.md`).
     fn may_execute(&self, cx: &Reads, job: &Job) -> Result<(), String> {
         if job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered && !self.is_current_monitor(job) {
             return Err("the role to monitor changed while it was queued".to_owned());
@@ -146,9 +151,11 @@ impl LocalOperations {
             // The DC does not know which resources this node is stopping by itself.
             return Err("quorum was lost".to_owned());
         }
-        let changes =
+        let changes_state =
             job.purpose == Purpose::Ordered && job.intent.recorded && job.intent.task != Task::Monitor;
-        if changes && matches!(self.mode, Mode::Managed) && self.is_newly_blocked(cx, &job.intent.resource.id)
+        if changes_state
+            && matches!(self.mode, Mode::Managed)
+            && self.is_newly_blocked(cx, &job.intent.resource.id)
         {
             return Err("a monitor with on-fail=block has failed meanwhile".to_owned());
         }
@@ -212,16 +219,6 @@ impl LocalOperations {
             self.run_queue(cx, id);
         }
     }
-
-    /// Whether the resource needs an unfencing that has failed on this node, and was not started here.
-    pub(super) fn probes_blind(&self, cx: &Reads, resource: &ActionResource) -> bool {
-        let has = |name| self.state.attributes.contains_key(name);
-        has(UNFENCING_FAILED)
-            && !has(UNFENCED)
-            && resource.class != "stonith"
-            && !self.started.contains_key(&resource.id)
-            && needs_unfencing(cx.cib(), &resource.id)
-    }
 }
 
 impl Reads<'_> {
@@ -238,16 +235,4 @@ impl Reads<'_> {
 pub(super) fn monitored_device(job: &Job) -> Option<&str> {
     let resource = &job.intent.resource;
     (resource.class == "stonith" && job.intent.interval_ms > 0).then(|| base(&resource.id))
-}
-
-/// `requires=unfencing` is the default with an unfencing device. Any setting that may override it counts.
-fn needs_unfencing(cib: &Cib, id: &str) -> bool {
-    let id = Some(base(id));
-    let mut all = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
-    let Some(resource) = all.find(|e| cib.attr(*e, "id") == id) else { return false };
-    let parents = std::iter::successors(Some(resource), |e| cib.parent(*e));
-    let defaults = cib.configuration().and_then(|all| cib.children_named(all, "rsc_defaults").next());
-    let owners = parents.chain([devices::kind(cib, resource)]).chain(defaults);
-    let blocks = owners.flat_map(|owner| cib.children_named(owner, "meta_attributes"));
-    blocks.filter_map(|block| nvpair::get(cib, block, "requires")).all(|value| value == "unfencing")
 }

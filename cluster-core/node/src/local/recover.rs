@@ -51,6 +51,7 @@ impl LocalOperations {
         cx.remember(format!("attribute/{name}"), value);
     }
 
+    /// Loads the state that the previous process has saved, and resolves the jobs that it left unfinished.
     pub fn restore(&mut self, cx: &mut Context, start: &Start) {
         self.next_operation = start.next_operation;
         let mut jobs: Vec<Job> = Vec::new();
@@ -74,8 +75,8 @@ impl LocalOperations {
                 }
             } else if key.starts_with("recurring/") {
                 if let Some(mut recurring) = kept::read::<Recurring>(value) {
-                    let first = recurring.due.filter(|at| *at > cx.now.mono_ms);
-                    recurring.due = first.or(Some(cx.now.mono_ms + recurring.intent.interval_ms));
+                    let saved_due = recurring.due.filter(|at| *at > cx.now.mono_ms);
+                    recurring.due = saved_due.or(Some(cx.now.mono_ms + recurring.intent.interval_ms));
                     let key = (recurring.intent.resource.id.clone(), recurring.intent.key.clone());
                     self.recurring.insert(key, recurring);
                 }
@@ -85,7 +86,7 @@ impl LocalOperations {
                 jobs.push(job);
             }
         }
-        jobs.sort_by_key(|j| j.id);
+        jobs.sort_by_key(|job| job.id);
         self.next_operation = jobs.iter().map(|job| job.id).fold(self.next_operation, OperationId::max);
         let replaced: Vec<OperationId> = jobs
             .iter()
@@ -110,23 +111,28 @@ impl LocalOperations {
             self.forget_job(cx, id);
         }
         if !start.remembered.is_empty() {
-            let n = self.running.len();
-            cx.event(format!("{n} running operations were adopted"), EventData::Adopted { operations: n });
+            let adopted = self.running.len();
+            cx.event(
+                format!("{adopted} running operations were adopted"),
+                EventData::Adopted { operations: adopted },
+            );
         }
     }
 
     /// Queues a probe to determine the job's lost result.
     pub(super) fn verify_by_probe(&mut self, cx: &mut Context, job: Job) {
         // A repeated second probe must not erase what the first one found.
-        let probe =
-            Job { refused: job.refused, ..self.new_job(cx, job.intent, Purpose::Verification, job.before) };
+        let probe = Job {
+            first_probe: job.first_probe,
+            ..self.new_job(cx, job.intent, Purpose::Verification, job.before)
+        };
         self.enqueue(cx, probe);
     }
 
     /// Derives the lost result from the state that the probe has found.
     pub(super) fn handle_verification(&mut self, cx: &mut Context, job: Job, executed: &Executed) {
         let rc = executed.code();
-        let reached = match job.intent.task {
+        let has_succeeded = match job.intent.task {
             Task::Start | Task::Demote | Task::MigrateFrom => rc == Some(OcfCode::Success),
             Task::ReloadAgent | Task::Reload => rc.is_some_and(OcfCode::is_active),
             Task::Promote => rc == Some(OcfCode::Promoted),
@@ -139,16 +145,16 @@ impl LocalOperations {
             // Notifications and similar operations leave no state that a probe could check.
             _ => true,
         };
-        let result = if reached { OcfCode::Success } else { OcfCode::Error };
-        let done = Executed { rc: result.into(), status: OpStatus::Done, ..executed.clone() };
-        let idempotent = matches!(job.intent.task, Task::Stop | Task::Demote);
-        if !reached && idempotent && rc.is_some() && executed.rc >= 0 {
+        let result = if has_succeeded { OcfCode::Success } else { OcfCode::Error };
+        let recovered = Executed { rc: result.into(), status: OpStatus::Done, ..executed.clone() };
+        let is_idempotent = matches!(job.intent.task, Task::Stop | Task::Demote);
+        if !has_succeeded && is_idempotent && rc.is_some() && executed.rc >= 0 {
             // Repeat the operation for the same intent.
             let retry = self.new_job(cx, job.intent, Purpose::Ordered, job.before);
             self.enqueue(cx, retry);
             return;
         }
-        self.finish(cx, &job, &done);
+        self.finish(cx, &job, &recovered);
     }
 }
 

@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 /// The first interval of a systemd unit's monitor. A unit is active as soon as its process exists. Pacemaker delays
 /// every start by this time and checks again; here the monitor does that, so nothing waits.
 const RECHECK_MS: u64 = 2000;
-/// The approximate silence after which the power check queries a device.
+/// A fence device's monitor that is overdue by more than this is postponed by the same time. It is about the silence
+/// after which a peer's power check queries the device.
 const STALL_MS: u64 = 350;
 /// The least time between two records of a monitor that differ only in the exit reason. Each one makes the DC schedule
 /// again.
@@ -69,19 +70,21 @@ impl LocalOperations {
     /// A change of role ends the monitors of the old one.
     pub(super) fn drop_recurring_of(&mut self, cx: &mut Context, resource: &str) {
         let keys: Vec<String> =
-            self.recurring.keys().filter(|k| k.0 == resource).map(|k| k.1.clone()).collect();
+            self.recurring.keys().filter(|(id, _)| id == resource).map(|(_, key)| key.clone()).collect();
         for key in keys {
             self.drop_recurring(cx, resource, &key);
         }
     }
 
+    /// Records the result of a recurring operation's first run, and schedules the second.
     pub(super) fn on_first_result(&mut self, cx: &mut Context, intent: &Intent, outcome: &Outcome) {
         let now = cx.now.mono_ms;
         let key = (intent.resource.id.clone(), intent.key.clone());
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
-            let soon = if intent.resource.class == "systemd" { RECHECK_MS } else { u64::MAX };
-            let wait = Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms.min(soon));
+            let recheck_ms = if intent.resource.class == "systemd" { RECHECK_MS } else { u64::MAX };
+            let wait =
+                Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms.min(recheck_ms));
             recurring.due = Some(now.saturating_add(wait));
             self.remember_recurring(cx, &key);
         }
@@ -101,6 +104,7 @@ impl LocalOperations {
         recurring.is_some_and(|r| r.intent.transition_key == job.intent.transition_key)
     }
 
+    /// Schedules the next run, and reports the result if it differs from the last one.
     pub(super) fn on_recurring_result(&mut self, cx: &mut Context, job: &Job, executed: &Executed) {
         let now = cx.now.mono_ms;
         let key = (job.intent.resource.id.clone(), job.intent.key.clone());
@@ -120,9 +124,9 @@ impl LocalOperations {
             _ => executed,
         };
         let outcome = self.outcome_of(cx, job, executed, false);
-        let seen = Some((outcome.record.status, outcome.record.rc));
+        let result = Some((outcome.record.status, outcome.record.rc));
         // Events without an effect, such as the exit of an agent's helper process, are not logged.
-        if seen == last {
+        if result == last {
             return self.record_reason(cx, &key, outcome);
         }
         match cause {
@@ -135,7 +139,7 @@ impl LocalOperations {
             None => {}
         }
         if let Some(recurring) = self.recurring.get_mut(&key) {
-            recurring.last = seen;
+            recurring.last = result;
         }
         // In this order, a crash between the two reports the result twice rather than never.
         self.publish_outcome(cx, outcome);
@@ -147,19 +151,20 @@ impl LocalOperations {
     fn record_reason(&mut self, cx: &mut Context, key: &(String, String), outcome: Outcome) {
         let (now, record) = (cx.now.mono_ms, &outcome.record);
         let Some(history) = self.state.resources.get(&key.0) else { return };
-        let Some(known) = history.ops.get(&record.task.slot(record.interval_ms)) else { return };
+        let Some(recorded_op) = history.ops.get(&record.task.slot(record.interval_ms)) else { return };
         if outcome.failed
             || !outcome.recorded
-            || known.exit_reason.is_empty() == record.exit_reason.is_empty()
+            || recorded_op.exit_reason.is_empty() == record.exit_reason.is_empty()
         {
             return;
         }
         // A newer success would hide a later failure or operation from the scheduler.
         let is_settled = history.ops.values().all(|op| {
-            !op.is_pending() && (op.call_id <= known.call_id || (op.interval_ms > 0 && !op.has_failed()))
+            !op.is_pending()
+                && (op.call_id <= recorded_op.call_id || (op.interval_ms > 0 && !op.has_failed()))
         });
         if let Some(recurring) =
-            self.recurring.get_mut(key).filter(|it| is_settled && now >= it.next_reason_at)
+            self.recurring.get_mut(key).filter(|monitor| is_settled && now >= monitor.next_reason_at)
         {
             recurring.next_reason_at = now.saturating_add(REASON_PAUSE_MS);
             self.publish_outcome(cx, outcome);
@@ -194,6 +199,7 @@ impl LocalOperations {
         cx.submit(forget);
     }
 
+    /// Queues the recurring operations that are due, and runs the other timers of the local operations.
     pub fn tick(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let due: Vec<_> = self
@@ -216,9 +222,9 @@ impl LocalOperations {
             let job = self.new_job(cx, intent, Purpose::Repeat, None);
             self.enqueue(cx, job);
         }
-        let over: Vec<String> =
+        let delay_ended: Vec<String> =
             self.delays().filter(|(_, at)| now >= *at).map(|(id, _)| id.clone()).collect();
-        over.into_iter().for_each(|id| self.run_queue(cx, id));
+        delay_ended.into_iter().for_each(|id| self.run_queue(cx, id));
         self.tick_strays(cx);
         self.tick_local_stop(cx);
         self.tick_permits(cx);

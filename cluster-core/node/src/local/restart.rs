@@ -15,6 +15,7 @@ use rhapsody_cib::{Score, boolean};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 
+/// Pacemaker's default for an operation without a configured timeout.
 const DEFAULT_TIMEOUT_MS: u64 = 20_000;
 
 /// A restart since the last regular monitor.
@@ -37,6 +38,7 @@ impl Job {
 }
 
 impl LocalOperations {
+    /// Logs the failure of an early monitor, and begins the restart in place if that is allowed.
     pub(super) fn on_early_failure(
         &mut self,
         cx: &mut Context,
@@ -59,7 +61,7 @@ impl LocalOperations {
             // The failed monitor is not logged as an operation. That would begin a failover, and the end of any later
             // transition would report it as complete, even if the resource is still down.
             self.set_restart(job, Restart::Incomplete(executed.clone()));
-            self.run_step(cx, job, Task::Stop);
+            self.queue_restart_step(cx, job, Task::Stop);
         }
     }
 
@@ -78,7 +80,7 @@ impl LocalOperations {
             self.set_restart(job, Restart::Complete);
             self.monitor_soon(cx, &job.monitor_key(), "it was restarted");
         } else if self.is_current_monitor(job) && self.is_restarting(job) && self.may_activate(cx, id) {
-            self.run_step(cx, job, Task::Start);
+            self.queue_restart_step(cx, job, Task::Start);
         }
     }
 
@@ -94,12 +96,12 @@ impl LocalOperations {
     }
 
     /// Queues the stop or start ahead of any monitor that has become due meanwhile.
-    fn run_step(&mut self, cx: &mut Context, before: &Job, task: Task) {
-        let id = before.intent.resource.id.clone();
+    fn queue_restart_step(&mut self, cx: &mut Context, previous: &Job, task: Task) {
+        let id = previous.intent.resource.id.clone();
         let configured =
             primitive(cx.cib(), &id).and_then(|e| timeout_ms(cx.cib(), e, &task.to_string(), cx.wall_s()));
         let timeout_ms = configured.filter(|ms| *ms > 0).unwrap_or(DEFAULT_TIMEOUT_MS);
-        let mut params = before.intent.params.clone();
+        let mut params = previous.intent.params.clone();
         params.retain(|name, _| {
             name.starts_with("CRM_meta_") && name != "CRM_meta_interval" || name == "crm_feature_set"
         });
@@ -107,13 +109,14 @@ impl LocalOperations {
         params.insert("CRM_meta_in_place".to_owned(), "true".to_owned());
         params.insert("CRM_meta_name".to_owned(), task.to_string());
         params.insert("CRM_meta_timeout".to_owned(), timeout_ms.to_string());
-        let intent = Intent { task, interval_ms: 0, timeout_ms, params, ..before.intent.clone() };
+        let intent = Intent { task, interval_ms: 0, timeout_ms, params, ..previous.intent.clone() };
         let job = self.new_job(cx, intent, Purpose::Repeat, None);
         self.remember_job(cx, &job);
         self.queues.entry(id).or_default().push_front(job);
     }
 
-    /// Whether the resource may be started in place: S5 holds, and the cluster has queued no other operation for it.
+    /// Whether the resource may be started in place: this node may activate resources (invariant S5 in protocol.md),
+    /// and the cluster has queued no other operation for the resource.
     pub(super) fn may_activate(&self, cx: &Reads, resource: &str) -> bool {
         let mut queued = self.queues.get(resource).into_iter().flatten();
         matches!(self.mode, Mode::Managed)
@@ -131,18 +134,18 @@ impl LocalOperations {
         let (id, record, cib) = (&job.intent.resource.id, &outcome.record, cx.cib());
         let Some(element) = primitive(cib, id) else { return Some("it is not configured") };
         let mut monitors = self.recurring.values().filter(|monitor| monitor.intent.resource.id == *id);
-        let healthy = (Some((ExecStatus::Done, OcfCode::Success)), false);
+        let healthy = Some((ExecStatus::Done, OcfCode::Success));
         let is_soft =
             record.status == ExecStatus::Done && matches!(record.rc, OcfCode::NotRunning | OcfCode::Error);
         let on_fail = job.intent.params.get("CRM_meta_on_fail");
         let threshold = cx.meta(id, "migration-threshold").and_then(|text| Score::read(&text));
         let is_set = |name| cx.meta(id, name).and_then(|text| boolean::parse(&text)) == Some(true);
         let has_roles = is_set("promotable") || parents(cib, element).any(|e| cib.name(e) == "master");
-        let lineage =
+        let own_and_parent_ids =
             || std::iter::once(element).chain(parents(cib, element)).filter_map(|e| cib.attr(e, "id"));
         let is_needed_by_others = || {
             stop_order(cib).get(base(id)).is_some_and(|dependents| !dependents.is_empty())
-                || serialized(cib).any(|name| lineage().any(|own| own == name))
+                || serialized(cib).any(|name| own_and_parent_ids().any(|ancestor| ancestor == name))
         };
         // Only the scheduler evaluates the parameters and the delay of an operation.
         let has_own_settings = |name| {
@@ -157,7 +160,7 @@ impl LocalOperations {
             "its clone has roles or notifications"
         } else if !self.started.contains_key(id)
             || !self.may_activate(cx, id)
-            || monitors.any(|monitor| (monitor.last, monitor.restart.is_some()) != healthy)
+            || monitors.any(|monitor| monitor.last != healthy || monitor.restart.is_some())
         {
             "the cluster is not keeping it running here just now"
         } else if !is_soft || on_fail.is_some_and(|response| !response.eq_ignore_ascii_case("restart")) {
@@ -173,6 +176,7 @@ impl LocalOperations {
         })
     }
 
+    /// The sum of the resource's fail counts on this node, including those that are not sequenced yet.
     fn fail_count(&self, resource: &str) -> i32 {
         let attributes: BTreeMap<_, _> = self.state.attributes.iter().chain(&self.uncounted).collect();
         let counts = attributes.into_iter().filter_map(|(name, count)| {

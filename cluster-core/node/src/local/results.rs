@@ -18,15 +18,15 @@ impl LocalOperations {
         }
         let intent = job.intent.clone();
         self.resolve_second_probe(cx, &mut job, &mut executed);
-        if job.blind
+        if job.lacks_unfencing
             && (executed.code().is_some_and(OcfCode::is_error) || executed.status == OpStatus::Timeout)
         {
             (executed.status, executed.rc) = (OpStatus::Done, OcfCode::NotRunning.into());
             cover!(BlindProbeErrorIgnored);
             executed.exit_reason = "it cannot be probed before this node is unfenced".to_owned();
         }
-        let is_retried =
-            self.queue_second_probe(cx, &mut job, &executed) || self.awaits_agent(cx, &job, &mut executed);
+        let is_retried = self.queue_second_probe(cx, &mut job, &executed)
+            || self.retry_if_agent_is_missing(cx, &job, &mut executed);
         match job.purpose {
             _ if is_retried => {}
             Purpose::Ordered if executed.status == OpStatus::Lost => self.verify_by_probe(cx, job),
@@ -46,7 +46,7 @@ impl LocalOperations {
     /// Records the result of an intent and submits it.
     pub(super) fn finish(&mut self, cx: &mut Context, job: &Job, executed: &Executed) {
         if executed.status == OpStatus::NotExecuted {
-            self.undo(cx, job, &executed.exit_reason);
+            self.report_not_executed(cx, job, &executed.exit_reason);
             return;
         }
         let mut outcome = self.outcome_of(cx, job, executed, true);
@@ -81,12 +81,14 @@ impl LocalOperations {
         *interval_ms > 0 && !is_listed && !self.is_current_monitor(job)
     }
 
+    /// Builds the outcome of a job, and assigns its `call-id`. `is_requested` is true for the result of an intent, and
+    /// false for a later run of a recurring operation.
     pub(super) fn outcome_of(
         &mut self,
         cx: &Reads,
         job: &Job,
         executed: &Executed,
-        answers: bool,
+        is_requested: bool,
     ) -> Outcome {
         self.call_id += 1;
         let (status, rc) = match executed.status {
@@ -101,12 +103,12 @@ impl LocalOperations {
         let intent_as_started = self.intent_as_started(job);
         let compared = intent_as_started.as_ref().unwrap_or(intent);
         let (restart, secure) = self.digests(compared);
-        let started = job.queued_wall_s + i64::try_from(executed.queue_ms / 1000).unwrap_or(0);
+        let started_at = job.queued_wall_s + i64::try_from(executed.queue_ms / 1000).unwrap_or(0);
         let mut record = OpRecord {
             call_id: self.call_id,
             rc,
             status,
-            last_rc_change: started,
+            last_rc_change: started_at,
             exec_ms: executed.exec_ms,
             queue_ms: executed.queue_ms,
             digest: compared.digest.clone(),
@@ -126,7 +128,7 @@ impl LocalOperations {
             record,
             failed,
             recorded: intent.recorded,
-            answers,
+            answers: is_requested,
         }
     }
 
@@ -141,21 +143,21 @@ impl LocalOperations {
             self.settle_arrival(cx, &outcome);
         }
         if let Some(stop) = self.mode.local_stop() {
-            stop.ended(&outcome);
+            stop.on_outcome(&outcome);
         }
         cx.submit(Entry::Outcome(Box::new(outcome)));
     }
 
-    /// Restores the history entry of an operation that was not executed.
-    pub(super) fn undo(&mut self, cx: &mut Context, job: &Job, why: &str) {
+    /// Reports that the job was not executed, and restores the history entry that its pending record had replaced.
+    pub(super) fn report_not_executed(&mut self, cx: &mut Context, job: &Job, why: &str) {
         self.refused += 1;
         let intent = &job.intent;
-        let name = intent.task.slot(intent.interval_ms);
+        let slot = intent.task.slot(intent.interval_ms);
         if intent.interval_ms > 0 && self.is_current_monitor(job) {
             self.drop_recurring(cx, &intent.resource.id, &intent.key);
         }
         // The job was queued behind another operation, whose result has replaced the entry.
-        let current = self.state.resources.get(&intent.resource.id).and_then(|h| h.ops.get(&name));
+        let current = self.state.resources.get(&intent.resource.id).and_then(|h| h.ops.get(&slot));
         let is_overwritten = job.before.as_ref().is_some_and(OpRecord::is_pending)
             && !current.is_some_and(OpRecord::is_pending);
         if intent.recorded && !is_overwritten {
@@ -175,11 +177,11 @@ impl LocalOperations {
                     cx.submit(Entry::Outcome(Box::new(outcome)));
                 }
                 None => {
-                    self.state.forget(&intent.resource.id, Some(&name));
+                    self.state.forget(&intent.resource.id, Some(&slot));
                     cx.submit(Entry::Forget {
                         node: cx.me(),
                         resource: intent.resource.id.clone(),
-                        slot: Some(name.clone()),
+                        slot: Some(slot.clone()),
                         transition_key: None,
                     });
                 }
@@ -190,15 +192,15 @@ impl LocalOperations {
         let mut outcome = self.outcome_of(cx, job, &executed, true);
         outcome.recorded = false;
         if let Some(stop) = self.mode.local_stop() {
-            stop.ended(&outcome);
+            stop.on_outcome(&outcome);
         }
         cx.submit(Entry::Outcome(Box::new(outcome)));
     }
 
     /// Saves the fail count locally, in case the DC is lost before it counts the failure.
     fn precount_failure(&mut self, cx: &mut Context, outcome: &Outcome) {
-        let before = |name: &str| self.uncounted.get(name).or(self.state.attributes.get(name));
-        for (name, value) in cx.fail_count_updates(outcome, cx.start_failure_is_fatal, before) {
+        let current_value = |name: &str| self.uncounted.get(name).or(self.state.attributes.get(name));
+        for (name, value) in cx.fail_count_updates(outcome, cx.start_failure_is_fatal, current_value) {
             self.remember_attribute(cx, &name, Some(&value));
             self.uncounted.insert(name, value);
         }

@@ -21,8 +21,8 @@ use std::collections::BTreeMap;
 const RETRY_MS: u64 = 10_000;
 
 /// The executor's keys for the reason of the self-fencing, and for the first incarnation of this boot.
-const KEY: &str = "held-for-fenced";
-const BORN: &str = "born";
+const REASON_KEY: &str = "held-for-fenced";
+const BORN_KEY: &str = "born";
 
 impl LocalOperations {
     pub fn is_declared_fenced(&self) -> bool {
@@ -35,7 +35,7 @@ impl LocalOperations {
         }
         let text = format!("{reason}: everything here is stopped");
         cx.event(text, EventData::FencedWhileRunning { node: cx.name(cx.me()) });
-        cx.remember(KEY, Some(reason.clone().into_bytes()));
+        cx.remember(REASON_KEY, Some(reason.clone().into_bytes()));
         cx.emit(Effect::LeaveView);
         self.stop_everything(reason);
     }
@@ -43,12 +43,12 @@ impl LocalOperations {
     /// Restores the first incarnation of this boot, and resumes stopping if the node was declared fenced.
     pub fn restore_self_fence(&mut self, cx: &mut Context, remembered: &BTreeMap<String, Vec<u8>>) {
         let text = |key: &str| remembered.get(key).map(|bytes| String::from_utf8_lossy(bytes).into_owned());
-        if let Some(born) = text(BORN).and_then(|born| born.parse().ok()) {
+        if let Some(born) = text(BORN_KEY).and_then(|born| born.parse().ok()) {
             self.state.born = born;
         }
         let born = self.state.born.to_string().into_bytes();
-        cx.remember(BORN, Some(born));
-        if let Some(reason) = text(KEY) {
+        cx.remember(BORN_KEY, Some(born));
+        if let Some(reason) = text(REASON_KEY) {
             self.declare_fenced(cx, reason);
         }
     }
@@ -60,27 +60,27 @@ impl LocalOperations {
             let reason = reason.clone();
             return self.stop_everything(reason);
         }
-        let busy = self.running.values().any(|job| job.purpose != Purpose::Repeat);
-        if retry_at.is_some() || busy || !stop.is_over() {
+        let has_running_job = self.running.values().any(|job| job.purpose != Purpose::Repeat);
+        if retry_at.is_some() || has_running_job || !stop.is_over() {
             return;
         }
-        let left: Vec<String> = self
+        let unstopped: Vec<String> = self
             .state
             .resources
             .iter()
             .filter(|(_, history)| history.ops.get("last_0").is_some_and(could_not_stop))
             .map(|(id, _)| id.clone())
             .collect();
-        if left.is_empty() && stop.acted {
+        if unstopped.is_empty() && stop.acted {
             // Another pass catches resources that were starting during this one.
             cover!(FencedNodeStopsEverything);
             *stop = LocalStop::default();
             return;
         }
-        if left.is_empty() {
+        if unstopped.is_empty() {
             let reason = std::mem::take(reason);
             self.clear_unfenced(cx);
-            for key in [KEY, BORN] {
+            for key in [REASON_KEY, BORN_KEY] {
                 cx.remember(key, None);
             }
             cx.output(Output::Exit(Exit::Restart {
@@ -91,13 +91,13 @@ impl LocalOperations {
         *retry_at = Some(now + RETRY_MS);
         let text = format!(
             "this node was fenced but is still running, and cannot stop {}: it stays out of the cluster; switch it off",
-            left.join(", ")
+            unstopped.join(", ")
         );
         cx.event(
             text,
             EventData::SelfStopFailed {
                 node: cx.name(cx.me()),
-                resources: left.iter().map(|id| id.to_string()).collect(),
+                resources: unstopped.iter().map(|id| id.to_string()).collect(),
             },
         );
     }

@@ -1,5 +1,5 @@
-//! Start parameters. A resource is stopped and probed with them, whatever is configured now (S9): an address that was
-//! removed from the configuration is still on the node.
+//! Start parameters. A resource is stopped and probed with them, whatever is configured now (invariant S9 in
+//! protocol.md): an address that was removed from the configuration is still on the node.
 //!
 //! They are saved before the start, and deleted when the resource has stopped.
 
@@ -42,6 +42,7 @@ pub(crate) struct FirstProbe {
     exit_reason: String,
 }
 
+/// The prefix of the executor's keys for start parameters. They survive a clean shutdown of the node.
 pub(crate) const KEY: &str = "kept/started/";
 /// A pseudo slot of the history. Erasing it releases the resource from the cluster.
 pub(crate) const SLOT: &str = "started";
@@ -83,13 +84,13 @@ fn log_adoption(cx: &mut Context, started: &Intent, configured: &Intent) {
 
 impl Started {
     fn from_intent(intent: &Intent) -> Started {
-        let own = intent.params.iter().filter(|(name, _)| !is_meta(name));
+        let params = intent.params.iter().filter(|(name, _)| !is_meta(name));
         let instance =
             intent.params.iter().filter(|(name, _)| is_unique(intent) && INSTANCE.contains(&name.as_str()));
         Started {
             resource: intent.resource.clone(),
             instance: instance.map(|(name, value)| (name.clone(), value.clone())).collect(),
-            params: own.map(|(name, value)| (name.clone(), value.clone())).collect(),
+            params: params.map(|(name, value)| (name.clone(), value.clone())).collect(),
             errors: 0,
             is_fresh: false,
             was_seen: false,
@@ -113,15 +114,15 @@ impl Started {
         intent.resource.agent.clone_from(&self.resource.agent);
     }
 
-    /// Also updates the digest, so that the scheduler sees what has changed since.
+    /// Like [`apply`](Self::apply), and updates the digest so that the scheduler sees any change since the start.
     fn apply_with_digest(&self, job: &mut Job) {
         self.apply(job);
         job.intent.digest = digest_of(&job.intent.params, 0);
     }
 
     fn is_same_agent(&self, resource: &ActionResource) -> bool {
-        let kind = |r: &ActionResource| (r.class.clone(), r.provider.clone(), r.agent.clone());
-        kind(&self.resource) == kind(resource)
+        let agent_of = |r: &ActionResource| (r.class.clone(), r.provider.clone(), r.agent.clone());
+        agent_of(&self.resource) == agent_of(resource)
     }
 }
 
@@ -129,17 +130,17 @@ impl LocalOperations {
     /// Applies or records the start parameters, directly before an operation is executed.
     pub(super) fn apply_start_parameters(&mut self, cx: &mut Context, job: &mut Job) {
         let id = job.intent.resource.id.clone();
-        let known = self.started.get(&id);
-        let is_bare = job.intent.params.keys().all(|name| is_meta(name));
+        let saved = self.started.get(&id);
+        let has_only_meta = job.intent.params.keys().all(|name| is_meta(name));
         match job.intent.task {
-            _ if job.purpose != Purpose::Ordered || job.refused.is_some() => {}
+            _ if job.purpose != Purpose::Ordered || job.first_probe.is_some() => {}
             // Two DCs have requested the start. With other parameters the second would create a second instance.
-            Task::Start if known.is_some_and(|started| started.is_fresh) => {
-                known.inspect(|started| started.apply_with_digest(job));
+            Task::Start if saved.is_some_and(|started| started.is_fresh) => {
+                saved.inspect(|started| started.apply_with_digest(job));
             }
-            Task::MigrateFrom if known.is_some() && self.state.arrives_from(&id).is_some() => {
+            Task::MigrateFrom if saved.is_some() && self.state.arrives_from(&id).is_some() => {
                 // A migrated resource keeps the parameters of its source.
-                known.inspect(|started| started.apply_with_digest(job));
+                saved.inspect(|started| started.apply_with_digest(job));
             }
             Task::Start | Task::MigrateFrom => {
                 self.remember_started(cx, &id, Some(Started::from_intent(&job.intent)))
@@ -149,27 +150,27 @@ impl LocalOperations {
             }
             Task::Stop if !planted!(cx.config, StopsWithNewParameters) => {
                 // A node without quorum and its next DC may each stop a deleted resource.
-                let before =
-                    self.stopped.get(&id).filter(|s| is_bare && s.is_same_agent(&job.intent.resource));
-                if let Some(started) = known.or(before) {
+                let last_started =
+                    self.stopped.get(&id).filter(|s| has_only_meta && s.is_same_agent(&job.intent.resource));
+                if let Some(started) = saved.or(last_started) {
                     started.apply(job);
                 }
             }
             // The agent was replaced in the configuration, and only the old one can manage the running service. A
             // result of the new one would also enter the history, and hide the change from the scheduler.
             Task::Demote | Task::Promote | Task::Notify
-                if known.is_some_and(|started| !started.is_same_agent(&job.intent.resource)) =>
+                if saved.is_some_and(|started| !started.is_same_agent(&job.intent.resource)) =>
             {
-                known.inspect(|started| started.apply(job));
+                saved.inspect(|started| started.apply(job));
             }
             // A deleted resource has no other parameters.
-            Task::Demote if is_bare => {
-                if let Some(started) = known {
+            Task::Demote if has_only_meta => {
+                if let Some(started) = saved {
                     started.apply(job);
                 }
             }
             Task::Monitor if job.intent.interval_ms == 0 => {
-                if let Some(started) = known {
+                if let Some(started) = saved {
                     let configured = job.intent.clone();
                     started.apply_with_digest(job);
                     let differs = (&configured.params, &configured.resource)
@@ -198,7 +199,7 @@ impl LocalOperations {
         let Some(intent) = job.second_probe.take() else { return false };
         let Some(started) = self.started.get(&intent.resource.id) else { return false };
         let distrusts_started = started.errors >= ERRORS_MAX || !started.is_same_agent(&intent.resource);
-        let refused = match executed.code() {
+        let first_probe = match executed.code() {
             Some(OcfCode::NotRunning) => None,
             Some(rc) if rc.is_error() && distrusts_started => None,
             None if executed.status == OpStatus::NotInstalled && distrusts_started => None,
@@ -209,10 +210,10 @@ impl LocalOperations {
             }
             _ => return false,
         };
-        if refused.is_none() {
+        if first_probe.is_none() {
             self.remember_started(cx, &intent.resource.id, None);
         }
-        let second = Job { refused, ..self.new_job(cx, *intent, Purpose::Ordered, job.before.take()) };
+        let second = Job { first_probe, ..self.new_job(cx, *intent, Purpose::Ordered, job.before.take()) };
         self.remember_job(cx, &second);
         self.queues.entry(second.intent.resource.id.clone()).or_default().push_front(second);
         true
@@ -221,15 +222,16 @@ impl LocalOperations {
     /// Uses the second probe's result only if it has found the resource. Otherwise the first probe's result applies,
     /// because the resource may still run with its old parameters.
     pub(super) fn resolve_second_probe(&mut self, cx: &mut Context, job: &mut Job, executed: &mut Executed) {
-        let Some(refused) = job.refused.take().filter(|_| executed.status != OpStatus::NotExecuted) else {
+        let Some(first_probe) = job.first_probe.take().filter(|_| executed.status != OpStatus::NotExecuted)
+        else {
             return;
         };
         if executed.code().is_some_and(OcfCode::is_active) {
-            log_adoption(cx, &refused.intent, &job.intent);
+            log_adoption(cx, &first_probe.intent, &job.intent);
             self.remember_started(cx, &job.intent.resource.id, None);
         } else {
-            (executed.status, executed.rc) = (OpStatus::Done, refused.rc.into());
-            (job.intent, executed.exit_reason) = (refused.intent, refused.exit_reason);
+            (executed.status, executed.rc) = (OpStatus::Done, first_probe.rc.into());
+            (job.intent, executed.exit_reason) = (first_probe.intent, first_probe.exit_reason);
         }
     }
 
@@ -251,15 +253,17 @@ impl LocalOperations {
     /// Probes deleted resources whose history was erased while they run. The scheduler does not, and they would run
     /// forever.
     pub fn probe_removed(&mut self, cx: &mut Context) {
-        let busy = |id: &str| self.queues.contains_key(id) || self.busy(id);
-        let unknown = self.started.iter().filter(|(id, started)| {
+        let has_jobs = |id: &str| self.queues.contains_key(id) || self.has_running_job(id);
+        let orphans = self.started.iter().filter(|(id, started)| {
             let cib = cx.cib();
             let is_surplus = || !started.instance.is_empty() && !has_instance(cib, id);
-            !self.state.resources.contains_key(*id) && !busy(id) && (!is_configured(cib, id) || is_surplus())
+            !self.state.resources.contains_key(*id)
+                && !has_jobs(id)
+                && (!is_configured(cib, id) || is_surplus())
         });
-        let unknown: Vec<ActionResource> = unknown.map(|(_, started)| started.resource.clone()).collect();
-        for resource in unknown {
-            let intent = cx.own_intent(Task::Monitor, resource);
+        let orphans: Vec<ActionResource> = orphans.map(|(_, started)| started.resource.clone()).collect();
+        for resource in orphans {
+            let intent = cx.unscheduled_intent(Task::Monitor, resource);
             self.begin_intent(cx, &intent);
         }
     }
@@ -268,17 +272,17 @@ impl LocalOperations {
     pub(super) fn update_start_parameters(&mut self, cx: &mut Context, job: &Job, outcome: &Outcome) {
         let record = &outcome.record;
         let id = &outcome.resource.id;
-        let known = self.started.contains_key(id);
+        let has_parameters = self.started.contains_key(id);
         let is_in_doubt = self.started.get(id).is_none_or(|started| started.errors > 0);
         if let Some(started) = self.started.get_mut(id) {
             started.is_fresh = record.task == Task::Start && record.rc == OcfCode::Success;
         }
         match (&record.task, record.rc) {
-            (Task::Stop, OcfCode::Success) if known && record.status == ExecStatus::Done => {
+            (Task::Stop, OcfCode::Success) if has_parameters && record.status == ExecStatus::Done => {
                 self.stopped.extend(self.started.remove_entry(id));
                 self.remember_started(cx, id, None);
             }
-            (Task::Monitor, OcfCode::NotRunning) if known && record.interval_ms == 0 => {
+            (Task::Monitor, OcfCode::NotRunning) if has_parameters && record.interval_ms == 0 => {
                 self.remember_started(cx, id, None)
             }
             // The probe has found the resource running, so its parameters are the best guess at the start parameters.
@@ -331,7 +335,7 @@ impl Reads<'_> {
     }
 
     /// The intent of a probe or stop that is not part of a transition.
-    pub(super) fn own_intent(&self, task: Task, resource: ActionResource) -> Intent {
+    pub(super) fn unscheduled_intent(&self, task: Task, resource: ActionResource) -> Intent {
         let expected = if task == Task::Monitor { OcfCode::NotRunning } else { OcfCode::Success };
         Intent {
             node: self.me(),

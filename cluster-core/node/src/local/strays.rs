@@ -23,7 +23,7 @@ impl LocalOperations {
     pub(super) fn suspect_stray(&mut self, cx: &Reads, resource: &str, reason: &str) {
         if self.stopped_unit(resource).is_some()
             && !self.strays.contains_key(resource)
-            && let Some(at) = self.early_monitors.take(resource, cx.now.mono_ms, None)
+            && let Some(at) = self.early_monitors.take_token(resource, cx.now.mono_ms, None)
         {
             self.strays.insert(resource.to_owned(), Trigger { at, reason: reason.to_owned() });
         }
@@ -35,7 +35,8 @@ impl LocalOperations {
             .then(|| history.resource(id))
     }
 
-    /// A unit is left alone while it is the only copy, so that one can test a disabled resource.
+    /// Handles the stray units that are a second copy. A unit is left alone while it is the only copy, so that an
+    /// administrator can test a disabled resource.
     pub(super) fn tick_strays(&mut self, cx: &mut Context) {
         for (id, stray) in std::mem::take(&mut self.strays) {
             let Some(resource) = self.stopped_unit(&id) else { continue };
@@ -44,20 +45,22 @@ impl LocalOperations {
             if cx.now.mono_ms >= stray.at
                 && histories.any(|history| history.shows_active() && !history.shows_stopped())
             {
-                self.end_stray(cx, resource, &stray.reason);
+                self.handle_stray(cx, resource, &stray.reason);
             } else {
                 self.strays.insert(id, stray);
             }
         }
     }
 
-    fn end_stray(&mut self, cx: &mut Context, resource: ActionResource, reason: &str) {
+    /// Logs the second copy, stops it if `multiple-active` allows that, and probes the resource.
+    fn handle_stray(&mut self, cx: &mut Context, resource: ActionResource, reason: &str) {
         let (cib, id) = (cx.cib(), resource.id.clone());
         let Some(element) = primitive(cib, &id) else { return };
         let is_cloned = parents(cib, element).any(|parent| cib.name(parent) != "group");
-        let unit = |r: &ActionResource| r.agent.trim_end_matches(".service").to_owned();
-        let is_of_another = self.started.values().any(|other| unit(&other.resource) == unit(&resource));
-        if is_cloned || is_of_another || cx.is_unmanaged(&id) {
+        let unit_name = |r: &ActionResource| r.agent.trim_end_matches(".service").to_owned();
+        let is_used_by_other_resource =
+            self.started.values().any(|other| unit_name(&other.resource) == unit_name(&resource));
+        if is_cloned || is_used_by_other_resource || cx.is_unmanaged(&id) {
             return;
         }
         let node = cx.name(cx.me());
@@ -66,7 +69,8 @@ impl LocalOperations {
         // The scheduler cannot tell which copy is the cluster's, and would restart both.
         if cx.meta(&id, "multiple-active").is_none_or(|policy| policy == "stop_unexpected") {
             let timeout_ms = stop_timeout_ms(cib, element).unwrap_or(STOP_TIMEOUT_MS);
-            let stop = Intent { recorded: false, timeout_ms, ..cx.own_intent(Task::Stop, resource.clone()) };
+            let stop =
+                Intent { recorded: false, timeout_ms, ..cx.unscheduled_intent(Task::Stop, resource.clone()) };
             self.begin_intent(cx, &stop);
         }
         self.probe_stopped(cx, resource);
@@ -76,7 +80,7 @@ impl LocalOperations {
     /// lock.
     pub(super) fn probe_after_maintenance(&mut self, cx: &mut Context) {
         for (node, id, history) in cx.unverified_after_maintenance() {
-            let is_stopped = self.state.resources.get(id).is_some_and(|own| own.shows_stopped());
+            let is_stopped = self.state.resources.get(id).is_some_and(|local| local.shows_stopped());
             if node == cx.me() && !history.is_dispensable() && is_stopped && self.stopped.contains_key(id) {
                 self.probe_stopped(cx, history.resource(id));
             }
@@ -86,8 +90,11 @@ impl LocalOperations {
     /// Probes a stopped resource with the parameters that it last ran with here.
     fn probe_stopped(&mut self, cx: &mut Context, resource: ActionResource) {
         let params = self.stopped.get(&resource.id).map(|last| last.all_params()).unwrap_or_default();
-        let probe =
-            Intent { digest: digest_of(&params, 0), params, ..cx.own_intent(Task::Monitor, resource) };
+        let probe = Intent {
+            digest: digest_of(&params, 0),
+            params,
+            ..cx.unscheduled_intent(Task::Monitor, resource)
+        };
         self.begin_intent(cx, &probe);
     }
 }

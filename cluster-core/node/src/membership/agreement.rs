@@ -66,14 +66,15 @@ fn merge_rule(
 }
 
 fn joint_memory(config: &Config, flushes: &BTreeMap<NodeId, FlushState>) -> Memory {
-    let known = flushes.values().map(|s| (s.last_view, &s.quorum));
+    let known = flushes.values().map(|flush| (flush.last_view, &flush.quorum));
     let mut memory = quorum::together(known, config.corosync.version);
     // A member has rebooted, and no other remembers the current `last_man_standing` set. A quorum may exist elsewhere.
-    memory.standing_unknown = flushes.values().any(|s| s.persistent.standing_changed_in > memory.latest);
+    memory.standing_unknown =
+        flushes.values().any(|flush| flush.persistent.standing_changed_in > memory.latest);
     cover!(UnknownStandingWaitsForAll, memory.standing_unknown);
     memory.waited &= !memory.standing_unknown;
     // If no member remembers the last move of the tie breaker, no node counts as the tie breaker.
-    if flushes.values().any(|s| s.persistent.tie_moved_in > memory.latest) {
+    if flushes.values().any(|flush| flush.persistent.tie_moved_in > memory.latest) {
         cover!(UnknownTieBreakerIgnored);
         memory.last_quorate.clear();
     }
@@ -94,8 +95,8 @@ fn judge_members(
 ) -> Verdict {
     let mut verdict = quorum::judge_with(config, memory, ids, vote);
     let intact: BTreeSet<NodeId> = ids.difference(doubtful).copied().collect();
-    let all = config.corosync.nodes.iter().all(|peer| ids.contains(&peer.id));
-    if verdict.quorate && !all && !quorum::judge_with(config, memory, &intact, vote).quorate {
+    let are_all_present = config.corosync.nodes.iter().all(|peer| ids.contains(&peer.id));
+    if verdict.quorate && !are_all_present && !quorum::judge_with(config, memory, &intact, vote).quorate {
         cover!(DataLossWithholdsVote);
         verdict.wait();
     }

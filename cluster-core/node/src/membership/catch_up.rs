@@ -79,7 +79,9 @@ impl Membership {
             if !self.catch_up.transfers.contains_key(&(me, id)) {
                 self.begin_transfer(cx, id);
             }
-            lagging.extend(self.catch_up.transfers.get(&(me, id)).filter(|it| !it.is_done).map(|_| id));
+            lagging.extend(
+                self.catch_up.transfers.get(&(me, id)).filter(|transfer| !transfer.is_done).map(|_| id),
+            );
         }
         if lagging.is_empty() {
             return Some(target);
@@ -166,7 +168,8 @@ impl Membership {
 
     /// Sends a message of `proposer`'s view change. An encoded proposal shows that its sender still has the bases.
     pub(super) fn send_encoded(&self, cx: &mut Context, proposer: NodeId, to: NodeId, message: Message) {
-        let Some(transfer) = self.catch_up.transfers.get(&cx.ends_of(proposer, to)).filter(|it| it.is_done)
+        let Some(transfer) =
+            self.catch_up.transfers.get(&cx.ends_of(proposer, to)).filter(|transfer| transfer.is_done)
         else {
             return cx.send(to, message);
         };
@@ -177,17 +180,22 @@ impl Membership {
 
     /// The transfers of this proposer that are still under way.
     fn unfinished(&self, me: NodeId) -> impl Iterator<Item = (NodeId, &Transfer)> {
-        let own =
-            self.catch_up.transfers.iter().filter(move |((proposer, _), it)| *proposer == me && !it.is_done);
-        own.map(|((_, joiner), transfer)| (*joiner, transfer))
+        let led_by_me = self
+            .catch_up
+            .transfers
+            .iter()
+            .filter(move |((proposer, _), transfer)| *proposer == me && !transfer.is_done);
+        led_by_me.map(|((_, joiner), transfer)| (*joiner, transfer))
     }
 
+    /// Drops the transfers whose peer is gone, and reports or restarts those that have stalled.
     pub(super) fn tick_catch_up(&mut self, cx: &mut Context) {
         let (me, target, rows) = (cx.me(), &self.target.members, &self.net.rows);
         self.catch_up.failures.retain(|id, _| target.contains_key(id));
-        self.catch_up.transfers.retain(|(proposer, joiner), transfer| match *proposer == me {
-            true => target.get(joiner) == Some(&transfer.peer_incarnation),
-            false => {
+        self.catch_up.transfers.retain(|(proposer, joiner), transfer| {
+            if *proposer == me {
+                target.get(joiner) == Some(&transfer.peer_incarnation)
+            } else {
                 rows.get(proposer).is_some_and(|row| row.beacon.incarnation == transfer.peer_incarnation)
             }
         });
@@ -196,7 +204,7 @@ impl Membership {
             cx.now.mono_ms >= transfer.step_at.max(cx.transport.progress_at(*id)) + timeout_ms
         };
         let silent: Vec<_> =
-            self.unfinished(me).filter(is_silent).map(|(id, it)| (id, it.has_stalled)).collect();
+            self.unfinished(me).filter(is_silent).map(|(id, transfer)| (id, transfer.has_stalled)).collect();
         for (id, has_stalled) in silent {
             let backlog = cx.transport.backlog_bytes(id);
             if !has_stalled {

@@ -18,7 +18,9 @@ const STEPS_MAX: usize = 20_000;
 /// For each node, the peers whose heartbeats it receives.
 pub type Matrix = BTreeMap<NodeId, BTreeSet<NodeId>>;
 
+/// The input for choosing a group.
 pub struct Mesh {
+    /// The connectivity matrix.
     pub hears: Matrix,
     /// The configured votes. A node without an entry has one vote.
     pub votes: BTreeMap<NodeId, u32>,
@@ -49,17 +51,18 @@ pub fn linked(hears: &Matrix, a: NodeId, b: NodeId) -> bool {
             && hears.get(&b).is_some_and(|row| row.contains(&a)))
 }
 
+/// The highest-ranked fully connected group among these nodes.
 fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
     // A fully connected node belongs to every group, so the search is usually empty.
     let has_all =
         |node: &NodeId| mesh.hears.get(node).is_some_and(|row| nodes.difference(row).all(|n| n == node));
-    let mut doubtful: BTreeSet<NodeId> = BTreeSet::new();
+    let mut partly_connected: BTreeSet<NodeId> = BTreeSet::new();
     for node in nodes.iter().filter(|node| !has_all(node)) {
-        doubtful.insert(*node);
-        doubtful.extend(nodes.difference(mesh.hears.get(node).unwrap_or(&BTreeSet::new())));
+        partly_connected.insert(*node);
+        partly_connected.extend(nodes.difference(mesh.hears.get(node).unwrap_or(&BTreeSet::new())));
     }
     let (candidates, mut group): (Vec<NodeId>, Vec<NodeId>) =
-        nodes.iter().partition(|n| doubtful.contains(n));
+        nodes.iter().partition(|n| partly_connected.contains(n));
     let unlisted = mesh.hears.keys().filter(|node| !mesh.votes.contains_key(node)).map(|_| &1);
     let all_votes = mesh.votes.values().chain(unlisted).sum();
     let mut search = Search { mesh, all_votes, best: Vec::new(), best_rank: Rank::default(), steps: 0 };
@@ -108,10 +111,10 @@ impl Search<'_> {
 
     /// Whether `group` would be better than the best if all of `candidates` joined it.
     fn may_win(&self, group: &[NodeId], candidates: &[NodeId]) -> bool {
-        let most = (self.votes(group) + self.votes(candidates), group.len() + candidates.len());
+        let upper_bound = (self.votes(group) + self.votes(candidates), group.len() + candidates.len());
         let best = (self.best_rank.votes, self.best_rank.nodes);
-        let is_open = most == best || !self.best_rank.continues_view;
-        most > best || (is_open && self.rank(&[group, candidates].concat()) > self.best_rank)
+        let is_open = upper_bound == best || !self.best_rank.continues_view;
+        upper_bound > best || (is_open && self.rank(&[group, candidates].concat()) > self.best_rank)
     }
 
     /// Searches all extensions of `group`. Candidates come in ascending order, so the first group of a rank has the

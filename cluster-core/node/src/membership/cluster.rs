@@ -1,4 +1,4 @@
-//! Read access to the membership and the replica, for the parts above them.
+//! Read access to the membership and the replica, for the components above them.
 
 use super::view::{View, ViewId};
 use super::{Membership, Phase, Reads};
@@ -64,6 +64,7 @@ impl<'a> Cluster<'a> {
         self.membership.view_state.quorum_lost
     }
 
+    /// Whether this process has had quorum at any time.
     pub fn had_quorum(&self) -> bool {
         self.membership.quorate_since > 0
     }
@@ -72,6 +73,7 @@ impl<'a> Cluster<'a> {
         &self.membership.quorum
     }
 
+    /// The failure detector's latest report.
     pub fn net(&self) -> &'a Connectivity {
         &self.membership.net
     }
@@ -113,7 +115,7 @@ impl<'a> Cluster<'a> {
     pub fn has_rejoined(&self, target: &str, incarnation: Incarnation) -> bool {
         let id = self.id_of(target);
         id.is_some_and(|id| {
-            self.view().is_some_and(|v| v.members.get(&id).is_some_and(|now| *now >= incarnation))
+            self.view().is_some_and(|v| v.members.get(&id).is_some_and(|current| *current >= incarnation))
         })
     }
 
@@ -143,13 +145,13 @@ impl<'a> Cluster<'a> {
     /// The peer of a two-node cluster, if it has to be fenced and may act alone until then.
     pub fn lost_peer(&self) -> Option<NodeId> {
         let (view, other) = (self.last_view()?, self.two_node_peer()?);
-        let acts = || view.quorum.quorate || self.ignores_quorum();
+        let may_act_alone = || view.quorum.quorate || self.ignores_quorum();
         let state = self.state_of(other);
         // A node that was added and has never joined has no quorum, and is not fenced.
-        let was_here = || self.quorum_memory().met.contains(&other) || lists(self.cib(), other);
+        let was_member = || self.quorum_memory().met.contains(&other) || lists(self.cib(), other);
         let is_lost = !view.members.contains_key(&other)
-            && state.map_or_else(was_here, |state| state.expected && !state.fenced && !state.detached);
-        (is_lost && acts() && self.options().fencing_enabled()).then_some(other)
+            && state.map_or_else(was_member, |state| state.expected && !state.fenced && !state.detached);
+        (is_lost && may_act_alone() && self.options().fencing_enabled()).then_some(other)
     }
 
     /// Until when no change is acknowledged, because it would be lost if this node loses the fence race; 0 if there is

@@ -18,20 +18,21 @@ pub(super) const EDITED_CONF: &str = "#edited-corosync-conf";
 impl Membership {
     /// Compares corosync.conf with the file of the last quorate view. See [`Start`](crate::Start) for `edited`.
     pub fn compare_corosync_confs(&mut self, cx: &mut Context, edited: bool) {
-        cx.emit(Effect::Flag(OTHER_CONF, false));
-        cx.emit(Effect::Flag(EDITED_CONF, false));
-        let Some(counted) = cx.replica.persistent().corosync.clone() else { return };
+        cx.emit(Effect::SetFlagAttribute { name: OTHER_CONF, is_set: false });
+        cx.emit(Effect::SetFlagAttribute { name: EDITED_CONF, is_set: false });
+        let Some(last_quorate) = cx.replica.persistent().corosync.clone() else { return };
         let corosync = &cx.config.corosync;
-        self.conf.agreed = counted.version == corosync.version;
+        self.conf.agreed = last_quorate.version == corosync.version;
         // A manual edit rarely raises the version.
-        let has_counted = self.quorum.latest != ViewId::default() && self.quorum.corosync == corosync.version;
-        let is_older = corosync.version < counted.version && !corosync.found;
-        if counted.version != corosync.version && has_counted {
+        let has_had_quorum_with_it =
+            self.quorum.latest != ViewId::default() && self.quorum.corosync == corosync.version;
+        let is_older = corosync.version < last_quorate.version && !corosync.found;
+        if last_quorate.version != corosync.version && has_had_quorum_with_it {
             return;
         }
         let edited = is_older || (edited && !corosync.found);
-        let mut old = if edited { numbered_as(counted, corosync) } else { counted };
-        let is_listed = |id| corosync.nodes.iter().any(|here| here.id == id);
+        let mut old = if edited { numbered_as(last_quorate, corosync) } else { last_quorate };
+        let is_listed = |id| corosync.nodes.iter().any(|peer| peer.id == id);
         let is_same_cluster = old.nodes.iter().any(|peer| is_listed(peer.id));
         old.nodes.retain(|peer| edited || is_listed(peer.id));
         let differs = is_same_cluster && !old.counts_as(corosync) && !planted!(cx.config, CountsByAnyFile);
@@ -40,7 +41,7 @@ impl Membership {
         cover!(OlderConfDistrusted, self.quorum.edited && is_older);
         cover!(EditedConfDistrusted, self.quorum.edited && !is_older);
         if self.quorum.edited {
-            cx.emit(Effect::Flag(EDITED_CONF, true));
+            cx.emit(Effect::SetFlagAttribute { name: EDITED_CONF, is_set: true });
             let text = "corosync.conf has manually edited quorum settings: they apply once the previous file also gives quorum";
             cx.event(text, EventData::CorosyncConf { version: cx.config.corosync.version, taken: false });
         }

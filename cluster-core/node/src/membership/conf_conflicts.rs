@@ -13,6 +13,14 @@ use crate::{NodeId, quorum};
 use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The nodes that use one of several files with the same version. Values are compared field by field.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Support {
+    had_quorum: bool,
+    nodes: usize,
+    lowest_id: Reverse<NodeId>,
+}
+
 impl Membership {
     /// Handles the file that a peer has sent because it considers this node's outdated.
     pub fn handle_corosync_conf_of(&mut self, cx: &mut Context, from: NodeId, corosync: &CorosyncConf) {
@@ -21,15 +29,15 @@ impl Membership {
         // The peer's heartbeats may not show this version yet. It will send the file again.
         let beacon = beacon.filter(|beacon| beacon.corosync == corosync.version);
         let is_agreed = beacon.is_some_and(|beacon| !beacon.unagreed);
-        let counts = match corosync.version.cmp(&own_version) {
+        let is_adopted = match corosync.version.cmp(&own_version) {
             Ordering::Greater => {
                 is_agreed || corosync.found || !(self.is_quorate_by_own_conf(cx) || self.has_rolled_back(cx))
             }
             Ordering::Equal => self.yields_to(cx, corosync),
             Ordering::Less => self.conf_is_unagreed(cx) && beacon.is_some_and(|beacon| beacon.quorate),
         };
-        cover!(RolledBackConfRefused, !counts && corosync.version > own_version && self.conf.rolled_back);
-        if counts && corosync.nodes.iter().any(|peer| peer.id == cx.me()) {
+        cover!(RolledBackConfRefused, !is_adopted && corosync.version > own_version && self.conf.rolled_back);
+        if is_adopted && corosync.nodes.iter().any(|peer| peer.id == cx.me()) {
             cover!(SameVersionConfReplaced, corosync.version == own_version);
             cover!(UnagreedConfRolledBack, corosync.version < own_version);
             self.adopt_corosync_conf(cx, corosync, is_agreed);
@@ -115,23 +123,29 @@ impl Membership {
     /// The mark of the winning file of this version, and whether a quorum has used it. A quorate cluster's file wins,
     /// then the one on more nodes, then that of the lowest id.
     fn prevailing(&self, cx: &Reads) -> (u16, bool) {
-        let mut sides: BTreeMap<u16, (bool, usize, Reverse<NodeId>)> = BTreeMap::new();
-        let own = self.own_beacon(cx);
+        let mut sides: BTreeMap<u16, Support> = BTreeMap::new();
+        let own_beacon = self.own_beacon(cx);
         let rows =
             || self.connected_peers(cx).into_iter().filter_map(|id| Some((id, self.net.rows.get(&id)?)));
         // A node that our file does not list counts for the peers that are connected to it.
         let unlisted = rows().flat_map(|(_, row)| row.hears.iter().map(|id| (*id, &row.beacon)));
-        let mut all: BTreeMap<NodeId, &Beacon> =
+        let mut beacons: BTreeMap<NodeId, &Beacon> =
             unlisted.filter(|(id, _)| cx.config.peer(*id).is_none()).collect();
-        all.extend(rows().map(|(id, row)| (id, &row.beacon)).chain([(cx.me(), &own)]));
-        for (id, beacon) in all {
-            if beacon.corosync == own.corosync && beacon.mark != 0 {
-                let side = sides.entry(beacon.mark).or_insert((false, 0, Reverse(id)));
-                *side = (side.0 || beacon.counted, side.1 + 1, side.2.max(Reverse(id)));
+        beacons.extend(rows().map(|(id, row)| (id, &row.beacon)).chain([(cx.me(), &own_beacon)]));
+        for (id, beacon) in beacons {
+            if beacon.corosync == own_beacon.corosync && beacon.mark != 0 {
+                let side = sides.entry(beacon.mark).or_insert(Support {
+                    had_quorum: false,
+                    nodes: 0,
+                    lowest_id: Reverse(id),
+                });
+                side.had_quorum |= beacon.counted;
+                side.nodes += 1;
+                side.lowest_id = side.lowest_id.max(Reverse(id));
             }
         }
         let first = sides.into_iter().max_by_key(|(_, side)| *side);
-        first.map_or((own.mark, false), |(mark, side)| (mark, side.0))
+        first.map_or((own_beacon.mark, false), |(mark, side)| (mark, side.had_quorum))
     }
 
     /// Whether the peer has a different file with the same version.

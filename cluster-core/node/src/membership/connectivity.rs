@@ -13,13 +13,8 @@ impl Membership {
             self.handle_stall(cx, net.late_ms);
         }
         let before = self.connected_peers(cx);
-        if self
-            .net
-            .rows
-            .iter()
-            .map(|(id, r)| (id, &r.hears))
-            .ne(net.rows.iter().map(|(id, r)| (id, &r.hears)))
-        {
+        let old_matrix = self.net.rows.iter().map(|(id, row)| (id, &row.hears));
+        if old_matrix.ne(net.rows.iter().map(|(id, row)| (id, &row.hears))) {
             self.peers.matrix_changed = cx.now.mono_ms;
         }
         self.net = net;
@@ -47,6 +42,7 @@ impl Membership {
         self.check_quorum(cx);
     }
 
+    /// The peers whose heartbeats this node receives.
     pub fn connected_peers(&self, cx: &Env) -> BTreeSet<NodeId> {
         self.net.rows.get(&cx.me()).map(|r| r.hears.clone()).unwrap_or_default()
     }
@@ -61,12 +57,14 @@ impl Membership {
         cx.now.mono_ms + 2 * cx.token_ms() + self.net.consensus_ms
     }
 
+    /// Handles a peer that is no longer connected.
     fn suspect(&mut self, cx: &mut Context, id: NodeId) {
         // Silence is expected from a node that has announced its shutdown.
         let incarnation = self.incarnation_of(cx, id);
-        let left = self.peers.excluded.get(&id);
-        let left = left.is_some_and(|(until, left)| cx.now.mono_ms < *until && *left >= incarnation);
-        if self.peers.suspected.insert(id) && !left && !self.is_incompatible(cx, id) {
+        let exclusion = self.peers.excluded.get(&id);
+        let has_left =
+            exclusion.is_some_and(|(until, excluded)| cx.now.mono_ms < *until && *excluded >= incarnation);
+        if self.peers.suspected.insert(id) && !has_left && !self.is_incompatible(cx, id) {
             self.log_loss(cx, id);
         }
         if self.net.powered_off.contains_key(&id) {

@@ -32,7 +32,7 @@ pub(crate) struct ConfState {
 }
 
 impl ConfState {
-    pub fn of(config: &Config) -> ConfState {
+    pub fn new(config: &Config) -> ConfState {
         ConfState { mark: config.corosync.advertised_mark(), ..ConfState::default() }
     }
 }
@@ -50,13 +50,14 @@ impl Membership {
     }
 
     /// Adopts a discovered nodelist.
-    pub fn handle_found(&mut self, cx: &mut Context, corosync: &CorosyncConf) {
+    pub fn handle_discovered_nodelist(&mut self, cx: &mut Context, corosync: &CorosyncConf) {
         let is_newer = corosync.version > cx.config.corosync.version;
         if is_newer && corosync.nodes.iter().any(|peer| peer.id == cx.me()) {
             self.adopt_corosync_conf(cx, corosync, true);
         }
     }
 
+    /// Puts the file in force, and asks for a new view. `agreed` means that a quorum has accepted it.
     pub(super) fn adopt_corosync_conf(&mut self, cx: &mut Context, corosync: &CorosyncConf, agreed: bool) {
         let own_version = cx.config.corosync.version;
         self.conf.agreed = agreed;
@@ -70,7 +71,7 @@ impl Membership {
                 corosync.version
             )
         };
-        cx.emit(Effect::Flag(OTHER_CONF, corosync.version <= own_version));
+        cx.emit(Effect::SetFlagAttribute { name: OTHER_CONF, is_set: corosync.version <= own_version });
         for new in corosync.nodes.iter().filter(|peer| cx.config.peer(peer.id).is_none()) {
             // The new node may have the id of a removed one.
             self.quorum.met.remove(&new.id);
@@ -103,6 +104,7 @@ impl Membership {
         self.net.rows.get(&id).map_or(0, |row| row.beacon.corosync)
     }
 
+    /// Sends this node's file to the connected peers that have to adopt it.
     pub fn tick_corosync_confs(&mut self, cx: &mut Context) {
         let (now, own_version) = (cx.now.mono_ms, cx.config.corosync.version);
         let due = |id: &NodeId| {
@@ -156,7 +158,7 @@ impl Cluster<'_> {
         if let Some(id) = view.members.keys().find(|id| leaves(id)) {
             return Some(blocked(id, true));
         }
-        self.needs_fencing(leaves).map(|id| blocked(&id, false))
+        self.find_unfenced_node(leaves).map(|id| blocked(&id, false))
     }
 
     /// Whether this partition has no quorum, and would not have it with the new file either.

@@ -8,6 +8,7 @@ const BLOCK: usize = 64;
 /// The maximum size of a decoded message, which is the same as for any other message.
 const DECODED_MAX: usize = 64 << 20;
 
+/// A message, encoded as literal bytes and as runs that are copied from the base.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Delta {
     #[serde(with = "serde_bytes")]
@@ -23,19 +24,19 @@ impl Delta {
         let blocks: HashMap<&[u8], usize> =
             starts.map(|start| (&base[start..start + BLOCK], start)).collect();
         let mut delta = Delta::default();
-        let (mut done, mut at) = (0, 0);
-        while let Some(block) = bytes.get(at..at + BLOCK) {
+        let (mut encoded_until, mut position) = (0, 0);
+        while let Some(block) = bytes.get(position..position + BLOCK) {
             let Some(&start) = blocks.get(block) else {
-                at += 1;
+                position += 1;
                 continue;
             };
-            let length = base[start..].iter().zip(&bytes[at..]).take_while(|(a, b)| a == b).count();
-            delta.literals.extend_from_slice(&bytes[done..at]);
-            delta.runs.push((at - done, start, length));
-            at += length;
-            done = at;
+            let length = base[start..].iter().zip(&bytes[position..]).take_while(|(a, b)| a == b).count();
+            delta.literals.extend_from_slice(&bytes[encoded_until..position]);
+            delta.runs.push((position - encoded_until, start, length));
+            position += length;
+            encoded_until = position;
         }
-        delta.literals.extend_from_slice(&bytes[done..]);
+        delta.literals.extend_from_slice(&bytes[encoded_until..]);
         delta
     }
 

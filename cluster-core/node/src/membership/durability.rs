@@ -41,9 +41,12 @@ impl Cluster<'_> {
     /// The members that have not yet reported that their disks have the view.
     pub fn members_not_durable(&self, view: &View) -> BTreeSet<NodeId> {
         let is_durable = |b: &Beacon| b.view == (view.id.counter, view.id.proposer) && !b.owes_note;
-        let has_persisted = |id: &NodeId| match *id == self.me() {
-            true => !self.replica.lacks_view(view.id),
-            false => self.net().rows.get(id).is_some_and(|row| is_durable(&row.beacon)),
+        let has_persisted = |id: &NodeId| {
+            if *id == self.me() {
+                !self.replica.lacks_view(view.id)
+            } else {
+                self.net().rows.get(id).is_some_and(|row| is_durable(&row.beacon))
+            }
         };
         view.members.keys().copied().filter(|id| !has_persisted(id)).collect()
     }
@@ -58,11 +61,11 @@ impl Reads<'_> {
         view.quorum.quorate && merges_by_number && !self.is_quorum_without(view, &lagging, device)
     }
 
-    /// Whether the view has quorum without `these` members. The `device` votes count, because the witness stores the
+    /// Whether the view has quorum without `excluded` members. The `device` votes count, because the witness stores the
     /// view's number before it gives them.
-    fn is_quorum_without(&self, view: &View, these: &BTreeSet<NodeId>, device: u32) -> bool {
+    fn is_quorum_without(&self, view: &View, excluded: &BTreeSet<NodeId>, device: u32) -> bool {
         let votes = quorum::votes(&self.config);
-        let others = view.members.keys().filter(|id| !these.contains(id));
+        let others = view.members.keys().filter(|id| !excluded.contains(id));
         others.filter_map(|id| votes.get(id)).sum::<u32>() + device >= view.quorum.quorum
     }
 }

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 /// The version that a node has of each node's state.
 pub type Known = BTreeMap<NodeId, Seen>;
 
+/// Identifies one version of a node's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seen {
     freshness: Freshness,
@@ -25,10 +26,10 @@ impl Status {
     }
 
     /// Encodes the status for a receiver that has these marks.
-    pub(crate) fn encode_for(&self, has: impl Fn(NodeId) -> Option<Mark>) -> Status {
+    pub(crate) fn encode_for(&self, receiver_mark: impl Fn(NodeId) -> Option<Mark>) -> Status {
         let mut encoded = self.clone();
         for (id, state) in &mut encoded.nodes {
-            state.facts = state.facts.told_to(has(*id));
+            state.facts = state.facts.told_to(receiver_mark(*id));
         }
         encoded
     }
@@ -36,7 +37,7 @@ impl Status {
     /// Decodes the status against the one that this node flushed. Returns `None` if a base is missing.
     pub(crate) fn decode(mut self, flushed: &Status) -> Option<Status> {
         for (id, state) in &mut self.nodes {
-            state.facts = state.facts.heard(flushed.nodes.get(id).map(|mine| &mine.facts))?;
+            state.facts = state.facts.heard(flushed.nodes.get(id).map(|local| &local.facts))?;
         }
         Some(self)
     }
@@ -47,10 +48,13 @@ impl Reads<'_> {
     /// differ, and a joining node only its own and newer ones.
     pub(super) fn facts_lacking_in(&self, known: &Known, is_joining: bool) -> Vec<&Facts> {
         let is_lacking = |(id, state): &(&NodeId, &NodeState)| {
-            let differs = |seen: &Seen| match is_joining {
-                true => state.freshness() > seen.freshness,
-                // A member's state may change before the view does.
-                false => state.member || state.mark != seen.mark,
+            let differs = |seen: &Seen| {
+                if is_joining {
+                    state.freshness() > seen.freshness
+                } else {
+                    // A member's state may change before the view does.
+                    state.member || state.mark != seen.mark
+                }
             };
             **id != self.me() && known.get(id).is_none_or(differs)
         };
@@ -90,16 +94,16 @@ impl FlushState {
 
     /// Decodes the flush at the proposer. Returns false if a base is missing.
     pub(super) fn complete(&mut self, from: NodeId, proposer: &FlushState) -> bool {
-        let mine = |id: &NodeId| proposer.others.nodes.get(id).map(|state| &state.facts);
+        let local = |id: &NodeId| proposer.others.nodes.get(id).map(|state| &state.facts);
         for (id, state) in &mut self.others.nodes {
             // A state that stays a bare mark is older than the proposer's, which wins.
-            if let Some(facts) = state.facts.heard(mine(id)) {
+            if let Some(facts) = state.facts.heard(local(id)) {
                 state.facts = facts;
             }
         }
-        let Some(facts) = self.state.facts.heard(mine(&from)) else { return false };
+        let Some(facts) = self.state.facts.heard(local(&from)) else { return false };
         // A restarted member sends its whole state, most of which the others have.
-        self.state.facts = match (mine(&from), facts.mark) {
+        self.state.facts = match (local(&from), facts.mark) {
             (Some(before), Some(mark)) if facts.is_whole_only() && before.mark != Some(mark) => {
                 facts.after(before, mark)
             }

@@ -10,6 +10,9 @@ use crate::wire::{FlushState, Message};
 use crate::{Exit, Incarnation, NodeId, Output};
 use std::collections::BTreeMap;
 
+/// How often a fenced peer is sent [`Message::YouWereFenced`].
+const NOTIFY_INTERVAL_MS: u64 = 1000;
+
 impl Membership {
     /// Peers that advertise an outdated incarnation, with the highest known one.
     pub(super) fn later_incarnations(&self, cx: &Reads) -> BTreeMap<NodeId, Incarnation> {
@@ -22,6 +25,7 @@ impl Membership {
         self.net.later_lives.clone().into_iter().chain(connected.filter_map(later)).collect()
     }
 
+    /// Restarts this process if a peer knows a later incarnation of this node.
     pub(super) fn restart_if_outdated(&mut self, cx: &mut Context) {
         let known = self.net.rows.values().filter_map(|row| row.beacon.later_lives.get(&cx.me())).max();
         if let Some(&incarnation) = known.filter(|incarnation| **incarnation > cx.config.incarnation) {
@@ -41,7 +45,7 @@ impl Membership {
             .filter(|id| *id != cx.me() && self.is_declared_fenced(cx, *id))
             .collect();
         for id in fenced {
-            if self.peers.notified_fenced.get(&id).is_none_or(|at| now >= at + 1000) {
+            if self.peers.notified_fenced.get(&id).is_none_or(|at| now >= at + NOTIFY_INTERVAL_MS) {
                 self.peers.notified_fenced.insert(id, now);
                 let incarnation = self.incarnation_of(cx, id);
                 cx.send(id, Message::YouWereFenced { incarnation });
@@ -61,13 +65,13 @@ impl Membership {
         cx: &mut Context,
         flushes: &BTreeMap<NodeId, FlushState>,
     ) -> bool {
-        let known = |id: &NodeId, born: Incarnation| {
+        let is_reported_fenced = |id: &NodeId, born: Incarnation| {
             let others = flushes.values().filter_map(|flush| flush.others.nodes.get(id));
             others.into_iter().any(|state| state.fenced && state.incarnation >= born)
         };
         let fenced_members: Vec<(NodeId, Incarnation)> = flushes
             .iter()
-            .filter(|(id, flush)| known(id, flush.state.born) || is_fabric_fenced(**id, flushes))
+            .filter(|(id, flush)| is_reported_fenced(id, flush.state.born) || is_fabric_fenced(**id, flushes))
             .map(|(id, flush)| (*id, flush.state.incarnation))
             .collect();
         for (id, incarnation) in &fenced_members {
@@ -84,9 +88,11 @@ impl Membership {
 
 /// Whether a proposed member was fenced after its last unfencing, and has not rebooted.
 pub(super) fn is_fabric_fenced(id: NodeId, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
-    let attributes =
-        flushes.get(&id).map(|flush| &flush.state.attributes).filter(|all| all.contains_key(UNFENCED));
-    let unfenced_in = attributes.and_then(|all| all.get(UNFENCED_IN)?.parse::<u64>().ok());
+    let attributes = flushes
+        .get(&id)
+        .map(|flush| &flush.state.attributes)
+        .filter(|attributes| attributes.contains_key(UNFENCED));
+    let unfenced_in = attributes.and_then(|attributes| attributes.get(UNFENCED_IN)?.parse::<u64>().ok());
     let fabric_fenced = flushes.values().filter_map(|flush| flush.persistent.fabric_fenced.get(&id)).max();
     unfenced_in.zip(fabric_fenced).is_some_and(|(unfenced_in, fabric_fenced)| unfenced_in < *fabric_fenced)
 }

@@ -17,22 +17,22 @@ impl Membership {
     /// acknowledged: it is on this disk, and no fence race is open. In a two-node cluster the peer's disk alone may
     /// have been enough.
     pub fn offered_configuration<'a>(&self, cx: &Reads<'a>) -> &'a Configuration {
-        let relies = cx.replica.disk_is_failing()
+        let relies_on_peer_disk = cx.replica.disk_is_failing()
             && self.cluster(cx).has_both_nodes()
             && self.view.as_ref().is_some_and(|view| view.dc != cx.me());
-        let may_count = |s: &&Configuration| {
-            (cx.replica.is_stored(&s.stamp) || relies)
+        let may_count = |staged: &&Configuration| {
+            (cx.replica.is_stored(&staged.stamp) || relies_on_peer_disk)
                 && cx.now.mono_ms >= self.cluster(cx).fence_race_until()
         };
         cx.replica.staged().filter(may_count).unwrap_or(cx.replica.committed())
     }
 
-    /// `known` is the configuration that the receiver already has.
+    /// The state that this node brings into the view `into`. `receiver_has` is the configuration that need not be sent.
     pub(super) fn flush_state(
         &mut self,
         cx: &mut Context,
         into: ViewId,
-        known: Option<&Stamp>,
+        receiver_has: Option<&Stamp>,
     ) -> FlushState {
         let (state, others) = cx.status_to_flush(into);
         // Sharing the facts with the status saves comparing them again.
@@ -49,12 +49,12 @@ impl Membership {
             cx.replica.rolled_back().is_some() && view.is_some_and(|v| v.dc != cx.me())
         );
         let at_rest = state.pending().next().is_none();
-        let acts = was_quorate
+        let could_act = was_quorate
             || (awake && view.is_some() && (self.witness.bridges_quorum() || cx.ignores_quorum()));
         FlushState {
             last_view: view.map(|v| v.id).unwrap_or_default(),
             was_quorate,
-            was_active: acts && cx.now.mono_ms >= self.cluster(cx).fence_race_until(),
+            was_active: could_act && cx.now.mono_ms >= self.cluster(cx).fence_race_until(),
             was_dc: view.is_some_and(|v| v.dc == cx.me()),
             quorum: self.quorum.clone(),
             cannot_persist: cx.replica.disk_is_failing(),
@@ -62,7 +62,7 @@ impl Membership {
             persistent: cx.replica.persistent().clone(),
             stamp: newest.stamp.clone(),
             lineage: newest.lineage.clone(),
-            xml: known.is_none_or(|k| *k != newest.stamp).then(|| newest.cib.to_xml()),
+            xml: receiver_has.is_none_or(|k| *k != newest.stamp).then(|| newest.cib.to_xml()),
             at_rest,
             withdrawn: cx.replica.rolled_back().cloned(),
             owes_note: cx.replica.lacks_view(into),
@@ -73,6 +73,7 @@ impl Membership {
         }
     }
 
+    /// Once all members have flushed, merges their states and sends them the view.
     pub(super) fn try_install(&mut self, cx: &mut Context) {
         let Phase::Proposing { view, members, flushes, .. } = &mut self.phase else { return };
         if members.keys().any(|id| !flushes.contains_key(id)) {
@@ -95,10 +96,10 @@ impl Membership {
         let (mut install, merged) = self.compose(cx, view, &members, &flushes, agreed);
         install.awaits_disks = cx.starts_without_disks(&install.view, &flushes);
         cover!(ViewAwaitsDisks, install.awaits_disks);
-        let holds = |s: &FlushState| s.stored && s.stamp == install.stamp;
-        install.stored = flushes.iter().filter(|(_, s)| holds(s)).map(|(id, _)| *id).collect();
-        let have = |flush: &FlushState| flush.stamp == install.stamp;
-        let xml = (!flushes.values().all(have)).then(|| merged.cib.to_xml());
+        let has_stored = |flush: &FlushState| flush.stored && flush.stamp == install.stamp;
+        install.stored = flushes.iter().filter(|(_, flush)| has_stored(flush)).map(|(id, _)| *id).collect();
+        let has_configuration = |flush: &FlushState| flush.stamp == install.stamp;
+        let xml = (!flushes.values().all(has_configuration)).then(|| merged.cib.to_xml());
         let me = cx.me();
         let status = std::mem::take(&mut install.status);
         for (id, flush) in flushes.iter().filter(|(id, _)| **id != me) {
@@ -110,6 +111,7 @@ impl Membership {
         cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), Some(Box::new(merged))));
     }
 
+    /// Builds the `Install` message, and returns it with the merged configuration.
     fn compose(
         &self,
         cx: &Reads,
@@ -121,11 +123,11 @@ impl Membership {
         let Agreement { winner, memory, doubtful, verdict, witness } = agreed;
         let mut status = merge::status(view, flushes);
         status.nodes.retain(|id, _| cx.is_known(*id));
-        let by_vote =
-            verdict.quorate && witness.is_some_and(|it| it.need == rhapsody_witness::Need::Decisive);
+        let by_vote = verdict.quorate
+            && witness.is_some_and(|arbitration| arbitration.need == rhapsody_witness::Need::Decisive);
         cx.drop_unconfirmed_down(&mut status, flushes, by_vote);
         let cannot_persist: BTreeSet<NodeId> =
-            flushes.iter().filter(|(_, s)| s.cannot_persist).map(|(id, _)| *id).collect();
+            flushes.iter().filter(|(_, flush)| flush.cannot_persist).map(|(id, _)| *id).collect();
         let install = Install {
             view: View {
                 id: view,
@@ -146,7 +148,7 @@ impl Membership {
             since: winner.since,
             stored: BTreeSet::new(),
             doubtful,
-            at_rest: flushes.iter().filter(|(_, s)| s.at_rest).map(|(id, _)| *id).collect(),
+            at_rest: flushes.iter().filter(|(_, flush)| flush.at_rest).map(|(id, _)| *id).collect(),
             awaits_disks: false,
             updates: cx.replica.updates() + 1,
         };
@@ -170,14 +172,14 @@ impl Membership {
 /// Chooses the DC. The incumbent is preferred; among several, the one that was quorate, then the one from the later
 /// view. A node that cannot persist, or that is shutting down and is not the incumbent, is the last choice.
 fn choose_dc(flushes: &BTreeMap<NodeId, FlushState>) -> NodeId {
-    let rank = |(id, s): &(&NodeId, &FlushState)| {
-        let incumbent = s.was_dc;
+    let rank = |(id, flush): &(&NodeId, &FlushState)| {
+        let incumbent = flush.was_dc;
         (
-            s.cannot_persist,
-            s.shutting_down && !incumbent,
+            flush.cannot_persist,
+            flush.shutting_down && !incumbent,
             !incumbent,
-            !s.was_quorate,
-            std::cmp::Reverse(if incumbent { s.last_view } else { ViewId::default() }),
+            !flush.was_quorate,
+            std::cmp::Reverse(if incumbent { flush.last_view } else { ViewId::default() }),
             **id,
         )
     };
@@ -189,7 +191,7 @@ impl Reads<'_> {
     fn all_ignore_quorum(&self, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
         let ignores =
             |xml: &str| crate::Cib::parse(xml).is_ok_and(|cib| quorum::is_ignored(&cib, self.wall_s()));
-        self.ignores_quorum() && flushes.values().all(|s| s.xml.as_deref().is_none_or(ignores))
+        self.ignores_quorum() && flushes.values().all(|flush| flush.xml.as_deref().is_none_or(ignores))
     }
 
     /// Drops the state of nodes that may have rejoined elsewhere, so that they are fenced like unseen ones.

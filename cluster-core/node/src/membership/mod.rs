@@ -33,7 +33,7 @@ pub(crate) use cluster::Cluster;
 pub(crate) use view_change::ViewInstalled;
 
 use crate::config::CorosyncConf;
-use crate::context::{Env, PartContext, extends};
+use crate::context::{ComponentContext, Env, extends};
 use crate::heartbeat::{Beacon, Connectivity};
 use crate::invariant::{Checked, ensure};
 use crate::quorum::Memory;
@@ -101,7 +101,7 @@ enum Phase {
         deadline: u64,
         /// The status that this node sent; the view's status arrives as a difference to it.
         flushed: Box<Status>,
-        early: Early,
+        early: EarlyMessages,
     },
     Installed {
         /// A quorum of disks has the view's number; see [`durability`].
@@ -111,7 +111,7 @@ enum Phase {
 
 /// Messages from members that installed the promised view before this node did.
 #[derive(Default)]
-pub(crate) struct Early {
+pub(crate) struct EarlyMessages {
     pub entries: Vec<(NodeId, u64, Entry)>,
     pub stored: Vec<(NodeId, Stamp, bool)>,
     pub submissions: Vec<(NodeId, Submission)>,
@@ -123,9 +123,9 @@ struct ViewState {
     installed_at: u64,
     /// A new view is needed even if the members stay the same.
     broken: bool,
-    /// The connected members no longer have quorum (S2).
+    /// The connected members no longer have quorum (invariant S2 in protocol.md).
     quorum_lost: bool,
-    /// This process did not run for longer than `token` (S5).
+    /// This process did not run for longer than `token` (invariant S5 in protocol.md).
     stalled: bool,
 }
 
@@ -194,7 +194,7 @@ pub(crate) enum Effect {
     ViewAgreed(Box<Install>, Option<Box<Configuration>>),
     /// A quorum of disks has the number of this view.
     ViewDurable(ViewId),
-    /// Quorum is lost, although no view says so yet (S2).
+    /// Quorum is lost, although no view says so yet (invariant S2 in protocol.md).
     QuorumLost,
     /// `last_man_standing` counts all nodes again.
     AllStanding,
@@ -205,14 +205,17 @@ pub(crate) enum Effect {
     DeclaredFenced(String),
     CorosyncConfAdopted(Box<CorosyncConf>),
     /// Sets or clears a transient attribute of this node.
-    Flag(&'static str, bool),
+    SetFlagAttribute {
+        name: &'static str,
+        is_set: bool,
+    },
 }
 
-pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
 impl Membership {
     pub fn new(config: &Config) -> Membership {
-        let mut membership = Membership { conf: ConfState::of(config), ..Membership::default() };
+        let mut membership = Membership { conf: ConfState::new(config), ..Membership::default() };
         membership.witness.configure(config, &config.corosync);
         membership
     }
@@ -290,7 +293,7 @@ impl Membership {
     }
 
     /// The buffer for messages of `view`, if that is promised and not installed yet.
-    pub fn early(&mut self, view: ViewId) -> Option<&mut Early> {
+    pub fn early_messages(&mut self, view: ViewId) -> Option<&mut EarlyMessages> {
         match &mut self.phase {
             Phase::Flushed { view: promised, early, .. } if *promised == view => Some(early),
             _ => None,
@@ -332,8 +335,14 @@ impl Membership {
     }
 
     /// Returns the entry if it is the one after `last` in the installed view.
-    pub fn admit(&mut self, from: NodeId, (view, number): Mark, last: u64, entry: Entry) -> Option<Entry> {
-        if let Some(early) = self.early(view).filter(|early| early.entries.len() < EARLY_MAX) {
+    pub fn admit_entry(
+        &mut self,
+        from: NodeId,
+        (view, number): Mark,
+        last: u64,
+        entry: Entry,
+    ) -> Option<Entry> {
+        if let Some(early) = self.early_messages(view).filter(|early| early.entries.len() < EARLY_MAX) {
             early.entries.push((from, number, entry));
             return None;
         }

@@ -34,9 +34,9 @@ impl Membership {
 
     /// Until when the next view is left to another node.
     pub(super) fn pending_until(&self, cx: &Reads) -> u64 {
-        let counts =
+        let is_relevant =
             |from: &NodeId| self.target.members.contains_key(from) && !self.catch_up.is_led_by(cx.me());
-        self.pending.announced.filter(|(from, _)| counts(from)).map_or(0, |(_, until)| until)
+        self.pending.announced.filter(|(from, _)| is_relevant(from)).map_or(0, |(_, until)| until)
     }
 
     pub(super) fn announce_pending(&mut self, cx: &mut Context) {

@@ -1,11 +1,18 @@
 //! Proposes a view, and promises or refuses the proposals of other nodes.
 
 use super::view::ViewId;
-use super::{Context, Demand, Early, Members, Membership, Phase, Reads};
+use super::{Context, Demand, EarlyMessages, Members, Membership, Phase, Reads};
 use crate::bugs::planted;
 use crate::wire::{FlushState, Message, Proposal};
 use crate::{NodeId, quorum};
 use std::collections::BTreeMap;
+
+/// The least time between two proposals of this node.
+const PROPOSAL_INTERVAL_MS: u64 = 20;
+/// The basic delay after a refusal that is not caused by missing links.
+const REFUSAL_RETRY_MS: u64 = 10;
+/// After more failed attempts than this, a refusing peer is excluded.
+const REFUSALS_MAX: u32 = 20;
 
 impl Membership {
     fn propose(&mut self, cx: &mut Context, members: Members) {
@@ -19,21 +26,21 @@ impl Membership {
         self.promises.add(view, &members);
         self.proposals += 1;
         let me = cx.me();
-        let mine = self.flush_state(cx, view, None);
+        let own_flush = self.flush_state(cx, view, None);
         let message = Message::Propose(Box::new(Proposal {
             view,
             members: members.clone(),
-            config: mine.stamp.clone(),
+            config: own_flush.stamp.clone(),
             corosync: cx.config.corosync.version,
-            known: mine.others.known(),
+            known: own_flush.others.known(),
         }));
         for id in members.keys().filter(|id| **id != me) {
             self.catch_up.forget_unfinished(me, *id);
             self.send_encoded(cx, me, *id, message.clone());
         }
         let deadline = now + self.flush_timeout_ms(cx, &members);
-        self.target.next_try = now + 20;
-        self.phase = Phase::Proposing { view, members, flushes: BTreeMap::from([(me, mine)]), deadline };
+        self.target.next_try = now + PROPOSAL_INTERVAL_MS;
+        self.phase = Phase::Proposing { view, members, flushes: BTreeMap::from([(me, own_flush)]), deadline };
         self.try_install(cx);
     }
 
@@ -73,7 +80,8 @@ impl Membership {
         }
         self.send_encoded(cx, from, from, Message::Flush { view, state });
         let deadline = cx.now.mono_ms + cx.token_ms();
-        self.phase = Phase::Flushed { view, proposer: from, deadline, flushed, early: Early::default() };
+        self.phase =
+            Phase::Flushed { view, proposer: from, deadline, flushed, early: EarlyMessages::default() };
     }
 
     pub fn handle_refuse(
@@ -84,8 +92,8 @@ impl Membership {
         promised: ViewId,
         unreachable: &[NodeId],
     ) {
-        let Phase::Proposing { view: mine, .. } = &self.phase else { return };
-        if *mine != view {
+        let Phase::Proposing { view: proposed, .. } = &self.phase else { return };
+        if *proposed != view {
             return;
         }
         self.phase = Phase::Out;
@@ -93,13 +101,13 @@ impl Membership {
         self.promised.counter = self.promised.counter.max(promised.counter);
         self.demand.must_repropose = promised > view;
         self.demand.attempts += 1;
-        let wait = if unreachable.is_empty() { 10 } else { cx.token_ms() / 10 };
+        let wait = if unreachable.is_empty() { REFUSAL_RETRY_MS } else { cx.token_ms() / 10 };
         let stagger = u64::from(cx.me() % 16) * 7;
         let tries = u64::from(self.demand.attempts.min(8));
         // A gap this large comes from numbers reserved on disk, not from a competing proposal.
         let is_only_low = tries == 1 && unreachable.is_empty() && promised.counter > view.counter + 1;
         self.target.next_try = cx.now.mono_ms + if is_only_low { 0 } else { wait + stagger + tries * 5 };
-        if self.demand.attempts > 20 {
+        if self.demand.attempts > REFUSALS_MAX {
             // The peer keeps refusing although the matrix shows it as connected, so it is excluded for a while.
             let incarnation = self.incarnation_of(cx, from);
             self.peers.excluded.insert(from, (cx.now.mono_ms + cx.token_ms(), incarnation));
@@ -111,9 +119,9 @@ impl Membership {
 
     pub fn handle_flush(&mut self, cx: &mut Context, from: NodeId, view: ViewId, mut state: FlushState) {
         let me = cx.me();
-        if let Phase::Proposing { view: mine, members, flushes, .. } = &mut self.phase {
-            let whole = flushes.get(&me).is_some_and(|own| state.complete(from, own));
-            if *mine == view && members.contains_key(&from) && whole {
+        if let Phase::Proposing { view: proposed, members, flushes, .. } = &mut self.phase {
+            let is_decoded = flushes.get(&me).is_some_and(|own| state.complete(from, own));
+            if *proposed == view && members.contains_key(&from) && is_decoded {
                 flushes.insert(from, state);
                 self.try_install(cx);
             }
@@ -137,17 +145,15 @@ impl Membership {
         self.announce_pending(cx);
     }
 
+    /// Ends a view change that is outdated or has timed out, and proposes a view if one is needed and due.
     fn seek_view(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         self.demand.awaits_joiners = false;
         match &self.phase {
             Phase::Proposing { members, deadline, flushes, .. } => {
-                if members.iter().ne(self
-                    .target
-                    .members
-                    .iter()
-                    .filter(|(id, _)| !self.catch_up.left_out.contains(id)))
-                {
+                let admitted =
+                    self.target.members.iter().filter(|(id, _)| !self.catch_up.left_out.contains(id));
+                if members.iter().ne(admitted) {
                     self.phase = Phase::Out;
                     self.target.next_try = now;
                 } else if now >= *deadline {
@@ -210,7 +216,8 @@ impl Membership {
         // Wake up when the members' time to install the view ends, to notice one that has missed it.
         let grace = matches!(self.phase, Phase::Installed { .. }).then(|| self.install_deadline(cx));
         let grace = grace.filter(|at| *at > cx.now.mono_ms);
-        let excluded = self.peers.excluded.values().map(|e| e.0).filter(|at| *at > cx.now.mono_ms).min();
+        let excluded =
+            self.peers.excluded.values().map(|(until, _)| *until).filter(|at| *at > cx.now.mono_ms).min();
         if matches!(self.phase, Phase::Proposing { .. } | Phase::Flushed { .. }) {
             return phase.into_iter().chain(self.pending.announce_at).min();
         }

@@ -62,9 +62,10 @@ impl StandIns {
         let (now, before) = (cx.now.mono_ms, self.incarnations());
         for (id, row) in &net.rows {
             let incarnation = row.beacon.incarnation;
-            match row.beacon.is_of_stand_in() && !row.beacon.broken {
-                true => self.0.insert(*id, StandIn { incarnation, lost_since: None }),
-                false => self.0.remove(id),
+            if row.beacon.is_of_stand_in() && !row.beacon.broken {
+                self.0.insert(*id, StandIn { incarnation, lost_since: None })
+            } else {
+                self.0.remove(id)
             };
         }
         for (id, stand_in) in &mut self.0 {

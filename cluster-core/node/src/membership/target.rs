@@ -58,24 +58,33 @@ impl Membership {
             || self.net.rows.get(&id).is_some_and(|row| row.beacon.condemned)
     }
 
+    /// Computes the members of the next view again, and for how long further joins are collected.
     pub(super) fn retarget(&mut self, cx: &Reads) {
         let now = cx.now.mono_ms;
         let target = self.compute_target(cx);
-        self.target.valid_until =
-            self.peers.excluded.values().map(|e| e.0).filter(|at| *at > now).min().unwrap_or(u64::MAX);
+        self.target.valid_until = self
+            .peers
+            .excluded
+            .values()
+            .map(|(until, _)| *until)
+            .filter(|at| *at > now)
+            .min()
+            .unwrap_or(u64::MAX);
         if target != self.target.members {
             let old = std::mem::replace(&mut self.target.members, target.clone());
-            let growth = old.iter().all(|(id, inc)| target.get(id) == Some(inc));
-            let all = target.len() == cx.config.corosync.nodes.len();
+            let only_grows = old.iter().all(|(id, incarnation)| target.get(id) == Some(incarnation));
+            let has_all_nodes = target.len() == cx.config.corosync.nodes.len();
             // The survivors of a loss do not wait for joins.
-            let stay = self
-                .view
-                .as_ref()
-                .is_some_and(|v| target.iter().all(|(id, inc)| v.members.get(id) == Some(inc)));
+            let are_all_members = self.view.as_ref().is_some_and(|v| {
+                target.iter().all(|(id, incarnation)| v.members.get(id) == Some(incarnation))
+            });
             // Before its first view, a node waits out the time for all to appear.
-            let shrinks = !growth && self.view.is_some();
-            self.target.settle_until =
-                if all || stay || shrinks { now } else { self.target.settle_until.max(now + SETTLE_MS) };
+            let shrinks = !only_grows && self.view.is_some();
+            self.target.settle_until = if has_all_nodes || are_all_members || shrinks {
+                now
+            } else {
+                self.target.settle_until.max(now + SETTLE_MS)
+            };
         }
     }
 
@@ -83,15 +92,16 @@ impl Membership {
         self.target.valid_until = 0;
     }
 
-    /// A member whose process has restarted in time is not lost (S8); it gets time to reconnect.
+    /// Until when the next view waits for restarted members. One that has restarted in time is not lost (invariant S8
+    /// in protocol.md), and gets time to reconnect.
     pub(super) fn await_restarted(&self, cx: &Reads, target: &Members) -> u64 {
         let Some(view) = &self.view else { return 0 };
         let grace = cx.token_ms() / 2;
         let first_seen = &self.peers.first_seen;
-        let until = |id: &NodeId| first_seen.get(id).map_or(0, |born| born + grace);
+        let until = |id: &NodeId| first_seen.get(id).map_or(0, |seen_at| seen_at + grace);
         let absent: Vec<u64> = view.members.keys().filter(|id| !target.contains_key(id)).map(until).collect();
-        let all_young = !absent.is_empty() && absent.iter().all(|until| *until > cx.now.mono_ms);
-        if all_young { absent.into_iter().max().unwrap_or(0) } else { 0 }
+        let all_just_restarted = !absent.is_empty() && absent.iter().all(|until| *until > cx.now.mono_ms);
+        if all_just_restarted { absent.into_iter().max().unwrap_or(0) } else { 0 }
     }
 
     /// When a node dies, the peers' rows still show it for a moment. So a connected peer is dropped only after its next
@@ -137,8 +147,8 @@ impl Membership {
 
     /// Gives members with another corosync.conf time to adopt the same one.
     pub(super) fn await_corosync_conf(&self, cx: &Reads, target: &Members, since: u64) -> u64 {
-        let held = cx.config.corosync.version;
-        let all_agree = target.keys().all(|id| self.corosync_conf_of(cx, *id) == held);
+        let version = cx.config.corosync.version;
+        let all_agree = target.keys().all(|id| self.corosync_conf_of(cx, *id) == version);
         if all_agree { 0 } else { since + cx.token_ms() / 2 }
     }
 
@@ -147,12 +157,14 @@ impl Membership {
         if self.view_state.broken || view.members != *target {
             return true;
         }
-        let mine = (view.id.counter, view.id.proposer);
-        let grace = || cx.now.mono_ms < self.install_deadline(cx);
+        let view_id = (view.id.counter, view.id.proposer);
+        let is_in_grace = || cx.now.mono_ms < self.install_deadline(cx);
         target.keys().filter(|id| **id != cx.me()).any(|id| {
             self.net.rows.get(id).is_some_and(|row| {
-                let b = &row.beacon;
-                (b.view == mine && b.broken) || b.view > mine || (b.view != mine && !grace())
+                let beacon = &row.beacon;
+                (beacon.view == view_id && beacon.broken)
+                    || beacon.view > view_id
+                    || (beacon.view != view_id && !is_in_grace())
             })
         })
     }
@@ -177,7 +189,7 @@ impl Membership {
 
     /// How long to wait for the preferred proposer before proposing.
     pub(super) fn proposal_delay_ms(&self, cx: &Reads, target: &Members) -> u64 {
-        let place = target.keys().position(|id| *id == cx.me()).unwrap_or(0) as u64;
-        cx.token_ms() / 2 + place * (cx.token_ms() / 8) + SETTLE_MS
+        let position = target.keys().position(|id| *id == cx.me()).unwrap_or(0) as u64;
+        cx.token_ms() / 2 + position * (cx.token_ms() / 8) + SETTLE_MS
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of the membership part alone, and a constructor for the fixture.
+//! Tests of the membership component alone, and a constructor for the fixture.
 
 use super::*;
 use crate::fixture::{Fixture, effects};
@@ -41,7 +41,7 @@ fn only_a_higher_view_is_promised() {
             let proposal =
                 Proposal { view, members, config: Stamp::default(), corosync: 1, known: [].into() };
             membership.handle_propose(cx, 2, proposal);
-            assert_eq!(membership.early(view).is_some(), counter == 6);
+            assert_eq!(membership.early_messages(view).is_some(), counter == 6);
         }
         assert!(matches!(effects(cx)[..], [Effect::ViewLeft, Effect::Flushed(_)]));
     });

@@ -71,16 +71,18 @@ impl Membership {
         if self.view.is_some() {
             return false;
         }
-        let newer = |theirs: u16| cx.config.corosync.quorum.is_two_node() && theirs < cx.config.speaks.0;
+        let yields_to_older =
+            |theirs: u16| cx.config.corosync.quorum.is_two_node() && theirs < cx.config.speaks.0;
         let incompatible_peers = self.incompatible_peers(cx);
         let mut beacons = incompatible_peers.iter().map(|id| &self.net.rows[id].beacon);
         // A node of version 0 does not report whether it runs resources, so no new cluster is formed beside one.
-        let blocks = |speaks| {
+        let blocks_new_cluster = |speaks| {
             speaks == VERSION_0 && self.net.rows.values().all(|row| row.beacon.view == Default::default())
         };
         // These peers have started together with this node, and are about to form a quorate view.
         let starting = incompatible_peers.iter().filter(|id| self.net.rows[id].beacon.view == (0, 0));
         let are_majority = 2 * starting.count() > cx.config.corosync.nodes.len();
-        are_majority || beacons.any(|b| b.quorate || newer(b.speaks.1) || blocks(b.speaks))
+        are_majority
+            || beacons.any(|b| b.quorate || yields_to_older(b.speaks.1) || blocks_new_cluster(b.speaks))
     }
 }

@@ -26,6 +26,7 @@ impl fmt::Display for ViewId {
     }
 }
 
+/// The members of a view, and the facts that they have agreed on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct View {
     pub id: ViewId,
@@ -62,6 +63,7 @@ impl View {
         self.witness.is_some_and(|arbitration| arbitration.need == Need::Decisive)
     }
 
+    /// The ids of the members.
     pub fn ids(&self) -> BTreeSet<NodeId> {
         self.members.keys().copied().collect()
     }

@@ -2,7 +2,7 @@
 
 use super::conf_at_start::EDITED_CONF;
 use super::view::{View, ViewId};
-use super::{Context, Demand, Early, Effect, Membership, Phase, ViewState, agreement};
+use super::{Context, Demand, EarlyMessages, Effect, Membership, Phase, ViewState, agreement};
 use crate::coverage::cover;
 use crate::replica::config::PersistentState;
 use crate::replica::status::NodeState;
@@ -11,7 +11,7 @@ use crate::{Incarnation, NodeId, quorum};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeSet;
 
-/// The facts about a new view that the other parts need, beyond the view itself.
+/// The facts about a new view that the other components need, beyond the view itself.
 #[derive(Default)]
 pub(crate) struct ViewInstalled {
     pub previous: Option<View>,
@@ -24,13 +24,13 @@ pub(crate) struct ViewInstalled {
 }
 
 impl Membership {
-    pub fn enter_view(&mut self, cx: &mut Context, install: &Install) -> (ViewInstalled, Early) {
+    pub fn enter_view(&mut self, cx: &mut Context, install: &Install) -> (ViewInstalled, EarlyMessages) {
         let (now, view, members) = (cx.now.mono_ms, &install.view, install.view.ids());
         let previous = self.view.replace(view.clone());
         let early =
             match std::mem::replace(&mut self.phase, Phase::Installed { durable: !install.awaits_disks }) {
                 Phase::Flushed { early, .. } => early,
-                _ => Early::default(),
+                _ => EarlyMessages::default(),
             };
         self.view_state = ViewState { installed_at: now, ..ViewState::default() };
         (self.demand, self.pending) = (Demand::default(), Default::default());
@@ -75,20 +75,23 @@ impl Membership {
     /// The state that is written with the configuration of this view.
     pub fn persistent_state_for(&mut self, cx: &mut Context, install: &Install) -> PersistentState {
         if install.view.quorum.quorate {
-            cx.emit(Effect::Flag(EDITED_CONF, false));
+            cx.emit(Effect::SetFlagAttribute { name: EDITED_CONF, is_set: false });
         }
         agreement::persistent_state(&cx.config, cx.replica.persistent().clone(), self.view.as_ref(), install)
     }
 
-    pub fn announce_view(&mut self, cx: &mut Context, was: Option<&View>, doubtful: &BTreeSet<NodeId>) {
-        self.log_reboots(cx, was);
+    /// Logs the new view, and any change of quorum or DC.
+    pub fn announce_view(&mut self, cx: &mut Context, previous: Option<&View>, doubtful: &BTreeSet<NodeId>) {
+        self.log_reboots(cx, previous);
         let Some(view) = &self.view else { return };
         let names = |view: &View| view.members.keys().map(|id| cx.name(*id)).collect::<Vec<String>>();
-        let (members, before) = (names(view), was.map(names).unwrap_or_default());
+        let (members, before) = (names(view), previous.map(names).unwrap_or_default());
         let dc = cx.name(view.dc);
         // Finds the members that have restarted without a view in between.
         let has_restarted = |(id, incarnation): &(&NodeId, &Incarnation)| {
-            was.and_then(|was| was.members.get(*id)).is_some_and(|before| before != *incarnation)
+            previous
+                .and_then(|previous| previous.members.get(*id))
+                .is_some_and(|before| before != *incarnation)
         };
         let restarted: Vec<String> =
             view.members.iter().filter(has_restarted).map(|(id, _)| cx.name(*id)).collect();
@@ -102,14 +105,20 @@ impl Membership {
             version: Some(view.version),
         };
         cx.event(text, data);
-        let was_held = was.and_then(|was| was.witness).is_some_and(|arbitration| arbitration.hold_ms > 0);
-        let has_changed = was_held || was.is_none_or(|w| w.quorum.quorate != view.quorum.quorate);
+        let was_held =
+            previous.and_then(|previous| previous.witness).is_some_and(|arbitration| arbitration.hold_ms > 0);
+        let has_changed =
+            was_held || previous.is_none_or(|previous| previous.quorum.quorate != view.quorum.quorate);
         if has_changed && !self.cluster(cx).awaits_vote() {
             let text = if view.quorum.quorate { "quorum" } else { "no quorum" };
-            let q = &view.quorum;
+            let verdict = &view.quorum;
             cx.event(
                 text,
-                EventData::Quorum { quorate: q.quorate, votes: Some(q.total), needed: Some(q.quorum) },
+                EventData::Quorum {
+                    quorate: verdict.quorate,
+                    votes: Some(verdict.total),
+                    needed: Some(verdict.quorum),
+                },
             );
         }
         if view.quorum.waiting && !doubtful.is_empty() {
@@ -122,7 +131,7 @@ impl Membership {
             let fields = serde_json::json!({ "nodes": nodes });
             cx.event(text, EventData::Other { code: "votes_withheld".to_owned(), fields });
         }
-        if was.is_none_or(|w| w.dc != view.dc) {
+        if previous.is_none_or(|previous| previous.dc != view.dc) {
             cx.event(format!("{dc} is the DC"), EventData::Dc { node: dc });
         }
     }

@@ -62,16 +62,16 @@ impl Membership {
         if standing::do_all_stand(&cx.config, &self.quorum, &members) {
             cx.emit(Effect::AllStanding);
         }
-        let what = if !before.is_empty() && before.is_subset(nodes) {
+        let change = if !before.is_empty() && before.is_subset(nodes) {
             "the returned nodes are added to the expected votes"
         } else {
             "the lost nodes are dropped from the expected votes"
         };
-        let text = format!("{what}: {expected} votes are expected");
+        let text = format!("{change}: {expected} votes are expected");
         cx.event(text, EventData::ExpectedVotes { expected, needed });
     }
 
-    /// S2: quorum is lost as soon as the connected members lack it, without any agreement.
+    /// Quorum is lost as soon as the connected members lack it, without any agreement (invariant S2 in protocol.md).
     pub(super) fn check_quorum(&mut self, cx: &mut Context) {
         let Some(view) = &self.view else { return };
         if self.view_state.quorum_lost || !view.quorum.quorate {
@@ -82,14 +82,15 @@ impl Membership {
         let promised = (self.promised.counter, self.promised.proposer);
         let has_moved_on = |id: &NodeId| self.net.rows.get(id).is_some_and(|row| row.beacon.view > promised);
         // After a new corosync.conf, the next view will count all connected nodes.
-        let mut here = match view.corosync == cx.config.corosync.version {
-            true => view.ids().intersection(&connected).copied().filter(|id| !has_moved_on(id)).collect(),
-            false => connected,
+        let mut present = if view.corosync == cx.config.corosync.version {
+            view.ids().intersection(&connected).copied().filter(|id| !has_moved_on(id)).collect()
+        } else {
+            connected
         };
-        here.insert(cx.me());
-        if !self.have_quorum(cx, &here) {
+        present.insert(cx.me());
+        if !self.have_quorum(cx, &present) {
             self.view_state.quorum_lost = true;
-            if self.await_vote(cx, &here) {
+            if self.await_vote(cx, &present) {
                 return;
             }
             cx.event("quorum lost", EventData::Quorum { quorate: false, votes: None, needed: None });

@@ -23,8 +23,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The first protocol version that counts a quorum device.
 const VERSION: u16 = 2;
-/// The default heartbeat intervals of corosync-qdevice and of this program, where corosync.conf has no `timeout`.
-const DEFAULT_HEARTBEAT_MS: (u64, u64) = (8000, 1000);
+/// The heartbeat interval of corosync-qdevice where corosync.conf has no `timeout`.
+const QDEVICE_HEARTBEAT_MS: u64 = 8000;
+/// This program's interval in the same case.
+const DEFAULT_HEARTBEAT_MS: u64 = 1000;
 
 #[derive(Default)]
 pub(super) struct Witness {
@@ -178,9 +180,10 @@ impl Membership {
             return false;
         };
         let connected = self.connected_peers(cx);
-        let is_no_candidate = |id: NodeId| match view.members.contains_key(&id) {
-            true => id == cx.me() || connected.contains(&id),
-            false => {
+        let is_no_candidate = |id: NodeId| {
+            if view.members.contains_key(&id) {
+                id == cx.me() || connected.contains(&id)
+            } else {
                 self.witness.seen_down.contains(&id) && cx.state_of(id).is_some_and(|state| !state.detached)
             }
         };
@@ -226,8 +229,8 @@ impl Membership {
         let Some(device) = device.filter(|_| usual_ms > 0 && self.may_outwait_silence(cx)) else {
             return usual_ms;
         };
-        let (theirs, ours) = DEFAULT_HEARTBEAT_MS;
-        let silence_ms = 2 * if device.heartbeat_ms == ours { theirs } else { device.heartbeat_ms };
+        let is_default = device.heartbeat_ms == DEFAULT_HEARTBEAT_MS;
+        let silence_ms = 2 * if is_default { QDEVICE_HEARTBEAT_MS } else { device.heartbeat_ms };
         let watchdogs = cx.replica.watchdogs().values().filter_map(|record| record.armed.as_ref());
         watchdogs
             .map(|armed| u64::from(armed.timeout_s) * 1000)
@@ -235,6 +238,7 @@ impl Membership {
             .max(usual_ms)
     }
 
+    /// Holds the resources for this long, unless they are held already. 0 ends the hold.
     fn hold(&mut self, cx: &mut Context, for_ms: u64) {
         if for_ms > 0 && self.witness.hold_until.is_none() {
             cx.event("waiting for the vote of the witness", EventData::WitnessVote {});
@@ -244,6 +248,7 @@ impl Membership {
             (for_ms > 0).then(|| self.witness.hold_until.unwrap_or(cx.now.mono_ms + for_ms));
     }
 
+    /// This node's state with the witness, for a view change. `None` without a quorum device.
     pub(super) fn ballot(&mut self, cx: &Reads) -> Option<Ballot> {
         cx.config.corosync.quorum.device.as_ref()?;
         self.witness.offered = self.witness.client.grant();
@@ -286,17 +291,17 @@ impl Membership {
     }
 }
 
-/// The quorum of a new view. `judge` counts its members' votes.
+/// The quorum of a new view. `count_votes` counts its members' votes.
 pub(super) fn arbitrate(
     view: ViewId,
     flushes: &BTreeMap<NodeId, FlushState>,
-    judge: impl Fn(DeviceVote) -> Verdict,
+    count_votes: impl Fn(DeviceVote) -> Verdict,
 ) -> (Verdict, Option<Arbitration>) {
     let Some(ballots) = flushes.values().map(|flush| flush.ballot.as_ref()).collect::<Option<Vec<_>>>()
     else {
-        return (judge(DeviceVote::Ignored), None);
+        return (count_votes(DeviceVote::Ignored), None);
     };
-    let (without, with) = (judge(DeviceVote::Withheld), judge(DeviceVote::Cast));
+    let (without, with) = (count_votes(DeviceVote::Withheld), count_votes(DeviceVote::Cast));
     let need = match (without.quorate, with.quorate) {
         (true, _) => Need::Redundant,
         (false, true) => Need::Decisive,
@@ -313,13 +318,18 @@ pub(super) fn arbitrate(
     let has_vote = |ballot: &&Ballot| ballot.grant.is_some_and(|grant| grant.covers(view.counter));
     let waits = need == Need::Decisive && !(reported.is_some() && ballots.iter().all(has_vote));
     let verdict = if waits { without } else { with };
-    let forgets = ballots.iter().any(|ballot| ballot.grant.is_some_and(|grant| grant.views.is_none()));
+    let witness_is_stateless =
+        ballots.iter().any(|ballot| ballot.grant.is_some_and(|grant| grant.views.is_none()));
     let arbitration = Arbitration {
         ring: reported
             .map_or(view, |partition| ViewId { counter: partition.ring.0, proposer: partition.ring.1 }),
         need,
         hold_ms: ballots.iter().map(|ballot| ballot.hold_ms).max().filter(|_| waits).unwrap_or(0),
-        unordered: if verdict.quorate { need == Need::Decisive && forgets } else { is_unordered(flushes) },
+        unordered: if verdict.quorate {
+            need == Need::Decisive && witness_is_stateless
+        } else {
+            is_unordered(flushes)
+        },
     };
     (verdict, Some(arbitration))
 }
@@ -392,9 +402,10 @@ impl<'a> Cluster<'a> {
             self.state_of(*id)
                 .is_some_and(|state| state.attributes.contains_key(rhapsody_options::WITNESS_ATTRIBUTE))
         };
-        match self.device_votes() > 0 && !members.iter().any(has_problem) {
-            true => quorum::judge_with(&self.config, self.quorum_memory(), members, DeviceVote::Cast).quorate,
-            false => self.membership.have_quorum(self, members),
+        if self.device_votes() > 0 && !members.iter().any(has_problem) {
+            quorum::judge_with(&self.config, self.quorum_memory(), members, DeviceVote::Cast).quorate
+        } else {
+            self.membership.have_quorum(self, members)
         }
     }
 

@@ -11,14 +11,15 @@ use crate::replica::snapshot::CibSnapshot;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// A node's own idea of the cluster's state, for external checkers.
+/// A summary of the cluster's state as one node sees it, for external checkers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Belief {
     /// The view in force, if there is one.
     pub view: Option<View>,
     pub quorate: bool,
-    /// The version (`admin_epoch`, `epoch`) and the digest of the committed configuration.
+    /// The `admin_epoch` and `epoch` of the committed configuration.
     pub config: (u64, u64),
+    /// The digest of the committed configuration.
     pub digest: String,
     /// The node is the DC and has nothing left to do.
     pub idle: bool,
@@ -27,6 +28,7 @@ pub struct Belief {
 }
 
 impl Node {
+    /// Summarises the cluster's state as this node sees it.
     pub fn belief(&self) -> Belief {
         let stamp = &self.replica.committed().stamp;
         Belief {
@@ -53,11 +55,12 @@ impl Node {
         self.cluster().awaits_vote()
     }
 
-    /// `None` without a quorum device.
+    /// The state of the connection to the witness; `None` without a quorum device.
     pub fn witness_status(&self) -> Option<rhapsody_witness::client::Status> {
         self.cluster().witness().status()
     }
 
+    /// Whether the witness reports that it cannot write its state.
     pub fn witness_disk_is_failing(&self) -> bool {
         self.cluster().witness().disk_is_failing()
     }
@@ -116,11 +119,16 @@ impl Node {
     /// a lost quorum, a peer that leaves). The counter's lowest bit is set while there is no view.
     pub fn cib_key(&self) -> (u64, u64, u64, u64) {
         let (admin_epoch, epoch) = self.replica.committed().stamp.version();
-        let others = self.counters.views_installed + self.counters.events;
-        (admin_epoch, epoch, self.replica.updates(), 2 * others + u64::from(self.membership.view().is_none()))
+        let other_changes = self.counters.views_installed + self.counters.events;
+        (
+            admin_epoch,
+            epoch,
+            self.replica.updates(),
+            2 * other_changes + u64::from(self.membership.view().is_none()),
+        )
     }
 
-    /// The input that the scheduler would get at this moment.
+    /// The input that the scheduler would get if a transition were computed at this moment.
     pub fn to_plan_for(&self) -> CibSnapshot {
         self.controller_reads().scheduler_input(self.controller.as_ref())
     }
@@ -145,7 +153,7 @@ impl Node {
         self.cluster().sbd_refusal(request)
     }
 
-    /// Checks the internal consistency of each part between two inputs. The error states what should have held.
+    /// Checks the internal consistency of each component between two inputs. The error states what should have held.
     pub fn check_invariants(&self) -> Result<(), &'static str> {
         if self.lifecycle != Lifecycle::Running {
             return Ok(());

@@ -1,7 +1,7 @@
-//! The router. It owns the parts, hands each input to the one that it concerns, and carries out their effects.
+//! The router. It owns the components, hands each input to the one that it concerns, and carries out their effects.
 //!
 //! ```text
-//! Controller, Clients    each part reads only those below it, and changes only itself
+//! Controller, Clients    each component reads only those below it, and changes only itself
 //! Fencer
 //! Watchdog
 //! LocalOperations
@@ -9,12 +9,13 @@
 //! Replica
 //! ```
 //!
-//! This file has the inputs, and the order in which the parts see timers, entries and views. [`wiring`] gives each part
-//! its read access, and [`effects`] routes its effects.
+//! This file has the inputs, and the order in which the components see timers, entries and views. [`wiring`] gives each
+//! component its read access, [`effects`] routes its effects, and [`sending`] passes messages to the other nodes.
 
 mod effects;
 mod inspect;
 mod permits;
+mod sending;
 #[cfg(test)]
 pub(crate) mod testing;
 mod wiring;
@@ -29,7 +30,7 @@ use crate::fencer::Fencer;
 use crate::heartbeat::Beacon;
 use crate::local::LocalOperations;
 use crate::membership::view::{View, ViewId};
-use crate::membership::{Early, Membership, ViewInstalled};
+use crate::membership::{EarlyMessages, Membership, ViewInstalled};
 use crate::outbox::{self, Outbox};
 use crate::replica::Replica;
 use crate::replica::config::Configuration;
@@ -45,7 +46,7 @@ use rhapsody_protocol::{CoreError, EventData, Request, Response};
 use std::collections::VecDeque;
 
 /// The attribute with the program's version, from which status reports mixed versions.
-const PROGRAM: &str = "#program";
+const PROGRAM_ATTRIBUTE: &str = "#program";
 
 /// The maximum rounds of work for one input, each of which may cause another. The bound keeps a call short.
 const ROUNDS_MAX: usize = 1000;
@@ -98,6 +99,7 @@ pub struct Counters {
 }
 
 impl Node {
+    /// Creates a node that waits for its [`Input::Start`].
     pub fn new(config: Config) -> Node {
         let mut transport = Transport::default();
         transport.configure(&config);
@@ -160,7 +162,7 @@ impl Node {
             Input::Request { id, request } => self.route_request(id, request),
             Input::Abandoned { id } => self.clients.abandon(id),
             Input::Reload { id, corosync } => self.clients(|c, cx| c.handle_reload(cx, id, *corosync)),
-            Input::Found(corosync) => self.membership(|m, cx| m.handle_found(cx, &corosync)),
+            Input::Found(corosync) => self.membership(|m, cx| m.handle_discovered_nodelist(cx, &corosync)),
         }
         if self.lifecycle == Lifecycle::Running {
             self.tick();
@@ -169,7 +171,7 @@ impl Node {
             self.send_batches(now.mono_ms);
             self.transport.poll(now.mono_ms, &mut self.outputs);
         }
-        self.replica.free_some();
+        self.replica.free_next_batch();
     }
 
     /// The next output. Drain the outputs after each [`handle`](Self::handle).
@@ -198,13 +200,13 @@ impl Node {
         deadlines.into_iter().flatten().min()
     }
 
-    /// How long after its deadline the node is called, if that is at least `token` (S5).
+    /// How long after its deadline the node is called, if that is at least `token` (invariant S5 in protocol.md).
     fn stall_ms(&self, now: Now) -> Option<u64> {
         let token_ms = self.env.token_ms();
         if now.mono_ms < self.env.now.mono_ms + token_ms {
             return None;
         }
-        Some(now.mono_ms.saturating_sub(self.deadline()?)).filter(|late_ms| *late_ms >= token_ms)
+        Some(now.mono_ms.saturating_sub(self.deadline()?)).filter(|delay_ms| *delay_ms >= token_ms)
     }
 
     fn start(&mut self, start: &Start) {
@@ -221,7 +223,7 @@ impl Node {
         }
         self.membership(|m, cx| m.compare_corosync_confs(cx, start.edited));
         self.publish_disk_health();
-        self.local(|l, cx| l.set_attribute(cx, PROGRAM, Some(&cx.env.config.version)));
+        self.local(|l, cx| l.set_attribute(cx, PROGRAM_ATTRIBUTE, Some(&cx.env.config.version)));
         let text = format!("{} begins", self.env.name(self.env.me()));
         let (incarnation, epoch) = (self.env.config.incarnation, self.replica.committed().stamp.epoch);
         self.output(self.env.event_of(
@@ -231,6 +233,7 @@ impl Node {
         ));
     }
 
+    /// Runs the timers of all components, and repeats that while they sequence new entries.
     fn tick(&mut self) {
         for _ in 0..ROUNDS_MAX {
             self.apply_log();
@@ -275,7 +278,7 @@ impl Node {
         }
     }
 
-    /// Each call sees the effects of those before it.
+    /// Runs the DC's timers. Each is a separate call, so that it sees the effects of those before it.
     fn tick_controller(&mut self) {
         if !self.cluster().is_dc() || self.cluster().awaits_vote() {
             return;
@@ -286,7 +289,7 @@ impl Node {
         if !self.cluster().may_act() {
             return;
         }
-        self.controller(Controller::tick_duties);
+        self.controller(Controller::tick_quorate_timers);
         self.controller(Controller::tick_transition);
         self.controller(Controller::allow_detach);
         self.controller(Controller::leave_without_fencing);
@@ -295,7 +298,7 @@ impl Node {
         self.controller(Controller::tick_waiters);
     }
 
-    /// Hands each sequenced entry to all parts. The controller is last, so that it sees the entry's full result.
+    /// Hands each sequenced entry to all components. The controller is last, so that it sees the entry's full result.
     fn apply_log(&mut self) {
         while let Some((number, entry)) = self.log.next_unapplied() {
             let Some(&View { id: view, dc, .. }) = self.membership.view() else { continue };
@@ -332,12 +335,12 @@ impl Node {
         self.on_view(install.view.id, &installed, early);
     }
 
-    fn on_view(&mut self, view: ViewId, installed: &ViewInstalled, early: Early) {
+    fn on_view(&mut self, view: ViewId, installed: &ViewInstalled, early: EarlyMessages) {
         self.watchdog(Watchdog::on_view);
         for (from, number, entry) in early.entries {
             self.route_entry(from, (view, number), entry);
         }
-        // 1. The controller comes first, because it must be ready for the other parts' submissions.
+        // 1. The controller comes first, because it must be ready for the other components' submissions.
         let incumbent = self.controller.take();
         self.controller = self.cluster().is_dc().then(|| incumbent.unwrap_or_default());
         self.controller(|c, cx| c.on_view(cx, installed));
@@ -403,7 +406,7 @@ impl Node {
             }
             Message::Ordered { view, number, entry } => self.route_entry(from, (view, number), entry),
             Message::Submit { view, submission } => self.route_submission(from, view, submission),
-            Message::Stored { view, stamp, ok } => match self.membership.early(view) {
+            Message::Stored { view, stamp, ok } => match self.membership.early_messages(view) {
                 Some(early) => early.stored.push((from, stamp, ok)),
                 None => self.controller(|c, cx| c.handle_stored(cx, from, view, &stamp, ok)),
             },
@@ -416,7 +419,7 @@ impl Node {
                 self.controller(|c, cx| c.handle_receipt(cx, from, view, number))
             }
             Message::Confirm { view, .. } | Message::Confirmed { view, .. }
-                if !self.cluster().has_kept(from, view) => {}
+                if !self.cluster().has_promised_only_with(from, view) => {}
             Message::Confirm { view, sent } => self.watchdog(|w, cx| w.handle_confirm(cx, from, view, sent)),
             Message::Confirmed { view, sent, stored_detach, absent } => {
                 self.watchdog(|w, cx| w.handle_confirmed(cx, from, view, sent, stored_detach, absent))
@@ -431,7 +434,7 @@ impl Node {
                 self.output(self.env.transition_event(from, number, actions, ended))
             }
             Message::Answer { request, response } => {
-                self.clients(|c, cx| c.handle_answer(cx, request, &response))
+                self.clients(|c, cx| c.handle_response(cx, request, &response))
             }
             Message::NotTaken { view, request } => {
                 self.clients(|c, cx| c.handle_not_taken(cx, view, request))
@@ -445,13 +448,13 @@ impl Node {
     }
 
     fn route_entry(&mut self, from: NodeId, position: Mark, entry: Entry) {
-        if let Some(entry) = self.membership.admit(from, position, self.log.last(), entry) {
+        if let Some(entry) = self.membership.admit_entry(from, position, self.log.last(), entry) {
             self.log.append(entry);
         }
     }
 
     fn route_submission(&mut self, from: NodeId, view: ViewId, submission: Submission) {
-        if let Some(early) = self.membership.early(view) {
+        if let Some(early) = self.membership.early_messages(view) {
             return early.submissions.push((from, submission));
         }
         let is_current =
@@ -459,12 +462,14 @@ impl Node {
         match submission {
             Submission::Entry(entry) if is_current => self.controller(|c, cx| c.handle_submitted(cx, entry)),
             Submission::Entry(_) => {}
-            Submission::Request { request, json, made } if is_current => match Request::from_json(&json) {
-                Ok(asked) => {
-                    self.controller(|c, cx| c.handle_request(cx, Origin { node: from, request }, asked, made))
+            Submission::Request { request, json, made: prepared } if is_current => {
+                match Request::from_json(&json) {
+                    Ok(parsed) => self.controller(|c, cx| {
+                        c.handle_request(cx, Origin { node: from, request }, parsed, prepared)
+                    }),
+                    Err(_) => self.counters.unreadable += 1,
                 }
-                Err(_) => self.counters.unreadable += 1,
-            },
+            }
             Submission::Request { request, .. } => self.send(from, &Message::NotTaken { view, request }),
         }
     }
@@ -483,6 +488,7 @@ impl Node {
         }
     }
 
+    /// Responds from the local state where possible, and forwards all other requests to the DC.
     fn route_request(&mut self, id: u64, request: Request) {
         let response = match request {
             Request::Snapshot => Response::Snapshot { cib: self.cib().to_xml() },
@@ -531,8 +537,8 @@ impl Node {
 
     fn report_capacity(&mut self) {
         let dc = self.membership.view().map(|view| view.dc).filter(|dc| *dc != self.env.me());
-        if let Some((dc, own)) = dc.zip(self.capacities.get(self.env.me())) {
-            self.send(dc, &Message::Capacity(own));
+        if let Some((dc, capacity)) = dc.zip(self.capacities.get(self.env.me())) {
+            self.send(dc, &Message::Capacity(capacity));
         }
     }
 }

@@ -1,12 +1,13 @@
-//! The interface for [permits](crate::permit), and the routes between the parts that ask for and grant them.
+//! The interface for [permits](crate::permit), and the routing of messages between the component that requests a permit
+//! (`fencer`) and the one that grants it (`local`).
 
 use super::Node;
 use crate::permit::{PermitEvent, PermitKind, PermitMessage};
 use crate::{NodeId, format};
 
 impl Node {
-    /// Asks for a permit to call the resource's agent for at most `timeout_ms`. Like a release, it takes effect with the
-    /// next input.
+    /// Requests a permit to call the resource's agent for at most `timeout_ms`, and returns the request's id. Like a
+    /// release, the request takes effect with the next input.
     pub fn request_permit(&mut self, resource: &str, kind: PermitKind, timeout_ms: u64) -> u64 {
         self.fencer.request_permit(self.env.config.incarnation, resource, kind, timeout_ms)
     }

@@ -163,21 +163,25 @@ impl SingleNode {
         self.run_transition_until(actions, None);
     }
 
+    /// Like `run_transition`, for a transition that asks for a recheck at this time in seconds since 1970.
     pub fn run_transition_until(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
         self.settle();
         self.node.controller(|c, cx| c.abort_transition(cx, "the test has another transition"));
+        // Longer than the DC waits for the operations of an aborted transition.
         self.advance(1100);
-        self.answer(actions, recheck_at);
+        self.complete_schedule(actions, recheck_at);
     }
 
+    /// Responds to scheduler requests with empty transitions until the node makes no more.
     fn settle(&mut self) {
         while self.schedule_request.is_some() {
-            self.answer(Vec::new(), None);
+            self.complete_schedule(Vec::new(), None);
             self.advance(100);
         }
     }
 
-    pub fn answer(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
+    /// Responds to the pending scheduler request with a transition of these actions.
+    pub fn complete_schedule(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
         let (request, ..) = self.schedule_request.take().expect("the node has called the scheduler");
         let transition = Transition { actions, recheck_at, ..Transition::default() };
         self.handle(Input::Scheduled {
@@ -220,10 +224,10 @@ pub fn action(id: u32, task: &str, resource: &str, params: &str) -> Action {
     if interval != "0" {
         params.insert("CRM_meta_interval".into(), interval.into());
     }
-    let cluster = matches!(task, "lrm_delete" | "clear_failcount");
+    let is_cluster_action = matches!(task, "lrm_delete" | "clear_failcount");
     Action {
         id: ActionId(id),
-        kind: if cluster { ActionKind::Cluster } else { ActionKind::Resource },
+        kind: if is_cluster_action { ActionKind::Cluster } else { ActionKind::Resource },
         task: task.into(),
         key: format!("{resource}_{task}_{interval}"),
         internal_key: None,

@@ -1,8 +1,8 @@
-//! Gives each part read access to the others for the duration of a call.
+//! Gives each component read access to the others for the duration of a call.
 
 use super::Node;
 use crate::clients::Clients;
-use crate::context::PartContext;
+use crate::context::ComponentContext;
 use crate::controller::Controller;
 use crate::fencer::Fencer;
 use crate::local::LocalOperations;
@@ -11,7 +11,7 @@ use crate::replica::{Replica, Replicated};
 use crate::watchdog::Watchdog;
 use crate::{clients, controller, fencer, local, membership, replica, watchdog};
 
-/// Builds a part's read-only context. As a macro it borrows single fields, so the part itself stays mutable.
+/// Builds a component's read-only context. As a macro it borrows single fields, so the component itself stays mutable.
 macro_rules! reads {
     ($node:ident, replicated) => {
         Replicated { env: &$node.env, replica: &$node.replica }
@@ -104,9 +104,9 @@ impl Node {
                 .two_node_peer()
                 .map_or(0, |peer| self.transport.peer_incarnation(peer)),
         };
-        let mut cx = PartContext::new(self.env.now, reads);
+        let mut cx = ComponentContext::new(self.env.now, reads);
         let result = call(&mut self.replica, &mut cx);
-        self.carry_out(cx.into_emitted(), Node::replica_effect);
+        self.dispatch_effects(cx.into_emitted(), Node::replica_effect);
         result
     }
 
@@ -114,9 +114,9 @@ impl Node {
         &mut self,
         call: impl FnOnce(&mut Membership, &mut membership::Context) -> T,
     ) -> T {
-        let mut cx = PartContext::new(self.env.now, reads!(self, membership));
+        let mut cx = ComponentContext::new(self.env.now, reads!(self, membership));
         let result = call(&mut self.membership, &mut cx);
-        self.carry_out(cx.into_emitted(), Node::membership_effect);
+        self.dispatch_effects(cx.into_emitted(), Node::membership_effect);
         result
     }
 
@@ -124,38 +124,38 @@ impl Node {
         &mut self,
         call: impl FnOnce(&mut LocalOperations, &mut local::Context) -> T,
     ) -> T {
-        let mut cx = PartContext::new(self.env.now, reads!(self, local));
+        let mut cx = ComponentContext::new(self.env.now, reads!(self, local));
         let result = call(&mut self.local, &mut cx);
-        self.carry_out(cx.into_emitted(), Node::local_effect);
+        self.dispatch_effects(cx.into_emitted(), Node::local_effect);
         result
     }
 
     pub(super) fn watchdog(&mut self, call: impl FnOnce(&mut Watchdog, &mut watchdog::Context)) {
-        let mut cx = PartContext::new(self.env.now, reads!(self, watchdog));
+        let mut cx = ComponentContext::new(self.env.now, reads!(self, watchdog));
         call(&mut self.watchdog, &mut cx);
-        self.carry_out(cx.into_emitted(), Node::watchdog_effect);
+        self.dispatch_effects(cx.into_emitted(), Node::watchdog_effect);
     }
 
     pub(super) fn fencer<T>(&mut self, call: impl FnOnce(&mut Fencer, &mut fencer::Context) -> T) -> T {
-        let mut cx = PartContext::new(self.env.now, reads!(self, fencer));
+        let mut cx = ComponentContext::new(self.env.now, reads!(self, fencer));
         let result = call(&mut self.fencer, &mut cx);
-        self.carry_out(cx.into_emitted(), Node::fencer_effect);
+        self.dispatch_effects(cx.into_emitted(), Node::fencer_effect);
         result
     }
 
     pub(super) fn clients<T>(&mut self, call: impl FnOnce(&mut Clients, &mut clients::Context) -> T) -> T {
-        let mut cx = PartContext::new(self.env.now, reads!(self, clients));
+        let mut cx = ComponentContext::new(self.env.now, reads!(self, clients));
         let result = call(&mut self.clients, &mut cx);
-        self.carry_out(cx.into_emitted(), Node::clients_effect);
+        self.dispatch_effects(cx.into_emitted(), Node::clients_effect);
         result
     }
 
     /// Does nothing unless this node is the DC.
     pub(super) fn controller(&mut self, call: impl FnOnce(&mut Controller, &mut controller::Context)) {
         let Some(controller) = &mut self.controller else { return };
-        let mut cx = PartContext::new(self.env.now, reads!(self, controller));
+        let mut cx = ComponentContext::new(self.env.now, reads!(self, controller));
         call(controller, &mut cx);
-        self.carry_out(cx.into_emitted(), Node::controller_effect);
+        self.dispatch_effects(cx.into_emitted(), Node::controller_effect);
     }
 }
 
@@ -164,13 +164,13 @@ mod tests {
     use std::path::Path;
 
     #[test]
-    fn no_part_refers_to_a_higher_one() {
+    fn no_component_refers_to_a_higher_one() {
         let layers =
             ["replica", "membership", "local", "watchdog", "fencer", "controller", "clients", "node"];
-        for (i, part) in layers[..layers.len() - 1].iter().enumerate() {
+        for (i, component) in layers[..layers.len() - 1].iter().enumerate() {
             let higher =
                 regex::Regex::new(&format!(r"\bNode\b|\b({})::", layers[i + 1..].join("|"))).unwrap();
-            let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(part).read_dir().unwrap();
+            let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(component).read_dir().unwrap();
             for path in files.map(|file| file.unwrap().path()).filter(|path| path.is_file()) {
                 // `View` and `ViewId` are plain data.
                 let source = std::fs::read_to_string(&path).unwrap().replace("membership::view", "");

@@ -1,4 +1,5 @@
-//! The test marks of version 0.2.0. A newer mark has only a name: see `coverage` and `bugs`.
+//! The planted bugs and coverage marks that version 0.2.0 exported as enums. Newer ones are identified only by their
+//! names: see `bugs` and `coverage`.
 
 /// Declares an enum whose variants stand for the marks of the same names.
 macro_rules! marks {

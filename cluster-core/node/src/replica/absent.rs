@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 pub(crate) const ABSENCE_MS: u64 = 10 * 60_000;
 
 /// The key prefix for the states of detached nodes. They also survive a clean shutdown of this node.
-const DETACHED: &str = "away/";
+const DETACHED_PREFIX: &str = "away/";
 
 #[derive(Serialize, Deserialize)]
 struct DetachedNode {
@@ -26,7 +26,7 @@ struct DetachedNode {
 
 /// The key for the state of a two-node cluster's peer that has shut down or was fenced. It is saved until the peer is
 /// seen again.
-const PARTNER_DOWN: &str = "partner-down";
+const PEER_DOWN_KEY: &str = "partner-down";
 
 impl Replica {
     pub(super) fn save_detached(&mut self, cx: &mut Context) {
@@ -41,13 +41,13 @@ impl Replica {
         self.detached = detached.keys().copied().collect();
         let saved = detached.into_iter().map(|(id, state)| (id, Some(state)));
         for (id, value) in saved.chain(returned.into_iter().map(|id| (id, None))) {
-            cx.remember(format!("{KEPT}{DETACHED}{id}"), value);
+            cx.remember(format!("{KEPT}{DETACHED_PREFIX}{id}"), value);
         }
     }
 
     pub(super) fn restore_detached(&mut self, cx: &Reads, remembered: &BTreeMap<String, Vec<u8>>) {
         for (key, value) in remembered {
-            let id = key.strip_prefix(KEPT).and_then(|key| key.strip_prefix(DETACHED)?.parse().ok());
+            let id = key.strip_prefix(KEPT).and_then(|key| key.strip_prefix(DETACHED_PREFIX)?.parse().ok());
             let Some((id, awaited)) = id.zip(kept::read::<DetachedNode>(value)) else { continue };
             self.detached.insert(id);
             if cx.now.mono_ms < awaited.until {
@@ -64,11 +64,11 @@ impl Replica {
             !state.member && !state.detached && !state.expected && state.incarnation >= incarnation
         };
         let value = self.status.nodes.get(&id).filter(is_down).map(|state| kept::write(&(id, state)));
-        cx.remember(PARTNER_DOWN, value);
+        cx.remember(PEER_DOWN_KEY, value);
     }
 
     pub(super) fn restore_peer_down(&mut self, cx: &Reads, remembered: &BTreeMap<String, Vec<u8>>) {
-        let down = remembered.get(PARTNER_DOWN).filter(|_| cx.config.corosync.nodes.len() == 2);
+        let down = remembered.get(PEER_DOWN_KEY).filter(|_| cx.config.corosync.nodes.len() == 2);
         self.status.nodes.extend(down.and_then(|value| kept::read::<(NodeId, NodeState)>(value)));
     }
 

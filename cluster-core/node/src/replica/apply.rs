@@ -82,8 +82,8 @@ impl Replica {
             Entry::FenceHistoryCleaned { target } => {
                 // The daemon removes imported entries from its disk when it sees this event.
                 if self.status.fencings.has_imported() {
-                    let of = target.as_deref().unwrap_or("all nodes");
-                    let text = format!("the fencing history of {of} was cleaned up");
+                    let targets = target.as_deref().unwrap_or("all nodes");
+                    let text = format!("the fencing history of {targets} was cleaned up");
                     cx.event(text, EventData::FenceHistoryCleaned { node: target.clone() });
                 }
                 self.status.fencings.clean(target.as_deref());
@@ -129,7 +129,7 @@ impl Replica {
     fn prepare(&mut self, cx: &mut Context, stamp: &Stamp, change: &Change) {
         // The DC has built the configuration, so it is already staged there.
         if self.staged.as_ref().is_none_or(|s| s.stamp != *stamp) {
-            let made = match change {
+            let built = match change {
                 Change::Whole(xml) => Cib::parse(xml).ok(),
                 Change::Patch(text) => {
                     let mut cib = self.committed.cib.clone();
@@ -139,7 +139,7 @@ impl Replica {
                     })
                 }
             };
-            let next = made.map(|cib| Configuration::new(cib, stamp.made_in, Some(&self.committed.lineage)));
+            let next = built.map(|cib| Configuration::new(cib, stamp.made_in, Some(&self.committed.lineage)));
             let Some(next) = next.filter(|next| next.stamp == *stamp) else {
                 return cx.emit(Effect::Diverged);
             };
@@ -174,7 +174,7 @@ impl Replica {
             self.status.fence(former, last, touched);
         }
         if self.status.fence(node, incarnation, touched) {
-            self.spent.take(before, &self.status);
+            self.spent.defer(before, &self.status);
             let name = cx.name(node);
             cx.event(format!("{name} is fenced"), EventData::Fenced { node: name });
             // A fabric-fenced node keeps running, and may outlast every process that knows of its fencing.

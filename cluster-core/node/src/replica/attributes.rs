@@ -11,6 +11,7 @@ use rhapsody_protocol::PRIVATE;
 /// The prefix of a dampened attribute. The value is the delay in milliseconds, then `=VALUE` unless it is a deletion.
 pub(crate) const DAMPENED: &str = "#held-";
 
+/// Splits the value of a dampened attribute into the delay and the pending value.
 pub(crate) fn parse_dampened(encoded: &str) -> (u64, Option<&str>) {
     let (delay, value) =
         encoded.split_once('=').map_or((encoded, None), |(delay, value)| (delay, Some(value)));
@@ -37,19 +38,20 @@ impl NodeState {
         let written = self.attributes.get(name).map(String::as_str);
         let is_private =
             delay_ms == PRIVATE || self.dampened(name).is_some_and(|(delay, _)| delay == PRIVATE);
-        let (now, later) = match value {
+        let (in_cib, dampened) = match value {
             Some(value) if is_private => (written, Some(format!("{PRIVATE}={value}"))),
             _ if is_private || delay_ms == 0 || value == written => (value, None),
             Some(value) => (written, Some(format!("{delay_ms}={value}"))),
             None => (written, Some(delay_ms.to_string())),
         };
-        let both = [(name.to_owned(), now.map(str::to_owned)), (format!("{DAMPENED}{name}"), later)];
-        both.into_iter().filter(|(name, value)| self.attributes.get(name) != value.as_ref()).collect()
+        let updates = [(name.to_owned(), in_cib.map(str::to_owned)), (format!("{DAMPENED}{name}"), dampened)];
+        updates.into_iter().filter(|(name, value)| self.attributes.get(name) != value.as_ref()).collect()
     }
 }
 
 impl Replicated<'_> {
-    /// The fail count and last-failure attributes after this result. `start_is_fatal` overrides the cluster property.
+    /// The fail count and last-failure attributes after this result. `start_is_fatal` overrides
+    /// `start-failure-is-fatal`, and `before` looks up an attribute's current value.
     pub fn fail_count_updates<'a>(
         &self,
         outcome: &Outcome,
@@ -57,19 +59,24 @@ impl Replicated<'_> {
         before: impl Fn(&str) -> Option<&'a String>,
     ) -> Vec<(String, String)> {
         let record = &outcome.record;
-        let counts = record.interval_ms > 0
+        let is_counted = record.interval_ms > 0
             || matches!(
                 record.task,
                 Task::Start | Task::Stop | Task::Promote | Task::Demote | Task::ReportedFailure
             );
         // A degraded result is shown as a failure, but the resource is running in the expected role.
-        let runs = record.status == ExecStatus::Done
+        let is_only_degraded = record.status == ExecStatus::Done
             && matches!(
                 (record.rc, record.expected()),
                 (OcfCode::Degraded, OcfCode::Success)
                     | (OcfCode::DegradedPromoted, OcfCode::Success | OcfCode::Promoted)
             );
-        if !outcome.failed || runs || !counts || !outcome.recorded || record.status == ExecStatus::Cancelled {
+        if !outcome.failed
+            || is_only_degraded
+            || !is_counted
+            || !outcome.recorded
+            || record.status == ExecStatus::Cancelled
+        {
             cover!(FailedMigrationNotCounted, outcome.failed && record.task.is_migration());
             return Vec::new();
         }
@@ -77,8 +84,8 @@ impl Replicated<'_> {
         if outcome.answers && record.task != Task::Stop && self.is_provisional(&outcome.resource.id) {
             return Vec::new();
         }
-        let what = format!("{}#{}_{}", outcome.resource.id, record.task, record.interval_ms);
-        let name = format!("fail-count-{what}");
+        let suffix = format!("{}#{}_{}", outcome.resource.id, record.task, record.interval_ms);
+        let name = format!("fail-count-{suffix}");
         let start_is_fatal =
             || start_is_fatal.unwrap_or_else(|| self.options().flag("start-failure-is-fatal"));
         let fatal = record.task == Task::Stop || (record.task == Task::Start && start_is_fatal());
@@ -88,7 +95,7 @@ impl Replicated<'_> {
         };
         // `last-failure` is the end of the operation. With its start, one that hangs for longer than its
         // `failure-timeout` would never count.
-        vec![(name, count), (format!("last-failure-{what}"), self.wall_s().to_string())]
+        vec![(name, count), (format!("last-failure-{suffix}"), self.wall_s().to_string())]
     }
 
     /// The entries that clear a resource's failures on a node: all, or those of one operation (`monitor_10000`).

@@ -23,6 +23,7 @@ pub struct Stamp {
 }
 
 impl Stamp {
+    /// The `admin_epoch` and the `epoch`.
     pub fn version(&self) -> (u64, u64) {
         (self.admin_epoch, self.epoch)
     }
@@ -60,7 +61,7 @@ const LINEAGE_MAX: usize = 100;
 
 impl Ancestor {
     fn of(stamp: &Stamp) -> Ancestor {
-        Ancestor { made_in: stamp.made_in, version: stamp.version(), digest: short(&stamp.digest) }
+        Ancestor { made_in: stamp.made_in, version: stamp.version(), digest: digest_prefix(&stamp.digest) }
     }
 
     fn revision(&self) -> Revision {
@@ -78,6 +79,7 @@ impl Ancestor {
 }
 
 impl Lineage {
+    /// Appends a version. It replaces an earlier one of the same view.
     pub fn push(&mut self, stamp: &Stamp) {
         if self.contains(stamp) {
             return;
@@ -108,31 +110,40 @@ impl Lineage {
         self.0.splice(..replaced, [origin]);
     }
 
+    /// Whether `stamp` is an ancestor, or an earlier version of an ancestor's view.
     pub fn contains(&self, stamp: &Stamp) -> bool {
-        let wanted = Ancestor::of(stamp);
-        self.0.iter().any(|one| *one == wanted || (one.shares_view(&wanted) && one.version > wanted.version))
+        let candidate = Ancestor::of(stamp);
+        self.0.iter().any(|ancestor| {
+            *ancestor == candidate
+                || (ancestor.shares_view(&candidate) && ancestor.version > candidate.version)
+        })
     }
 
     /// Whether both have had the same configuration at the end of one view.
     pub(crate) fn is_related_to(&self, other: &Lineage) -> bool {
-        self.0.iter().any(|one| one.made_in.counter > 0 && other.0.contains(one))
+        self.0.iter().any(|ancestor| ancestor.made_in.counter > 0 && other.0.contains(ancestor))
     }
 
     /// The configuration's version at the end of a view.
     pub fn version_in(&self, view: ViewId) -> Option<(u64, u64)> {
-        self.0.iter().rev().find(|one| one.made_in <= view).map(|one| one.version)
+        self.0.iter().rev().find(|ancestor| ancestor.made_in <= view).map(|ancestor| ancestor.version)
     }
 
     /// Like [`version_in`](Self::version_in), but ignores versions that changed nothing else.
     pub(crate) fn last_change_in(&self, view: ViewId) -> Option<(u64, u64)> {
-        let mut ancestors = self.0.iter().rev().skip_while(|one| one.made_in > view).peekable();
+        let mut ancestors = self.0.iter().rev().skip_while(|ancestor| ancestor.made_in > view).peekable();
         let digest = ancestors.peek()?.digest;
-        ancestors.take_while(|one| one.digest == digest).last().map(|one| one.version)
+        ancestors.take_while(|ancestor| ancestor.digest == digest).last().map(|ancestor| ancestor.version)
     }
 
     /// The configuration's revision at the end of a view, for the witness.
     pub fn revision_in(&self, view: ViewId) -> Revision {
-        self.0.iter().rev().find(|one| one.made_in <= view).map(Ancestor::revision).unwrap_or_default()
+        self.0
+            .iter()
+            .rev()
+            .find(|ancestor| ancestor.made_in <= view)
+            .map(Ancestor::revision)
+            .unwrap_or_default()
     }
 
     /// Whether `stamp` is an ancestor and was the last version of its view. An earlier version may have been rolled
@@ -150,7 +161,8 @@ impl Lineage {
     }
 }
 
-fn short(digest: &str) -> u64 {
+/// The first 64 bits of a hexadecimal digest.
+fn digest_prefix(digest: &str) -> u64 {
     u64::from_str_radix(digest.get(..16).unwrap_or("0"), 16).unwrap_or(0)
 }
 
@@ -225,7 +237,9 @@ pub struct Configuration {
     pub lineage: Lineage,
 }
 
+/// The released name of [`Configuration`].
 pub type Held = Configuration;
+/// The released name of [`PersistentState`].
 pub type Beside = PersistentState;
 
 impl Configuration {
@@ -241,6 +255,7 @@ impl Configuration {
         Configuration { cib, stamp, lineage }
     }
 
+    /// The form in which the configuration is written to disk.
     pub fn document(&self, persistent: &PersistentState) -> crate::Document {
         let meta =
             Meta { stamp: self.stamp.clone(), lineage: self.lineage.clone(), persistent: persistent.clone() };

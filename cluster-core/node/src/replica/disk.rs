@@ -10,7 +10,8 @@ use rhapsody_protocol::EventData;
 
 /// A disk that takes longer counts as failing, and is not waited for if the others are enough.
 pub const SLOW_MS: u64 = 2000;
-/// How long a change waits for disks that it cannot do without. Clients wait a minute for their answer.
+/// How long a change waits for disks that it cannot do without. It is below the minute that clients wait for a
+/// response.
 pub(crate) const STALL_MS: u64 = 50_000;
 /// How many view numbers each write reserves. After a power cut they count as promised.
 pub(crate) const VIEWS_AHEAD: u64 = 20;
@@ -118,6 +119,7 @@ impl Replica {
         cx.remember(WITHDRAWN, value);
     }
 
+    /// Saves the committed configuration with the executor while the disk lacks it, and deletes that copy afterwards.
     pub(super) fn save_unstored(&mut self, cx: &mut Context) {
         let (configuration, disk) = (&self.committed, &mut self.disk);
         let lags =
@@ -130,6 +132,7 @@ impl Replica {
         }
     }
 
+    /// Loads the configuration from disk. Returns the highest view that an earlier process may have promised.
     pub(super) fn load_stored(&mut self, cx: &mut Context, start: &Start) -> ViewId {
         self.disk.persistent.lost = start.lost;
         self.disk.persistent.added = start.added;
@@ -176,7 +179,7 @@ impl Replica {
         let is_being_written = disk
             .writing
             .as_ref()
-            .is_some_and(|w| w.stamp == stamp && !disk.persistent.differs(&w.persistent));
+            .is_some_and(|writing| writing.stamp == stamp && !disk.persistent.differs(&writing.persistent));
         if is_stored || is_being_written {
             return;
         }
@@ -185,7 +188,7 @@ impl Replica {
         let disk = &mut self.disk;
         disk.next_seq += 1;
         let seq = disk.next_seq;
-        let since = disk.writing.as_ref().map_or(cx.now.mono_ms, |w| w.since);
+        let since = disk.writing.as_ref().map_or(cx.now.mono_ms, |writing| writing.since);
         disk.writing = Some(Writing { seq, stamp, persistent, since });
         disk.retry_at = None;
         cx.output(Output::Persist { seq, document });
@@ -194,14 +197,14 @@ impl Replica {
     /// Returns false if a later write has replaced this one. Otherwise `after_write` must follow.
     pub fn handle_persisted(&mut self, cx: &mut Context, seq: u64, result: Result<(), String>) -> bool {
         let disk = &mut self.disk;
-        let Some(writing) = disk.writing.take_if(|w| w.seq == seq) else { return false };
+        let Some(writing) = disk.writing.take_if(|writing| writing.seq == seq) else { return false };
         let stamp = writing.stamp;
         match result {
             Ok(()) => {
                 disk.stored = Some(stamp.clone());
                 disk.persisted = writing.persistent;
-                let healed = std::mem::replace(&mut disk.broken, false);
-                if healed {
+                let was_failing = std::mem::replace(&mut disk.broken, false);
+                if was_failing {
                     cx.event("the disk takes changes again", EventData::Disk { ok: true });
                     cx.emit(Effect::DiskHealthChanged);
                 }
@@ -209,8 +212,8 @@ impl Replica {
             }
             Err(text) => {
                 disk.retry_at = Some(cx.now.mono_ms + RETRY_MS);
-                let first = !std::mem::replace(&mut disk.broken, true);
-                if first {
+                let is_first_failure = !std::mem::replace(&mut disk.broken, true);
+                if is_first_failure {
                     cx.event(
                         format!("the configuration cannot be stored: {text}"),
                         EventData::Disk { ok: false },
@@ -226,8 +229,9 @@ impl Replica {
     /// A node that lost data votes again once its disk has a quorum's configuration.
     pub fn finish_recovery(&mut self, cx: &mut Context) {
         let disk = &self.disk;
-        let has_configuration =
-            [&self.committed, self.newest()].iter().any(|h| disk.stored.as_ref() == Some(&h.stamp));
+        let has_configuration = [&self.committed, self.newest()]
+            .iter()
+            .any(|configuration| disk.stored.as_ref() == Some(&configuration.stamp));
         if disk.persistent.lost && has_configuration && cx.quorate {
             cover!(RecoveredNodeVotesAgain);
             self.disk.persistent.lost = false;
@@ -252,7 +256,7 @@ impl Replica {
     }
 
     fn is_disk_slow(&self, cx: &Reads) -> bool {
-        self.disk.writing.as_ref().is_some_and(|w| cx.now.mono_ms >= w.since + SLOW_MS)
+        self.disk.writing.as_ref().is_some_and(|writing| cx.now.mono_ms >= writing.since + SLOW_MS)
     }
 
     pub fn tick(&mut self, cx: &mut Context) {
@@ -272,7 +276,7 @@ impl Replica {
 
     pub fn deadline(&self) -> Option<u64> {
         let disk = &self.disk;
-        let slow = disk.writing.as_ref().filter(|_| !disk.broken).map(|w| w.since + SLOW_MS);
+        let slow = disk.writing.as_ref().filter(|_| !disk.broken).map(|writing| writing.since + SLOW_MS);
         [slow, disk.retry_at].into_iter().flatten().min()
     }
 
@@ -327,7 +331,7 @@ impl Replica {
 impl Disk {
     pub(super) fn check_invariants(&self) -> Checked {
         ensure(
-            self.writing.as_ref().is_none_or(|w| w.seq == self.next_seq),
+            self.writing.as_ref().is_none_or(|writing| writing.seq == self.next_seq),
             "only the latest write is awaited",
         )?;
         ensure(

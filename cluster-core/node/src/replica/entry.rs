@@ -21,45 +21,21 @@ pub enum Entry {
     /// An operation has ended.
     Outcome(Box<Outcome>),
     /// Erases a resource's whole history on a node, or one slot of it.
-    Forget {
-        node: NodeId,
-        resource: String,
-        slot: Option<String>,
-        transition_key: Option<String>,
-    },
-    Attribute {
-        node: NodeId,
-        name: String,
-        value: Option<String>,
-    },
+    Forget { node: NodeId, resource: String, slot: Option<String>, transition_key: Option<String> },
+    /// Sets a transient attribute of a node. `None` deletes it.
+    Attribute { node: NodeId, name: String, value: Option<String> },
     /// Sets attributes of a ticket. `None` deletes the ticket.
-    Ticket {
-        ticket: String,
-        values: Option<BTreeMap<String, Option<String>>>,
-    },
+    Ticket { ticket: String, values: Option<BTreeMap<String, Option<String>>> },
     /// A revocation or standby by a partition that may not decide for the cluster. Since version 3.
-    TicketRestricted {
-        ticket: String,
-        values: BTreeMap<String, Option<String>>,
-    },
+    TicketRestricted { ticket: String, values: BTreeMap<String, Option<String>> },
     /// The fencing of this incarnation is confirmed.
-    Fenced {
-        node: NodeId,
-        incarnation: Incarnation,
-    },
+    Fenced { node: NodeId, incarnation: Incarnation },
     /// The state of a fencing operation, from its owner. `None`: it was cancelled.
-    FenceEvent {
-        key: fencings::Key,
-        event: Option<Box<FenceEvent>>,
-    },
+    FenceEvent { key: fencings::Key, event: Option<Box<FenceEvent>> },
     /// The fencing history of a target was cleaned up; `None` stands for all targets.
-    FenceHistoryCleaned {
-        target: Option<String>,
-    },
+    FenceHistoryCleaned { target: Option<String> },
     /// The node's resources are stopped, and it may shut down.
-    Dismiss {
-        node: NodeId,
-    },
+    Dismiss { node: NodeId },
     /// This incarnation detaches and leaves its resources running, or stops counting as detached.
     Away {
         node: NodeId,
@@ -68,10 +44,7 @@ pub enum Entry {
         detached: bool,
     },
     /// The node has shut down cleanly.
-    Left {
-        node: NodeId,
-        incarnation: Incarnation,
-    },
+    Left { node: NodeId, incarnation: Incarnation },
     /// A new configuration, to be put on disk and then acknowledged.
     Prepare {
         stamp: Stamp,
@@ -81,31 +54,20 @@ pub enum Entry {
         origin: Option<Origin>,
     },
     /// The prepared configuration is in force.
-    Commit {
-        stamp: Stamp,
-    },
+    Commit { stamp: Stamp },
     /// The prepared configuration is rolled back, because too few disks have it.
-    Withdraw {
-        stamp: Stamp,
-    },
+    Withdraw { stamp: Stamp },
     /// Another corosync.conf is in force.
     #[serde(rename = "Layout")]
     CorosyncConf(Box<CorosyncConf>),
     /// An administrator has set the expected votes.
-    ExpectedVotes {
-        votes: u32,
-    },
+    ExpectedVotes { votes: u32 },
     /// For `last_man_standing`: only the votes of these nodes count from this entry on.
-    Standing {
-        nodes: BTreeSet<NodeId>,
-    },
+    Standing { nodes: BTreeSet<NodeId> },
     /// An administrator has cancelled `wait_for_all`, and any wait for nodes with newer data.
     StopWaiting,
     /// This member's disk has failed to store a change, or works again.
-    Persisting {
-        node: NodeId,
-        ok: bool,
-    },
+    Persisting { node: NodeId, ok: bool },
 }
 
 /// One action for one node.
@@ -175,13 +137,14 @@ impl Intent {
 
     /// The source and the target, if the operation is part of a live migration.
     pub fn migration(&self) -> Option<(String, String)> {
-        let of = |name: &str| self.params.get(name).cloned();
-        let both = of("CRM_meta_migrate_source").zip(of("CRM_meta_migrate_target"));
+        let param = |name: &str| self.params.get(name).cloned();
+        let endpoints = param("CRM_meta_migrate_source").zip(param("CRM_meta_migrate_target"));
         // The stop and the start around a migration have these parameters too.
-        both.filter(|_| self.task.is_migration())
+        endpoints.filter(|_| self.task.is_migration())
     }
 }
 
+/// The result of an operation on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome {
     pub node: NodeId,
@@ -190,6 +153,7 @@ pub struct Outcome {
     pub record: OpRecord,
     /// The result differs from the expected one.
     pub failed: bool,
+    /// The result is written into the history.
     pub recorded: bool,
     /// This is the result of an intent, and not a later result of a recurring operation.
     pub answers: bool,
@@ -205,10 +169,12 @@ impl Outcome {
     }
 }
 
+/// How a new configuration is sent to the members.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
     /// Patchset format 2, made from the version before.
     Patch(String),
+    /// The whole XML.
     Whole(String),
 }
 
@@ -226,4 +192,5 @@ pub(crate) fn digest_of(params: &BTreeMap<String, String>, interval_ms: u64) -> 
     digest::op_digest(params.filter(|(name, _)| digest::in_op_digest(name, recurring)))
 }
 
+/// Pacemaker's default for an action without a timeout.
 const TIMEOUT_DEFAULT_MS: u64 = 20_000;

@@ -15,6 +15,7 @@ use std::ops::{Deref, DerefMut};
 /// `u64::MAX` minus its id instead.
 pub type Mark = (ViewId, u64);
 
+/// A node's operation histories and transient attributes, either whole or as a difference to an earlier version.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Facts {
     /// `None` if the state was changed locally, so that no other node has this version.
@@ -73,28 +74,30 @@ impl Shared<Facts> {
         self.difference.is_none()
     }
 
-    /// An encoding that contains only the mark.
+    /// Encodes the facts as only their mark, for a receiver that has this version.
     pub fn named(&self) -> Shared<Facts> {
         Facts { mark: self.mark, base: self.mark, ..Facts::default() }.into()
     }
 
-    /// The shortest encoding for a receiver that has this mark.
-    pub fn told_to(&self, has: Option<Mark>) -> Shared<Facts> {
+    /// Encodes the facts as briefly as possible for a receiver whose copy has this mark.
+    pub fn told_to(&self, receiver_mark: Option<Mark>) -> Shared<Facts> {
         match &self.difference {
-            _ if has.is_some() && has == self.mark => self.named(),
-            Some(difference) if has.is_some() && has == difference.base => difference.clone(),
+            _ if receiver_mark.is_some() && receiver_mark == self.mark => self.named(),
+            Some(difference) if receiver_mark.is_some() && receiver_mark == difference.base => {
+                difference.clone()
+            }
             _ => self.clone(),
         }
     }
 
-    /// Decodes against the local copy. Returns `None` if that is not the base of the difference.
-    pub fn heard(&self, mine: Option<&Shared<Facts>>) -> Option<Shared<Facts>> {
+    /// Decodes received facts against the local copy. Returns `None` if that is not the base of the difference.
+    pub fn heard(&self, local: Option<&Shared<Facts>>) -> Option<Shared<Facts>> {
         let Some(base) = self.base else { return Some(self.clone()) };
-        let mine = mine.filter(|mine| mine.mark == Some(base) && mine.base.is_none())?;
+        let local = local.filter(|local| local.mark == Some(base) && local.base.is_none())?;
         if self.mark == Some(base) {
-            return Some(mine.clone());
+            return Some(local.clone());
         }
-        let mut resources = mine.resources.clone();
+        let mut resources = local.resources.clone();
         resources.retain(|id, _| !self.gone.contains(id));
         resources.extend(self.resources.iter().map(|(id, history)| (id.clone(), history.clone())));
         let difference = Some(self.clone());

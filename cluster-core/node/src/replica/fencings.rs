@@ -17,6 +17,7 @@ const IMPORTED: NodeId = 0;
 /// The owner, and its number for the operation.
 pub type Key = (NodeId, u64);
 
+/// The cluster's pending and finished fencing operations.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fencings {
     events: BTreeMap<Key, FenceEvent>,
@@ -25,7 +26,7 @@ pub struct Fencings {
 }
 
 impl Fencings {
-    /// `None`: the operation was cancelled.
+    /// Records the state of an operation. `None` removes a cancelled one.
     pub fn set(&mut self, key: Key, event: Option<&FenceEvent>) {
         match event {
             Some(event) => self.events.insert(key, event.clone()),
@@ -34,6 +35,7 @@ impl Fencings {
         self.prune();
     }
 
+    /// Adds the entries that were read from a journal of format 0.
     pub fn import(&mut self, events: &BTreeMap<u64, FenceEvent>) {
         self.events.extend(events.iter().map(|(number, event)| ((IMPORTED, *number), event.clone())));
         self.prune();
@@ -57,8 +59,8 @@ impl Fencings {
 
     /// Removes the finished operations of a target, or of all targets.
     pub fn clean(&mut self, target: Option<&str>) {
-        let wanted = |event: &&FenceEvent| target.is_none_or(|target| target == event.target);
-        for event in self.events.values().filter(wanted) {
+        let is_selected = |event: &&FenceEvent| target.is_none_or(|target| target == event.target);
+        for event in self.events.values().filter(is_selected) {
             let until = self.cleaned.entry(event.target.clone()).or_default();
             *until = (*until).max(event.completed.unwrap_or(0));
         }
@@ -68,11 +70,11 @@ impl Fencings {
     /// Merges another node's copy into this one.
     pub fn merge(&mut self, other: &Fencings) {
         for (target, until) in &other.cleaned {
-            let mine = self.cleaned.entry(target.clone()).or_default();
-            *mine = (*mine).max(*until);
+            let local = self.cleaned.entry(target.clone()).or_default();
+            *local = (*local).max(*until);
         }
         for (key, event) in &other.events {
-            if self.events.get(key).is_none_or(|mine| mine.state == FenceState::Pending) {
+            if self.events.get(key).is_none_or(|local| local.state == FenceState::Pending) {
                 self.events.insert(*key, event.clone());
             }
         }
@@ -87,7 +89,7 @@ impl Fencings {
         self.events.values().any(|event| event.target == target && event.state == FenceState::Pending)
     }
 
-    /// `since`: in seconds since 1970.
+    /// Whether an operation on the target has ended at or after this time, in seconds since 1970.
     pub fn has_ended_since(&self, target: &str, since: i64) -> bool {
         self.events.values().any(|event| event.target == target && event.completed >= Some(since))
     }
@@ -110,10 +112,10 @@ impl Fencings {
 
     /// Lists the pending operations first, and then the others from newest to oldest.
     pub fn list(&self) -> Vec<FenceEvent> {
-        let mut all: Vec<_> =
+        let mut events: Vec<_> =
             self.events.iter().filter(|(key, event)| !self.is_duplicate(**key, event)).collect();
-        all.sort_by_key(|(key, event)| std::cmp::Reverse((event.completed.unwrap_or(i64::MAX), key.1)));
-        all.into_iter().map(|(_, event)| event.clone()).collect()
+        events.sort_by_key(|(key, event)| std::cmp::Reverse((event.completed.unwrap_or(i64::MAX), key.1)));
+        events.into_iter().map(|(_, event)| event.clone()).collect()
     }
 }
 

@@ -1,7 +1,7 @@
 //! The facts of earlier configurations that are still needed: how deleted resources are stopped, and which maintenance
 //! has just ended.
 //!
-//! Every member keeps it, because any may become the DC or have to stop its resources alone.
+//! Every member keeps them, because any may become the DC or have to stop its resources alone.
 
 use super::config::Configuration;
 use super::status::{History, NodeState};
@@ -57,6 +57,7 @@ impl Deleted {
 }
 
 impl Replica {
+    /// Puts a configuration in force, and keeps the stop settings of the resources that it deletes.
     pub(super) fn replace_committed(&mut self, cx: &mut Context, next: Configuration) {
         let old = std::mem::replace(&mut self.committed, next).cib;
         self.former.unmanaged = Unmanaged::of(&old, cx.wall_s());
@@ -64,10 +65,10 @@ impl Replica {
         let configured: BTreeSet<&str> = primitives(&self.committed.cib).map(|(id, _)| id).collect();
         let has_history = |id: &str| {
             // `;` follows `:` in ASCII, so the range covers the id and all its instances.
-            let on = |state: &NodeState| {
+            let is_on = |state: &NodeState| {
                 state.resources.range(id.to_owned()..format!("{id};")).any(|(name, _)| base(name) == id)
             };
-            self.status.nodes.values().any(on)
+            self.status.nodes.values().any(is_on)
         };
         let mut deleted = Deleted::clone(&self.former.deleted);
         deleted.stop_timeouts_ms.retain(|id, _| !configured.contains(id.as_str()) && has_history(id));
@@ -78,11 +79,11 @@ impl Replica {
         for id in earlier_deleted.filter(|id| !configured.contains(id.as_str()) && !has_history(id)) {
             deleted.bypass(id);
         }
-        let mut gone = primitives(&old).filter(|(id, _)| !configured.contains(id)).peekable();
-        if gone.peek().is_some() {
+        let mut removed = primitives(&old).filter(|(id, _)| !configured.contains(id)).peekable();
+        if removed.peek().is_some() {
             deleted
                 .stop_timeouts_ms
-                .extend(gone.map(|(id, e)| (id.to_owned(), stop_timeout_ms(&old, e).unwrap_or(0))));
+                .extend(removed.map(|(id, e)| (id.to_owned(), stop_timeout_ms(&old, e).unwrap_or(0))));
             for (id, earlier) in stop_order(&old) {
                 deleted.order.entry(id).or_default().extend(earlier);
             }
@@ -107,11 +108,11 @@ impl<'a> Replicated<'a> {
     /// The histories of stopped resources whose maintenance the last change has ended. The service may have been
     /// started there manually, and no monitor would find it.
     pub fn unverified_after_maintenance(&self) -> Vec<(NodeId, &'a String, &'a History)> {
-        let (before, mut found) = (&self.replica.former.unmanaged, Vec::new());
+        let (before, mut histories) = (&self.replica.former.unmanaged, Vec::new());
         if *before == Unmanaged::default() {
-            return found;
+            return histories;
         }
-        let (now, nodes) = (Unmanaged::of(self.cib(), self.wall_s()), &self.status().nodes);
+        let (current, nodes) = (Unmanaged::of(self.cib(), self.wall_s()), &self.status().nodes);
         let migrates = |id: &str| {
             nodes
                 .iter()
@@ -122,14 +123,14 @@ impl<'a> Replicated<'a> {
         {
             let name = self.name(*node);
             for (id, history) in
-                state.resources.iter().filter(|(id, _)| before.has(&name, id) && !now.has(&name, id))
+                state.resources.iter().filter(|(id, _)| before.has(&name, id) && !current.has(&name, id))
             {
                 if history.class != "stonith" && history.shows_stopped() && !migrates(id) {
-                    found.push((*node, id, &**history));
+                    histories.push((*node, id, &**history));
                 }
             }
         }
-        found
+        histories
     }
 }
 

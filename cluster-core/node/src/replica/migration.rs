@@ -21,11 +21,13 @@ use std::collections::BTreeMap;
 /// the source.
 pub(crate) const ARRIVING: &str = "#arriving-";
 
-const TO: &str = "migrate_to_0";
-const FROM: &str = "migrate_from_0";
-const LAST: &str = "last_0";
+const MIGRATE_TO_SLOT: &str = "migrate_to_0";
+const MIGRATE_FROM_SLOT: &str = "migrate_from_0";
+const LAST_SLOT: &str = "last_0";
 
 impl Replicated<'_> {
+    /// Whether this `migrate_to` may still be running: it is pending on a member, or on a lost node that is not fenced
+    /// yet.
     pub fn sends(&self, source: &NodeState, to: &OpRecord) -> bool {
         to.is_pending() && (source.member || (source.expected && self.options().fencing_enabled()))
     }
@@ -35,7 +37,7 @@ impl Replicated<'_> {
     pub fn may_yet_arrive(&self, target: &NodeState, resource: &str) -> bool {
         let source = target.arrives_from(resource).and_then(|name| self.id_of(name));
         source.and_then(|id| self.state_of(id)).is_some_and(|source| {
-            let to = source.resources.get(resource).and_then(|history| history.ops.get(TO));
+            let to = source.resources.get(resource).and_then(|history| history.ops.get(MIGRATE_TO_SLOT));
             to.is_some_and(|to| self.sends(source, to))
         })
     }
@@ -47,8 +49,9 @@ impl Replicated<'_> {
         let arrives = || nodes.get(&node).is_some_and(|state| state.arrives_from(resource).is_some());
         let is_incoming = |(id, state): (&NodeId, &NodeState)| {
             let to = state.resources.get(resource).and_then(|history| history.departure());
-            let to =
-                to.filter(|to| to.migration.as_ref().is_some_and(|(_, there)| *there == self.name(node)));
+            let to = to.filter(|to| {
+                to.migration.as_ref().is_some_and(|(_, destination)| *destination == self.name(node))
+            });
             state.member
                 && to.is_some_and(|to| to.is_pending() || (!to.has_failed() && remembers(*id) && arrives()))
         };
@@ -67,7 +70,7 @@ impl Replicated<'_> {
     /// Whether the node's history has a migration away from it, however old.
     pub fn has_migrated_from(&self, node: NodeId, resource: &str) -> bool {
         let history = self.state_of(node).and_then(|state| state.resources.get(resource));
-        history.is_some_and(|history| history.ops.contains_key(TO))
+        history.is_some_and(|history| history.ops.contains_key(MIGRATE_TO_SLOT))
     }
 }
 
@@ -79,20 +82,24 @@ impl NodeState {
     }
 
     pub(crate) fn arrives_from(&self, resource: &str) -> Option<&str> {
-        let mut own = self.attributes.iter().take_while(|(name, _)| name.as_str() < "$");
-        own.find(|(name, _)| name.strip_prefix(ARRIVING) == Some(resource)).map(|(_, source)| source.as_str())
+        // Names that begin with `#` sort before `$`, so the other attributes need not be searched.
+        let mut internal = self.attributes.iter().take_while(|(name, _)| name.as_str() < "$");
+        internal
+            .find(|(name, _)| name.strip_prefix(ARRIVING) == Some(resource))
+            .map(|(_, source)| source.as_str())
     }
 }
 
 impl History {
     /// The `migrate_to` record, if no later operation has run for the resource on this node.
     pub(crate) fn departure(&self) -> Option<&OpRecord> {
-        let to = self.ops.get(TO)?;
+        let to = self.ops.get(MIGRATE_TO_SLOT)?;
         let is_later = |op: &OpRecord| match (op.is_pending(), &op.previous) {
             (true, previous) => previous.as_ref().is_some_and(|op| op.call_id > to.call_id),
             (false, _) => op.call_id > to.call_id,
         };
-        let is_over = [LAST, FROM].iter().filter_map(|slot| self.ops.get(*slot)).any(is_later);
+        let is_over =
+            [LAST_SLOT, MIGRATE_FROM_SLOT].iter().filter_map(|slot| self.ops.get(*slot)).any(is_later);
         (to.is_pending() || !is_over).then_some(to)
     }
 }
@@ -110,7 +117,7 @@ impl<'a> Halves<'a> {
         let (id, _) = self.names.iter().find(|(_, name)| *name == source)?;
         let state = self.status.nodes.get(id).filter(|state| state.member || state.detached)?;
         let to = state.resources.get(resource)?.departure()?;
-        to.migration.as_ref().is_some_and(|(_, there)| there == target).then_some(to)
+        to.migration.as_ref().is_some_and(|(_, destination)| destination == target).then_some(to)
     }
 
     /// The history of a resource on this node, as the reader should see it.
@@ -122,15 +129,15 @@ impl<'a> Halves<'a> {
         history: &'a History,
     ) -> Cow<'a, History> {
         let mut shown = Cow::Borrowed(history);
-        if history.ops.contains_key(TO) && history.departure().is_none() {
-            self.unpair(shown.to_mut(), TO);
+        if history.ops.contains_key(MIGRATE_TO_SLOT) && history.departure().is_none() {
+            self.unpair(shown.to_mut(), MIGRATE_TO_SLOT);
         }
         let arrives_from = state.arrives_from(resource);
-        if let Some(from) = history.ops.get(FROM).filter(|from| !from.is_pending()) {
+        if let Some(from) = history.ops.get(MIGRATE_FROM_SLOT).filter(|from| !from.is_pending()) {
             let is_alone = |(source, _): &(String, String)| self.departure(resource, source, node).is_none();
             if arrives_from.is_some() || (from.has_failed() && from.migration.as_ref().is_some_and(is_alone))
             {
-                self.unpair(shown.to_mut(), FROM);
+                self.unpair(shown.to_mut(), MIGRATE_FROM_SLOT);
             }
         }
         let Some(source) = arrives_from else { return shown };
@@ -142,7 +149,7 @@ impl<'a> Halves<'a> {
             ops.values_mut().for_each(|op| no_later_than(op, to.last_rc_change));
         } else {
             let left = interrupted_record(resource, source, history);
-            ops.insert(LAST.to_owned(), left);
+            ops.insert(LAST_SLOT.to_owned(), left);
         }
         shown
     }
@@ -157,6 +164,7 @@ impl<'a> Halves<'a> {
     }
 }
 
+/// Moves the time of the record, and of the one that it replaced, back to at most `time`.
 fn no_later_than(op: &mut OpRecord, time: i64) {
     op.last_rc_change = op.last_rc_change.min(time);
     if let Some(previous) = &mut op.previous {
@@ -164,7 +172,8 @@ fn no_later_than(op: &mut OpRecord, time: i64) {
     }
 }
 
-/// A record like that of a failed probe, so that the resource is stopped on the target before it is started anywhere.
+/// A record like that of a failed probe (which expects exit code 7), so that the resource is stopped on the target
+/// before it is started anywhere.
 fn interrupted_record(resource: &str, source: &str, history: &History) -> OpRecord {
     let known = history.ops.values().map(|op| op.previous.as_deref().unwrap_or(op));
     let last = known.max_by_key(|op| op.call_id).cloned().unwrap_or_default();

@@ -1,6 +1,6 @@
 //! The replicated CIB: the configuration (durable) and the status (in memory), changed by sequenced entries.
 //!
-//! This is the lowest part. It depends on no other, and all others read it through [`Replicated`].
+//! This is the lowest component. It depends on no other, and all others read it through [`Replicated`].
 
 pub(crate) mod absent;
 pub mod apply;
@@ -28,7 +28,7 @@ pub mod watchdogs;
 
 pub use {snapshot as picture, unconfirmed as witnesses};
 
-use crate::context::{Env, PartContext, extends};
+use crate::context::{ComponentContext, Env, extends};
 use crate::fencing::devices::{Device, device, devices};
 use crate::invariant::{Checked, ensure};
 use crate::membership::view::ViewId;
@@ -82,7 +82,7 @@ pub(crate) enum Effect {
     Diverged,
 }
 
-pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
 impl Replica {
     pub fn empty() -> Replica {
@@ -146,8 +146,8 @@ impl Replica {
         self.rolled_back = Some(stamp);
     }
 
-    pub fn free_some(&mut self) {
-        self.spent.free_some();
+    pub fn free_next_batch(&mut self) {
+        self.spent.free_next_batch();
     }
 
     pub fn check_invariants(&self) -> Checked {

@@ -7,8 +7,8 @@ use crate::coverage::cover;
 use crate::{Cib, Incarnation, NodeId};
 
 impl Replicated<'_> {
-    /// Finds a node that matches `these`, is absent, may be running resources, and has to be fenced.
-    pub fn needs_fencing(&self, these: impl Fn(&NodeId) -> bool) -> Option<NodeId> {
+    /// Finds a node that matches `is_candidate`, is absent, may be running resources, and has to be fenced.
+    pub fn find_unfenced_node(&self, is_candidate: impl Fn(&NodeId) -> bool) -> Option<NodeId> {
         let (cib, nodes) = (self.cib(), &self.status().nodes);
         let fences_unseen = self.options().flag("startup-fencing");
         let unseen = NodeState { expected: true, ..NodeState::default() };
@@ -17,20 +17,20 @@ impl Replicated<'_> {
             // The node has not been seen since all members booted.
             None => fences_unseen && self.is_lost(&unseen),
         };
-        let mut all = nodes.keys().copied().chain(listed(cib));
-        all.find(|id| these(id) && is_lost(id)).filter(|_| self.options().fencing_enabled())
+        let mut ids = nodes.keys().copied().chain(listed_ids(cib));
+        ids.find(|id| is_candidate(id) && is_lost(id)).filter(|_| self.options().fencing_enabled())
     }
 
     /// Why `next` must be refused: it removes a node that may run resources, and would then never be fenced.
     pub fn node_removal_refusal(&self, next: &Cib) -> Option<String> {
         let is_dropped = |id: &NodeId| lists(self.cib(), *id) && !lists(next, *id);
         // A node that is already gone from corosync.conf was removed by force.
-        let mut left = self.status().nodes.iter().filter(|(id, state)| {
+        let mut departed = self.status().nodes.iter().filter(|(id, state)| {
             !(state.member || state.expected || state.fenced)
                 && self.config.peer(**id).is_some()
                 && is_dropped(id)
         });
-        let runs_on = left.find_map(|(id, state)| {
+        let runs_on = departed.find_map(|(id, state)| {
             let (resource, _) = state.resources.iter().find(|(_, history)| history.shows_active())?;
             Some((self.name(*id), resource))
         });
@@ -40,7 +40,7 @@ impl Replicated<'_> {
                  there, or stop it manually and confirm that with 'rhapsody stonith confirm {name}'"
             ));
         }
-        let name = self.name(self.needs_fencing(is_dropped)?);
+        let name = self.name(self.find_unfenced_node(is_dropped)?);
         cover!(UnfencedNodeStaysListed);
         Some(format!(
             "{name} was lost with resources and is not fenced, so it stays among the nodes; if it is down for certain, \
@@ -76,12 +76,13 @@ impl Replicated<'_> {
             |id: &str| state.resources.get(id).is_some_and(|h| !h.ops.values().any(OpRecord::is_pending));
         let all = cib.resources().into_iter().flat_map(|all| cib.descendants(all));
         let mut ids = all.filter(|e| cib.name(*e) == "primitive").filter_map(|e| cib.attr(e, "id"));
-        let left = state.fenced || !(state.expected || state.detached);
-        !left && (state.resources.values().any(|history| history.shows_active()) || !ids.all(is_known))
+        let has_left = state.fenced || !(state.expected || state.detached);
+        !has_left && (state.resources.values().any(|history| history.shows_active()) || !ids.all(is_known))
     }
 }
 
 impl Replica {
+    /// Drops the states of nodes that neither corosync.conf nor the CIB lists.
     pub fn prune_removed_nodes(&mut self, cx: &Reads) {
         let mut nodes = std::mem::take(&mut self.status.nodes);
         let replicated = Replicated { env: cx.env, replica: self };
@@ -94,11 +95,12 @@ impl Replica {
     }
 }
 
+/// Whether the CIB's `<nodes>` has this id.
 pub(crate) fn lists(cib: &Cib, id: NodeId) -> bool {
-    listed(cib).any(|listed| listed == id)
+    listed_ids(cib).any(|listed| listed == id)
 }
 
-fn listed(cib: &Cib) -> impl Iterator<Item = NodeId> {
+fn listed_ids(cib: &Cib) -> impl Iterator<Item = NodeId> {
     let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
     nodes.filter_map(|e| cib.attr(e, "id")?.parse().ok())
 }

@@ -9,7 +9,7 @@ use crate::{Cib, NodeId};
 use rhapsody_cib::Element;
 use std::collections::BTreeMap;
 
-/// Distinguishes a detached node from one that an administrator has put in maintenance.
+/// A node attribute that distinguishes a detached node from one that an administrator has put in maintenance.
 const DETACHED: &str = "#away";
 
 /// The consumer for which the status is rendered.
@@ -33,7 +33,8 @@ pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, 
     status.tickets.render(cib, root);
 }
 
-fn as_read<'a>(op: &'a OpRecord, state: &NodeState, reader: Reader) -> &'a OpRecord {
+/// The record that the reader sees in the slot of `op`; see [`Reader::Scheduler`].
+fn record_for_reader<'a>(op: &'a OpRecord, state: &NodeState, reader: Reader) -> &'a OpRecord {
     // On a lost node, the promotion may already have taken effect.
     let promotes = op.task == Task::Promote && state.member;
     let is_hidden =
@@ -45,8 +46,8 @@ fn as_read<'a>(op: &'a OpRecord, state: &NodeState, reader: Reader) -> &'a OpRec
 }
 
 fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, halves: Halves<'_>) {
-    let unknown = id.to_string();
-    let name = halves.names.get(&id).unwrap_or(&unknown);
+    let id_text = id.to_string();
+    let name = halves.names.get(&id).unwrap_or(&id_text);
     // A detached node is in maintenance: its resources are left alone, and start nowhere else.
     let is_online = state.member || state.detached;
     let mut attributes = state.attributes.clone();
@@ -62,7 +63,7 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, hal
     }
     let e = cib.append(status, "node_state");
     for (key, value) in [
-        ("id", unknown.as_str()),
+        ("id", id_text.as_str()),
         ("uname", name),
         ("in_ccm", if is_online { "true" } else { "false" }),
         ("crmd", if is_online { "online" } else { "offline" }),
@@ -74,26 +75,32 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, hal
     }
     if !state.resources.is_empty() || is_online {
         let lrm = cib.append(e, "lrm");
-        cib.set_attr(lrm, "id", &unknown);
+        cib.set_attr(lrm, "id", &id_text);
         let resources = cib.append(lrm, "lrm_resources");
         for (rsc, history) in &state.resources {
             let history = halves.history(name, state, rsc, history);
             let resource = lrm_resource(cib, resources, rsc, &history);
             for (slot, op) in &history.ops {
-                lrm_rsc_op(cib, resource, &format!("{rsc}_{slot}"), as_read(op, state, halves.reader), name);
+                lrm_rsc_op(
+                    cib,
+                    resource,
+                    &format!("{rsc}_{slot}"),
+                    record_for_reader(op, state, halves.reader),
+                    name,
+                );
             }
         }
     }
     if !attributes.is_empty() {
         let transient = cib.append(e, "transient_attributes");
-        cib.set_attr(transient, "id", &unknown);
+        cib.set_attr(transient, "id", &id_text);
         let set = cib.append(transient, "instance_attributes");
         let set_id = format!("status-{id}");
         cib.set_attr(set, "id", &set_id);
         for (key, value) in &attributes {
             let pair = cib.append(set, "nvpair");
             // As in attrd, characters that are not allowed in an id are replaced.
-            let safe: String = key.chars().map(|c| if id_char(c) { c } else { '.' }).collect();
+            let safe: String = key.chars().map(|c| if is_id_char(c) { c } else { '.' }).collect();
             cib.set_attr(pair, "id", &format!("{set_id}-{safe}"));
             cib.set_attr(pair, "name", key);
             cib.set_attr(pair, "value", value);
@@ -101,7 +108,7 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, hal
     }
 }
 
-fn id_char(c: char) -> bool {
+fn is_id_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.')
 }
 

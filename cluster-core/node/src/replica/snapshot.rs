@@ -19,15 +19,17 @@ pub struct CibSnapshot {
     pub(crate) reader: Reader,
 }
 
+/// The released name of [`CibSnapshot`].
 pub type Picture = CibSnapshot;
 
 impl CibSnapshot {
-    /// Compares the sources, which is much faster than comparing the XML.
+    /// Whether both have the same content. It compares the sources, which is much faster than comparing the XML.
     pub fn is_like(&self, other: &CibSnapshot) -> bool {
         (&self.digest, &self.status, &self.names, self.updates, self.quorate, self.dc)
             == (&other.digest, &other.status, &other.names, other.updates, other.quorate, other.dc)
     }
 
+    /// Renders the whole CIB, including its status section.
     pub fn write(self) -> Cib {
         let mut cib = self.configuration;
         render::status(&mut cib, &self.status, &self.names, self.reader);

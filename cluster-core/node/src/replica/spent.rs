@@ -20,7 +20,7 @@ pub(crate) struct Spent {
 
 impl Spent {
     /// Queues the states of `old` that `new` does not share.
-    pub fn take(&mut self, old: Status, new: &Status) {
+    pub fn defer(&mut self, old: Status, new: &Status) {
         for (id, state) in old.nodes {
             if new.nodes.get(&id).is_none_or(|new| !new.facts.is(&state.facts)) {
                 self.facts.push(state.facts);
@@ -29,7 +29,7 @@ impl Spent {
         self.facts.truncate(WAITING_MAX);
     }
 
-    pub fn free_some(&mut self) {
+    pub fn free_next_batch(&mut self) {
         if self.histories.len() == 0 {
             // Facts that are still shared are freed by their last holder.
             let next = std::iter::from_fn(|| self.facts.pop()).find_map(Shared::into_inner);
@@ -57,9 +57,9 @@ mod tests {
         state.resources.extend((0..=2 * HISTORIES_PER_STEP).map(|n| (n.to_string(), history.clone())));
         let old = Status { nodes: [(1, state)].into(), ..Status::default() };
         let mut spent = Spent::default();
-        spent.take(old, &Status::default());
+        spent.defer(old, &Status::default());
         for left in [HISTORIES_PER_STEP + 1, 1, 0] {
-            spent.free_some();
+            spent.free_next_batch();
             assert_eq!(spent.histories.len(), left);
         }
         assert!(history.into_inner().is_some());

@@ -19,6 +19,7 @@ pub const PENDING: i32 = -1;
 /// `rc-code` of an operation that has not ended.
 pub const RC_PENDING: i32 = 193;
 
+/// The CIB's status section, and the fencing history.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
     #[serde(rename = "parts")]
@@ -49,7 +50,7 @@ pub struct NodeState {
     pub facts: Shared<Facts>,
 }
 
-/// Orders copies of a node's state. The greater one is newer.
+/// Orders copies of a node's state by incarnation, whether it is fenced, and its last change. The greater one is newer.
 pub type Freshness = (Incarnation, bool, Mark);
 
 /// The operations of one resource on one node.
@@ -166,11 +167,13 @@ pub fn slot(task: &str, interval_ms: u64) -> String {
     Task::from(task).slot(interval_ms)
 }
 
+/// Whether the task is `reload` or `reload-agent`.
 pub fn is_reload(task: &str) -> bool {
     Task::from(task).is_reload()
 }
 
 impl History {
+    /// An empty history for this resource.
     pub fn of(resource: &ActionResource) -> History {
         History {
             class: resource.class.clone(),
@@ -226,10 +229,11 @@ impl History {
     }
 }
 
+/// The released name of [`NodeState`].
 pub type Part = NodeState;
 
 impl NodeState {
-    /// Puts an operation into the history.
+    /// Puts an operation into the history. With `failed`, it also becomes the resource's last failure.
     pub fn record(&mut self, resource: &ActionResource, record: OpRecord, failed: bool) {
         let history =
             self.resources.entry(resource.id.clone()).or_insert_with(|| History::of(resource).into());
@@ -243,10 +247,10 @@ impl NodeState {
         if record.ends_monitors() {
             history.ops.retain(|slot, op| op.interval_ms == 0 || slot == "last_failure_0");
         }
-        let name = record.task.slot(record.interval_ms);
+        let slot_name = record.task.slot(record.interval_ms);
         let mut record = record;
         record.previous = None;
-        let was_promoted = history.ops.get(&name).is_some_and(OpRecord::shows_promoted);
+        let was_promoted = history.ops.get(&slot_name).is_some_and(OpRecord::shows_promoted);
         if record.task.is_reload()
             && !record.is_pending()
             && (was_promoted || (record.status, record.rc) == (ExecStatus::Done, OcfCode::Success))
@@ -258,7 +262,7 @@ impl NodeState {
             record.task = task;
         }
         if record.is_pending() {
-            record.previous = history.ops.get(&name).map(|old| {
+            record.previous = history.ops.get(&slot_name).map(|old| {
                 // A repeated intent keeps the result from before the first one.
                 let is_repeated = old.is_pending() && old.key == record.key;
                 match (&old.previous, is_repeated) {
@@ -267,7 +271,7 @@ impl NodeState {
                 }
             });
         }
-        history.ops.insert(name, record);
+        history.ops.insert(slot_name, record);
     }
 
     /// Erases a resource's history, or one slot. A pending operation stays, since nothing else shows that it runs.
@@ -322,7 +326,7 @@ impl Status {
     /// Merges another node's copy into this one. The newer state of each node wins.
     pub fn merge(&mut self, other: &Status) {
         for (id, state) in &other.nodes {
-            let newer = self.nodes.get(id).is_none_or(|mine| state.freshness() > mine.freshness());
+            let newer = self.nodes.get(id).is_none_or(|local| state.freshness() > local.freshness());
             if newer {
                 self.nodes.insert(*id, state.clone());
             }
@@ -440,10 +444,10 @@ mod tests {
             (state(2, true, 1), state(3, false, 1), true),
             (state(2, false, 3), state(2, false, 4), true),
         ];
-        for (mine, other, is_newer) in cases {
-            let mut status = Status { nodes: BTreeMap::from([(7, mine.clone())]), ..Status::default() };
+        for (local, other, is_newer) in cases {
+            let mut status = Status { nodes: BTreeMap::from([(7, local.clone())]), ..Status::default() };
             status.merge(&Status { nodes: BTreeMap::from([(7, other.clone())]), ..Status::default() });
-            assert_eq!(status.nodes[&7], if is_newer { other } else { mine });
+            assert_eq!(status.nodes[&7], if is_newer { other } else { local });
         }
     }
 

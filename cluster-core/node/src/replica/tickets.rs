@@ -10,6 +10,7 @@ use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// The state of all tickets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tickets {
     /// The position of the last change, which decides the newer of two copies.
@@ -29,13 +30,15 @@ type Values = BTreeMap<String, Option<String>>;
 struct Restriction {
     ticket: String,
     values: Values,
-    made: (ViewId, u64),
+    /// The position of its entry.
+    #[serde(rename = "made")]
+    made_at: (ViewId, u64),
 }
 
 impl Restriction {
     fn supersedes(&self, other: &Restriction) -> bool {
-        let kind = |one: &Restriction| (one.made.0.proposer, flags(&one.values));
-        self.ticket == other.ticket && kind(self) == kind(other) && self.made >= other.made
+        let kind = |restriction: &Restriction| (restriction.made_at.0.proposer, flags(&restriction.values));
+        self.ticket == other.ticket && kind(self) == kind(other) && self.made_at >= other.made_at
     }
 }
 
@@ -51,13 +54,14 @@ pub(crate) fn is_restriction(values: &Values) -> bool {
 
 impl Tickets {
     /// Applies a restriction. `touched` is not advanced, because the rest of a minority's table may be out of date.
-    pub(super) fn restrict(&mut self, ticket: &str, values: &Values, made: (ViewId, u64)) {
-        let new = Restriction { ticket: ticket.to_owned(), values: values.clone(), made };
+    pub(super) fn restrict(&mut self, ticket: &str, values: &Values, made_at: (ViewId, u64)) {
+        let new = Restriction { ticket: ticket.to_owned(), values: values.clone(), made_at };
         self.set(ticket, Some(values), self.touched);
         self.restrictions.retain(|old| !new.supersedes(old));
         self.restrictions.push(new);
     }
 
+    /// Keeps the newer of the two tables, and applies the restrictions that it has missed.
     pub(super) fn merge(&mut self, other: &Tickets) {
         let mut older = other.clone();
         if older.touched > self.touched {
@@ -65,12 +69,13 @@ impl Tickets {
         }
         for missed in older.restrictions {
             if !self.restrictions.iter().any(|known| known.supersedes(&missed)) {
-                self.restrict(&missed.ticket, &missed.values, missed.made);
+                self.restrict(&missed.ticket, &missed.values, missed.made_at);
             }
         }
     }
 
-    /// booth grants a ticket again whenever it extends the lease.
+    /// Whether the change repeats the current `granted` value. booth grants a ticket again whenever it extends the
+    /// lease.
     fn is_renewal(&self, ticket: &str, values: &Values) -> bool {
         let granted = self.states.get(ticket).and_then(|state| state.get("granted"));
         granted.is_some_and(|granted| flags(values) == [Some(boolean::is_true(granted)), None])

@@ -11,14 +11,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type States = BTreeMap<NodeId, FlushState>;
 
-/// The nodes that are reported as down, but only in reports for which `counts` is false.
+/// The nodes that are reported as down, but only in reports for which `is_trusted` is false.
 fn unconfirmed_down(
     flushes: &States,
-    counts: impl Fn(NodeId, &NodeState, &FlushState) -> bool,
+    is_trusted: impl Fn(NodeId, &NodeState, &FlushState) -> bool,
 ) -> BTreeSet<NodeId> {
-    let known = flushes.values().flat_map(|s| s.others.nodes.iter().map(move |(id, state)| (*id, state, s)));
-    let down = known.filter(|(id, state, _)| !state.expected && !flushes.contains_key(id));
-    let (trusted, untrusted): (Vec<_>, Vec<_>) = down.partition(|(id, state, s)| counts(*id, state, s));
+    let reports = flushes
+        .values()
+        .flat_map(|flush| flush.others.nodes.iter().map(move |(id, state)| (*id, state, flush)));
+    let down = reports.filter(|(id, state, _)| !state.expected && !flushes.contains_key(id));
+    let (trusted, untrusted): (Vec<_>, Vec<_>) =
+        down.partition(|(id, state, flush)| is_trusted(*id, state, flush));
     let is_confirmed = |id, incarnation| {
         trusted.iter().any(|(other, state, _)| *other == id && state.incarnation >= incarnation)
     };
@@ -32,19 +35,20 @@ fn unconfirmed_down(
 /// Nodes that were fenced or stopped without quorum, and of which some member knows nothing. A shutdown is trusted from
 /// a member that remembers a quorum; [`outdated`] checks for a later one.
 pub fn unwitnessed(flushes: &States) -> BTreeSet<NodeId> {
-    unconfirmed_down(flushes, |id, state, s| {
-        state.touched.0 <= s.quorum.latest
-            || (!state.fenced && s.quorum.latest != ViewId::default())
-            || flushes.values().all(|s| s.others.nodes.contains_key(&id))
+    unconfirmed_down(flushes, |id, state, flush| {
+        state.touched.0 <= flush.quorum.latest
+            || (!state.fenced && flush.quorum.latest != ViewId::default())
+            || flushes.values().all(|other| other.others.nodes.contains_key(&id))
     })
 }
 
 /// Nodes that were down before a join that only a disk records. Fencing all members that missed that join is not
 /// enough, because they can pass the outdated report to each other in between.
 pub fn outdated(flushes: &States) -> BTreeSet<NodeId> {
-    let latest = flushes.values().map(|s| s.persistent.came_in).max().unwrap_or_default();
-    let remembers = |s: &FlushState, id| s.quorum.latest >= latest && s.others.nodes.contains_key(&id);
-    unconfirmed_down(flushes, |id, _, s| {
-        s.persistent.came_in == latest || flushes.values().any(|s| remembers(s, id))
+    let latest = flushes.values().map(|flush| flush.persistent.came_in).max().unwrap_or_default();
+    let remembers =
+        |flush: &FlushState, id| flush.quorum.latest >= latest && flush.others.nodes.contains_key(&id);
+    unconfirmed_down(flushes, |id, _, flush| {
+        flush.persistent.came_in == latest || flushes.values().any(|other| remembers(other, id))
     })
 }

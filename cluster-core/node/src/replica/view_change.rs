@@ -23,10 +23,10 @@ impl Replica {
     ) -> bool {
         let stamp = &install.stamp;
         if install.losers.iter().any(|(id, _)| *id == cx.me()) {
-            let mine =
+            let losing =
                 self.staged.as_ref().filter(|staged| staged.stamp == *offered).unwrap_or(&self.committed);
             let origin = format!("{} before view {}", cx.name(cx.me()), install.view.id);
-            cx.output(Output::KeepLoser { origin, document: mine.document(&persistent) });
+            cx.output(Output::KeepLoser { origin, document: losing.document(&persistent) });
         }
         for (id, loser) in &install.losers {
             let text = format!(
@@ -84,7 +84,7 @@ impl Replica {
 
     pub fn adopt_status(&mut self, cx: &mut Context, status: Status, updates: u64) {
         let before = std::mem::replace(&mut self.status, status);
-        self.spent.take(before, &self.status);
+        self.spent.defer(before, &self.status);
         self.updates = updates;
         self.save_detached(cx);
         self.record_watchdogs(cx);

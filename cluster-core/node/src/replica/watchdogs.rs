@@ -9,14 +9,16 @@ use rhapsody_watchdog::{ATTRIBUTE, Announcement};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// A node that never had a watchdog has no record.
+/// The records by node. A node that never had a watchdog has none.
 pub type Records = BTreeMap<NodeId, Record>;
 
+/// A node's last announcement of its watchdog.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Record {
     /// The incarnation and position of the announcement. Of two records, the later one counts.
     pub seen: (Incarnation, Mark),
+    /// `None` if the node has announced that it has no armed watchdog.
     pub armed: Option<Announcement>,
     /// The node is detached, so its watchdog may be fed for as long as a detached node is awaited.
     pub detached: bool,
@@ -30,8 +32,9 @@ impl Replica {
     pub(super) fn record_watchdogs(&mut self, cx: &mut Context) {
         let changed = |(id, state): (&NodeId, &NodeState)| {
             let armed = state.attributes.get(ATTRIBUTE).and_then(|text| Announcement::parse(text));
-            let has_changed = self.watchdogs().get(id).map_or(armed.is_some(), |known| {
-                (known.seen.0, &known.armed, known.detached) != (state.incarnation, &armed, state.detached)
+            let has_changed = self.watchdogs().get(id).map_or(armed.is_some(), |current| {
+                (current.seen.0, &current.armed, current.detached)
+                    != (state.incarnation, &armed, state.detached)
             });
             has_changed.then_some((
                 *id,
@@ -43,9 +46,11 @@ impl Replica {
         self.store_watchdogs(cx, records);
     }
 
+    /// Adopts the records of another member that are newer than the local ones.
     pub fn merge_watchdogs(&mut self, cx: &mut Context, mut records: Records) {
         records.retain(|id, record| {
-            cx.names.contains_key(id) && self.watchdogs().get(id).is_none_or(|known| known.seen < record.seen)
+            cx.names.contains_key(id)
+                && self.watchdogs().get(id).is_none_or(|current| current.seen < record.seen)
         });
         self.store_watchdogs(cx, records);
     }

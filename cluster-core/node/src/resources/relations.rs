@@ -21,15 +21,15 @@ pub(crate) fn families(cib: &Cib) -> BTreeMap<String, usize> {
                 _ => &[],
             };
             for id in names.iter().filter_map(|name| cib.attr(e, name)) {
-                let mut at = *numbers.entry(id.to_owned()).or_insert(number);
-                while at != number {
-                    at = std::mem::replace(&mut next[at], number);
+                let mut index = *numbers.entry(id.to_owned()).or_insert(number);
+                while index != number {
+                    index = std::mem::replace(&mut next[index], number);
                 }
             }
         }
     }
-    for at in (0..next.len()).rev() {
-        next[at] = next[next[at]];
+    for index in (0..next.len()).rev() {
+        next[index] = next[next[index]];
     }
     numbers.values_mut().for_each(|number| *number = next[*number]);
     numbers
@@ -71,10 +71,10 @@ pub(crate) fn stop_order(cib: &Cib) -> StopOrder {
         }
     }
     let members = members(cib);
-    let of = |id: &str| members.get(id).into_iter().flatten().map(|id| (*id).to_owned());
+    let primitives_of = |id: &str| members.get(id).into_iter().flatten().map(|id| (*id).to_owned());
     let mut order = StopOrder::new();
     for (earlier, later) in pairs {
-        of(later).for_each(|later| order.entry(later).or_default().extend(of(earlier)));
+        primitives_of(later).for_each(|later| order.entry(later).or_default().extend(primitives_of(earlier)));
     }
     order
 }
@@ -96,10 +96,10 @@ fn steps(cib: &Cib, order: Element) -> Vec<(Step<'_>, Step<'_>)> {
     }
     let (mut pairs, mut previous) = (Vec::new(), Vec::new());
     for set in cib.children_named(order, "resource_set") {
-        let all: Vec<Step> =
+        let set_steps: Vec<Step> =
             ids(cib, set, "resource_ref").into_iter().map(|id| step(id, cib.attr(set, "action"))).collect();
         let is_sequential = cib.attr(set, "sequential").and_then(boolean::parse) != Some(false);
-        for together in all.chunks(if is_sequential { 1 } else { usize::MAX }) {
+        for together in set_steps.chunks(if is_sequential { 1 } else { usize::MAX }) {
             pairs.extend(previous.iter().flat_map(|first| together.iter().map(|then| (*first, *then))));
             previous = together.to_vec();
         }

@@ -10,9 +10,11 @@ use std::collections::BTreeSet;
 /// A meta attribute of a primitive. The innermost setting wins, and the defaults come last.
 pub(crate) fn meta(cib: &Cib, primitive: Element, name: &str, now: i64) -> Option<String> {
     let template = devices::kind(cib, primitive);
-    let part = |name| cib.attr(template, name).unwrap_or_default();
-    let context =
-        RuleContext { agent: Some((part("class"), part("provider"), part("type"))), ..RuleContext::at(now) };
+    let agent_attr = |name| cib.attr(template, name).unwrap_or_default();
+    let context = RuleContext {
+        agent: Some((agent_attr("class"), agent_attr("provider"), agent_attr("type"))),
+        ..RuleContext::at(now)
+    };
     let mut owners =
         [primitive, template].into_iter().chain(parents(cib, primitive)).chain(cib.section("rsc_defaults"));
     owners.find_map(|owner| {
@@ -49,13 +51,16 @@ pub(crate) fn operations<'a>(
 /// The timeout of an operation without an interval: its own, or that of the defaults.
 pub(crate) fn timeout_ms(cib: &Cib, primitive: Element, name: &str, now: i64) -> Option<u64> {
     let template = devices::kind(cib, primitive);
-    let part = |name| cib.attr(template, name).unwrap_or_default();
-    let agent = Some((part("class"), part("provider"), part("type")));
+    let agent_attr = |name| cib.attr(template, name).unwrap_or_default();
+    let agent = Some((agent_attr("class"), agent_attr("provider"), agent_attr("type")));
     let context = RuleContext { agent, operation: Some((name, 0)), ..RuleContext::at(now) };
-    let of_sets =
+    let from_meta_sets =
         |owner| duration::parse_ms(nvpair::resolve(cib, owner, "meta_attributes", &context).get("timeout")?);
-    let own = |op| cib.attr(op, "timeout").and_then(duration::parse_ms).or_else(|| of_sets(op));
-    operations(cib, primitive, name).find_map(own).or_else(|| of_sets(cib.section("op_defaults")?))
+    let own_timeout =
+        |op| cib.attr(op, "timeout").and_then(duration::parse_ms).or_else(|| from_meta_sets(op));
+    operations(cib, primitive, name)
+        .find_map(own_timeout)
+        .or_else(|| from_meta_sets(cib.section("op_defaults")?))
 }
 
 /// The nodes and resources that are in maintenance, or have `is-managed=false`.

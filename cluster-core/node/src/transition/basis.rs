@@ -28,11 +28,11 @@ impl Basis {
     /// [`Input::Scheduled`](crate::Input::Scheduled).
     pub fn prepare(&self, mut transition: Transition) -> Box<Runner> {
         instance_names::apply(&mut transition, |action| self.node(action).map(|(_, state)| state));
-        ordering::promotions(&mut transition);
-        ordering::promotions_beside(&mut transition, &self.resources_of_unknown_role());
-        ordering::shutdowns(&mut transition);
-        ordering::migrations(&mut transition);
-        ordering::stops(&mut transition, |action| self.is_under_way(action));
+        ordering::order_promotions_after_probes(&mut transition);
+        ordering::drop_unsafe_promotions(&mut transition, &self.resources_of_unknown_role());
+        ordering::order_shutdowns_after_probes(&mut transition);
+        ordering::order_migrations_after_unfencing(&mut transition);
+        ordering::delay_stops(&mut transition, |action| self.is_under_way(action));
         if !self.deleted.is_empty() {
             let active = self.resources(|history| history.shows_active() && !history.shows_stopped());
             let stuck = self.resources(|history| {
@@ -41,7 +41,7 @@ impl Basis {
             deleted::order(&mut transition, &self.deleted, &active, &stuck);
         }
         if !self.in_flight.is_empty() {
-            ordering::announce_once(&mut transition, |action| self.is_under_way(action));
+            ordering::drop_repeated_notifications(&mut transition, |action| self.is_under_way(action));
         }
         Box::new(Runner::new(transition))
     }

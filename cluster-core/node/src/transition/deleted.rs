@@ -1,6 +1,6 @@
 //! Orders the stops of resources that were deleted while they ran.
 
-use super::ordering::{followers, reached};
+use super::ordering::{followers, reachable};
 use crate::ocf::Task;
 use crate::replica::former::Deleted;
 use crate::resources::base;
@@ -23,7 +23,7 @@ pub(super) fn order(
         stopped_by(action).into_iter().for_each(|id| stops.entry(id.to_owned()).or_default().push(action.id));
     }
     let deleted_stops: Vec<ActionId> =
-        stops.iter().filter(|(id, _)| deleted.has(id)).flat_map(|(_, all)| all).copied().collect();
+        stops.iter().filter(|(id, _)| deleted.has(id)).flat_map(|(_, ids)| ids).copied().collect();
     if deleted_stops.is_empty() {
         return;
     }
@@ -36,7 +36,7 @@ pub(super) fn order(
         action.inputs.retain(|input| !renamed.contains(input));
     }
 
-    let (mut after, mut blocked) = (followers(actions), BTreeSet::new());
+    let (mut successors, mut blocked) = (followers(actions), BTreeSet::new());
     for action in actions.iter_mut() {
         let Some(id) = stopped_by(action) else { continue };
         let earlier = stopped_before(id, deleted, |other| deleted.has(other) && stops.contains_key(other));
@@ -45,12 +45,12 @@ pub(super) fn order(
         }
         let inputs: Vec<ActionId> =
             earlier.into_iter().filter_map(|other| stops.get(other)).flatten().copied().collect();
-        add_inputs(action, &inputs, &mut after);
+        add_inputs(action, &inputs, &mut successors);
     }
-    blocked.extend(reached(&after, blocked.clone()));
+    blocked.extend(reachable(&successors, blocked.clone()));
     actions.retain(|action| !blocked.contains(&action.id));
     for probe in actions.iter_mut().filter(|action| is_new(action)) {
-        add_inputs(probe, &deleted_stops, &mut after);
+        add_inputs(probe, &deleted_stops, &mut successors);
     }
 }
 
@@ -85,26 +85,26 @@ fn stopped_before<'a>(
     deleted: &'a Deleted,
     waits_itself: impl Fn(&str) -> bool,
 ) -> BTreeSet<&'a str> {
-    let (mut found, mut open) = (BTreeSet::new(), vec![id]);
+    let (mut earlier_ids, mut open) = (BTreeSet::new(), vec![id]);
     while let Some(later) = open.pop() {
         for earlier in deleted.order.get(later).into_iter().flatten() {
-            if earlier != id && found.insert(earlier.as_str()) && !waits_itself(earlier) {
+            if earlier != id && earlier_ids.insert(earlier.as_str()) && !waits_itself(earlier) {
                 open.push(earlier);
             }
         }
     }
-    found.retain(|other| deleted.has(id) || deleted.has(other));
-    found
+    earlier_ids.retain(|other| deleted.has(id) || deleted.has(other));
+    earlier_ids
 }
 
 /// Adds the inputs that close no cycle: the present configuration may order two resources the other way round.
-fn add_inputs(action: &mut Action, inputs: &[ActionId], after: &mut BTreeMap<ActionId, Vec<ActionId>>) {
+fn add_inputs(action: &mut Action, inputs: &[ActionId], successors: &mut BTreeMap<ActionId, Vec<ActionId>>) {
     if inputs.is_empty() {
         return;
     }
-    let later = reached(after, [action.id]);
+    let later = reachable(successors, [action.id]);
     for input in inputs.iter().filter(|input| !later.contains(input)) {
         action.inputs.push(*input);
-        after.entry(*input).or_default().push(action.id);
+        successors.entry(*input).or_default().push(action.id);
     }
 }

@@ -17,7 +17,8 @@ pub(super) fn apply<'a>(transition: &mut Transition, state: impl Fn(&Action) -> 
 
 /// Gives actions the names under which their resources were started. `state` returns the status of an action's node.
 fn use_started_names<'a>(transition: &mut Transition, state: impl Fn(&Action) -> Option<&'a NodeState>) {
-    let place = |action: &Action| Some((action.resource.as_ref()?.id.clone(), action.node.clone()?));
+    let resource_and_node =
+        |action: &Action| Some((action.resource.as_ref()?.id.clone(), action.node.clone()?));
     let is_instance = |action: &Action| {
         action.kind == ActionKind::Resource && action.resource.as_ref().is_some_and(|r| r.long_id.is_some())
     };
@@ -25,12 +26,12 @@ fn use_started_names<'a>(transition: &mut Transition, state: impl Fn(&Action) ->
         .actions
         .iter()
         .filter(|action| Task::of(action) == Task::Start)
-        .filter_map(place)
+        .filter_map(resource_and_node)
         .collect();
     for action in transition.actions.iter_mut().filter(|action| is_instance(action)) {
         // Actions that follow a start apply to the new instance.
         let is_old_instance = matches!(Task::of(action), Task::Stop | Task::Demote)
-            || place(action).is_some_and(|place| !restarted.contains(&place));
+            || resource_and_node(action).is_some_and(|instance| !restarted.contains(&instance));
         let Some(resource) = action.resource.as_ref().filter(|_| is_old_instance) else {
             continue;
         };

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Delays a stop until the pending start or unfencing that its resource's move depends on has finished. That way, an
 /// address is not removed from one node a minute before the other has its database.
-pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
+pub(super) fn delay_stops(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
     let actions = &transition.actions;
     let begun: Vec<ActionId> = actions
         .iter()
@@ -21,24 +21,24 @@ pub(super) fn stops(transition: &mut Transition, is_under_way: impl Fn(&Action) 
     if begun.is_empty() {
         return;
     }
-    let before = actions.iter().map(|action| (action.id, action.inputs.clone())).collect();
-    let after = followers(actions);
+    let predecessors = actions.iter().map(|action| (action.id, action.inputs.clone())).collect();
+    let successors = followers(actions);
     let is_stop =
         |a: &&Action| a.kind == ActionKind::Resource && matches!(Task::of(a), Task::Stop | Task::Demote);
     let stops: BTreeSet<ActionId> = actions.iter().filter(is_stop).map(|a| a.id).collect();
-    let mut waits: Vec<(ActionId, ActionId)> = Vec::new();
+    let mut new_edges: Vec<(ActionId, ActionId)> = Vec::new();
     for start in begun {
-        let own = reached(&before, [start]);
-        if !own.is_disjoint(&stops) {
+        let start_inputs = reachable(&predecessors, [start]);
+        if !start_inputs.is_disjoint(&stops) {
             // The start itself comes after stops, so it will be run again.
             continue;
         }
-        let later = reached(&after, [start]);
-        let prerequisites = reached(&before, later.iter().copied());
+        let later = reachable(&successors, [start]);
+        let prerequisites = reachable(&predecessors, later.iter().copied());
         let held = prerequisites.into_iter().filter(|id| !later.contains(id) && stops.contains(id));
-        waits.extend(held.map(|stop| (stop, start)));
+        new_edges.extend(held.map(|stop| (stop, start)));
     }
-    for (stop, start) in waits {
+    for (stop, start) in new_edges {
         if let Some(action) = transition.actions.iter_mut().find(|a| a.id == stop) {
             action.inputs.push(start);
         }
@@ -51,7 +51,7 @@ fn is_unfencing(action: &Action) -> bool {
 
 /// Orders a migration after the unfencing of its target. The scheduler orders only the start after it, which in a
 /// migration is the last step and does nothing.
-pub(super) fn migrations(transition: &mut Transition) {
+pub(super) fn order_migrations_after_unfencing(transition: &mut Transition) {
     let actions = &mut transition.actions;
     let unfencings: Vec<_> =
         actions.iter().filter(|a| is_unfencing(a)).map(|a| (a.id, a.node.clone())).collect();
@@ -61,7 +61,7 @@ pub(super) fn migrations(transition: &mut Transition) {
         if actions.iter().any(targets_node) {
             // If two resources swap nodes, one migration may precede the unfencing, and must not wait for it.
             let before = actions.iter().map(|action| (action.id, action.inputs.clone())).collect();
-            let earlier = reached(&before, [unfencing]);
+            let earlier = reachable(&before, [unfencing]);
             let later = actions.iter_mut().filter(|a| targets_node(a) && !earlier.contains(&a.id));
             later.for_each(|migration| migration.inputs.push(unfencing));
         }
@@ -70,28 +70,28 @@ pub(super) fn migrations(transition: &mut Transition) {
 
 /// Orders a promotion after all probes of its resource, since a probed instance may be the promoted one. The scheduler
 /// does that only through a start, and there may be none, as after a refresh of a node in maintenance.
-pub(super) fn promotions(transition: &mut Transition) {
+pub(super) fn order_promotions_after_probes(transition: &mut Transition) {
     let actions = &mut transition.actions;
-    let of = |action: &Action, task: Task| {
+    let resource_if = |action: &Action, task: Task| {
         let matches =
             Task::of(action) == task && action.kind == ActionKind::Resource && action.interval_ms() == 0;
         action.resource.as_ref().filter(|_| matches).map(|resource| base(&resource.id).to_owned())
     };
-    for at in 0..actions.len() {
-        let Some(resource) = of(&actions[at], Task::Promote) else { continue };
-        let probes = actions.iter().filter(|a| of(a, Task::Monitor).as_ref() == Some(&resource));
+    for index in 0..actions.len() {
+        let Some(resource) = resource_if(&actions[index], Task::Promote) else { continue };
+        let probes = actions.iter().filter(|a| resource_if(a, Task::Monitor).as_ref() == Some(&resource));
         let mut probes: Vec<ActionId> = probes.map(|a| a.id).collect();
         if !probes.is_empty() {
-            let later = reached(&followers(actions), [actions[at].id]);
+            let later = reachable(&followers(actions), [actions[index].id]);
             probes.retain(|probe| !later.contains(probe));
-            actions[at].inputs.extend(probes);
+            actions[index].inputs.extend(probes);
         }
     }
 }
 
 /// Drops a promotion, with its dependents and notifications, if a failed probe leaves another instance's role unknown.
 /// The scheduler assumes that one to be unpromoted.
-pub(super) fn promotions_beside(transition: &mut Transition, unknown: &BTreeSet<&str>) {
+pub(super) fn drop_unsafe_promotions(transition: &mut Transition, unknown: &BTreeSet<&str>) {
     let is_unknown = |a: &Action| a.resource.as_ref().is_some_and(|r| unknown.contains(base(&r.id)));
     let actions = &mut transition.actions;
     let mut held: BTreeSet<ActionId> =
@@ -99,7 +99,7 @@ pub(super) fn promotions_beside(transition: &mut Transition, unknown: &BTreeSet<
     if held.is_empty() {
         return;
     }
-    held.extend(reached(&followers(actions), held.clone()));
+    held.extend(reachable(&followers(actions), held.clone()));
     actions.retain(|a| !held.contains(&a.id));
     let announces = |a: &&mut Action| a.meta("notify_operation") == Some("promote") && is_unknown(a);
     actions.iter_mut().filter(announces).for_each(|action| action.kind = ActionKind::Pseudo);
@@ -107,45 +107,49 @@ pub(super) fn promotions_beside(transition: &mut Transition, unknown: &BTreeSet<
 
 /// Orders a shutdown after the node's probes, which may find resources to stop. Probes that wait for unfencing are
 /// exempt, or a node whose unfencing fails could never leave.
-pub(crate) fn shutdowns(transition: &mut Transition) {
+pub(crate) fn order_shutdowns_after_probes(transition: &mut Transition) {
     let actions = &mut transition.actions;
-    for at in 0..actions.len() {
-        let on_node = || actions.iter().filter(|a| a.node == actions[at].node);
-        if Task::of(&actions[at]) != Task::Shutdown || !on_node().any(Action::is_probe) {
+    for index in 0..actions.len() {
+        let on_node = || actions.iter().filter(|a| a.node == actions[index].node);
+        if Task::of(&actions[index]) != Task::Shutdown || !on_node().any(Action::is_probe) {
             continue;
         }
         let first = on_node().filter(|a| matches!(Task::of(a), Task::Shutdown | Task::Fence)).map(|a| a.id);
-        let later = reached(&followers(actions), first);
+        let later = reachable(&followers(actions), first);
         let probes: Vec<ActionId> =
             on_node().filter(|a| a.is_probe() && !later.contains(&a.id)).map(|a| a.id).collect();
-        actions[at].inputs.extend(probes);
+        actions[index].inputs.extend(probes);
     }
 }
 
 /// Drops repeated pre-notifications for operations in flight. They would queue behind the operation, and the
 /// post-notification would never be sent.
-pub(super) fn announce_once(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
+pub(super) fn drop_repeated_notifications(
+    transition: &mut Transition,
+    is_under_way: impl Fn(&Action) -> bool,
+) {
     let announced = |action: &Action| {
         let is_before = Task::of(action) == Task::Notify && action.meta("notify_type") == Some("pre");
         let resource =
             action.resource.as_ref().filter(|_| is_before && action.kind == ActionKind::Resource)?;
         Some((resource.id.clone(), action.meta("notify_operation")?.to_owned()))
     };
-    let mut old: BTreeSet<(String, String)> = transition.actions.iter().filter_map(announced).collect();
-    old.retain(|(id, task)| {
+    let mut redundant: BTreeSet<(String, String)> = transition.actions.iter().filter_map(announced).collect();
+    redundant.retain(|(id, task)| {
         let matches = |a: &&Action| a.task == *task && a.resource.as_ref().is_some_and(|r| r.id == *id);
-        let mut all = transition.actions.iter().filter(matches).peekable();
-        all.peek().is_some() && all.all(&is_under_way)
+        let mut operations = transition.actions.iter().filter(matches).peekable();
+        operations.peek().is_some() && operations.all(&is_under_way)
     });
-    if !old.is_empty() {
+    if !redundant.is_empty() {
         let repeated = transition
             .actions
             .iter_mut()
-            .filter(|a| announced(a).is_some_and(|notification| old.contains(&notification)));
+            .filter(|a| announced(a).is_some_and(|notification| redundant.contains(&notification)));
         repeated.for_each(|action| action.kind = ActionKind::Pseudo);
     }
 }
 
+/// For each action, the actions that have it as an input.
 pub(super) fn followers(actions: &[Action]) -> BTreeMap<ActionId, Vec<ActionId>> {
     let mut followers: BTreeMap<ActionId, Vec<ActionId>> = BTreeMap::new();
     for action in actions {
@@ -156,14 +160,14 @@ pub(super) fn followers(actions: &[Action]) -> BTreeMap<ActionId, Vec<ActionId>>
 
 /// The actions that can be reached over `edges` from the actions in `from`. Those are included only if they are reached
 /// too.
-pub(super) fn reached(
+pub(super) fn reachable(
     edges: &BTreeMap<ActionId, Vec<ActionId>>,
     from: impl IntoIterator<Item = ActionId>,
 ) -> BTreeSet<ActionId> {
-    let mut found = BTreeSet::new();
+    let mut visited = BTreeSet::new();
     let mut next: Vec<ActionId> = from.into_iter().collect();
     while let Some(id) = next.pop() {
-        next.extend(edges.get(&id).into_iter().flatten().filter(|id| found.insert(**id)));
+        next.extend(edges.get(&id).into_iter().flatten().filter(|id| visited.insert(**id)));
     }
-    found
+    visited
 }

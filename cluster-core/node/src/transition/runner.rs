@@ -49,7 +49,7 @@ struct Lane {
     /// The maximum number of operations that run on the node at once.
     limit: Option<u32>,
     /// The actions that wait only for the node's limits, by [`Load`].
-    free: [BTreeSet<Rank>; 3],
+    unblocked: [BTreeSet<Rank>; 3],
     operations: u32,
     migrations: u32,
 }
@@ -67,6 +67,7 @@ pub struct Runner {
     in_flight: BTreeSet<usize>,
     /// Actions that wait only for a time, with that time.
     deferred: BTreeSet<(u64, usize)>,
+    /// The reason of the abort, if there was one.
     pub(crate) aborted: Option<String>,
 }
 
@@ -115,10 +116,11 @@ impl Runner {
     }
 
     /// Sets the number of operations that may run at once, for each node name.
-    pub(crate) fn limit(&mut self, of: impl Fn(&str) -> u32) {
-        self.lanes.iter_mut().for_each(|lane| lane.limit = Some(of(&lane.node)));
+    pub(crate) fn limit(&mut self, limit_of: impl Fn(&str) -> u32) {
+        self.lanes.iter_mut().for_each(|lane| lane.limit = Some(limit_of(&lane.node)));
     }
 
+    /// The graph that is being run.
     pub fn transition(&self) -> &Transition {
         &self.transition
     }
@@ -136,10 +138,11 @@ impl Runner {
         if self.transition.actions[i].kind == ActionKind::Pseudo {
             self.ready_pseudo.push(i);
         } else {
-            self.lanes[step.lane].free[step.load as usize].insert(rank);
+            self.lanes[step.lane].unblocked[step.load as usize].insert(rank);
         }
     }
 
+    /// Changes the action's state, updates its node's counters, and on confirmation unblocks its followers.
     fn set(&mut self, id: ActionId, state: State) {
         let Some(&i) = self.index.get(&id) else { return };
         let rank = self.rank(i);
@@ -147,7 +150,7 @@ impl Runner {
         let lane = &mut self.lanes[step.lane];
         let (operation, migration) = (step.load >= Load::Operation, step.load == Load::Migration);
         match step.state {
-            State::Waiting => drop(lane.free[step.load as usize].remove(&rank)),
+            State::Waiting => drop(lane.unblocked[step.load as usize].remove(&rank)),
             State::InFlight => {
                 self.in_flight.remove(&i);
                 lane.operations -= u32::from(operation);
@@ -180,10 +183,10 @@ impl Runner {
 
     /// Like [`ready`](Self::ready), but returns only the ids, for a caller that may not initiate all actions.
     pub(crate) fn ready_ids(&mut self) -> Vec<ActionId> {
-        let at_least = if self.aborted.is_some() { ABORT_PROOF_PRIORITY } else { i32::MIN };
+        let min_priority = if self.aborted.is_some() { ABORT_PROOF_PRIORITY } else { i32::MIN };
         while let Some(i) = self.ready_pseudo.pop() {
             let action = &self.transition.actions[i];
-            if action.priority >= at_least {
+            if action.priority >= min_priority {
                 self.confirm(action.id);
             }
         }
@@ -191,14 +194,18 @@ impl Runner {
             |limit: Option<u32>, used: u32| limit.map_or(usize::MAX, |max| max.saturating_sub(used) as usize);
         let mut ready: Vec<Rank> = Vec::new();
         for lane in &self.lanes {
-            let free =
-                |load: Load| lane.free[load as usize].iter().copied().take_while(|t| t.0.0 >= at_least);
+            let unblocked = |load: Load| {
+                lane.unblocked[load as usize]
+                    .iter()
+                    .copied()
+                    .take_while(|(Reverse(priority), _)| *priority >= min_priority)
+            };
             let operations = room(lane.limit, lane.operations);
             let migrations = room(self.transition.migration_limit, lane.migrations).min(operations);
-            let mut here: Vec<Rank> = free(Load::Operation).take(operations).collect();
-            here.extend(free(Load::Migration).take(migrations));
-            here.sort_unstable();
-            ready.extend(here.into_iter().take(operations).chain(free(Load::Nothing)));
+            let mut on_node: Vec<Rank> = unblocked(Load::Operation).take(operations).collect();
+            on_node.extend(unblocked(Load::Migration).take(migrations));
+            on_node.sort_unstable();
+            ready.extend(on_node.into_iter().take(operations).chain(unblocked(Load::Nothing)));
         }
         ready.sort_unstable();
         if self.transition.batch_limit > 0 {
@@ -223,7 +230,7 @@ impl Runner {
     pub(crate) fn defer(&mut self, id: ActionId, until: u64) {
         let Some(&i) = self.index.get(&id) else { return };
         let (step, rank) = (&self.steps[i], self.rank(i));
-        self.lanes[step.lane].free[step.load as usize].remove(&rank);
+        self.lanes[step.lane].unblocked[step.load as usize].remove(&rank);
         self.deferred.insert((until, i));
     }
 
@@ -257,16 +264,16 @@ impl Runner {
 
     /// Whether an action of [`ABORT_PROOF_PRIORITY`] is in flight, or will follow one that is.
     pub(crate) fn awaits_post_notification(&self) -> bool {
-        let completes = |i: &usize| self.transition.actions[*i].priority >= ABORT_PROOF_PRIORITY;
-        let mut first = self.lanes.iter().flat_map(|lane| &lane.free).filter_map(BTreeSet::first);
-        if first.any(|(_, i)| completes(i)) || self.in_flight.iter().any(completes) {
+        let is_abort_proof = |i: &usize| self.transition.actions[*i].priority >= ABORT_PROOF_PRIORITY;
+        let mut first = self.lanes.iter().flat_map(|lane| &lane.unblocked).filter_map(BTreeSet::first);
+        if first.any(|(_, i)| is_abort_proof(i)) || self.in_flight.iter().any(is_abort_proof) {
             return true;
         }
         let mut upcoming: Vec<usize> = self.in_flight.iter().copied().collect();
-        upcoming.extend(self.ready_pseudo.iter().filter(|i| completes(i)));
+        upcoming.extend(self.ready_pseudo.iter().filter(|i| is_abort_proof(i)));
         let mut missing = BTreeMap::new();
         while let Some(i) = upcoming.pop() {
-            for follower in self.steps[i].followers.iter().copied().filter(completes) {
+            for follower in self.steps[i].followers.iter().copied().filter(is_abort_proof) {
                 let left = missing.entry(follower).or_insert(self.steps[follower].missing);
                 *left -= 1;
                 match self.transition.actions[follower].kind {
@@ -290,8 +297,8 @@ impl Runner {
     }
 
     pub(crate) fn waiting(&self) -> impl Iterator<Item = &Action> {
-        let all = self.steps.iter().zip(&self.transition.actions);
-        all.filter(|(step, _)| step.state == State::Waiting).map(|(_, action)| action)
+        let steps = self.steps.iter().zip(&self.transition.actions);
+        steps.filter(|(step, _)| step.state == State::Waiting).map(|(_, action)| action)
     }
 }
 

@@ -6,16 +6,18 @@ use rhapsody_cib::sbd;
 use rhapsody_watchdog::{Announcement, timing};
 
 impl Cluster<'_> {
+    /// The first setting that does not fit this node's watchdog, with the command that corrects it.
     pub fn watchdog_advice(&self) -> Option<String> {
         let armed = self.watchdog_of(self.me())?;
         if !armed.is_diskless() {
-            return self.partial_device(armed);
+            return self.partial_device_advice(armed);
         }
         let shared = self.shared_quorum(self.cib()).map(str::to_owned);
-        shared.or_else(|| self.short_timeout(armed)).or_else(|| self.short_wait(armed))
+        shared.or_else(|| self.short_timeout_advice(armed)).or_else(|| self.short_wait_advice(armed))
     }
 
-    fn short_timeout(&self, armed: &Announcement) -> Option<String> {
+    /// The watchdog's timeout must outlast the detection of a lost peer and the wait for the witness.
+    fn short_timeout_advice(&self, armed: &Announcement) -> Option<String> {
         let (token_ms, vote_ms) = self.recovery_ms();
         let why = timing::check_recovery(armed.timeout_s, token_ms, vote_ms).err()?;
         Some(format!(
@@ -24,8 +26,9 @@ impl Cluster<'_> {
         ))
     }
 
-    /// This version never waits less than it has computed, but an older one and Pacemaker do.
-    fn short_wait(&self, armed: &Announcement) -> Option<String> {
+    /// Checks that `stonith-watchdog-timeout` is long enough. This version raises a shorter value to the wait that it
+    /// computes, but older versions and Pacemaker use the value as it is.
+    fn short_wait_advice(&self, armed: &Announcement) -> Option<String> {
         let needed_ms = self.computed_wait_ms(armed.timeout_s);
         let (setting, wait_ms) = sbd::watchdog_waits(self.cib()).into_iter().min_by_key(|(_, ms)| *ms)?;
         let why = if wait_ms < needed_ms && self.last_view()?.version < super::VERSION {
@@ -43,7 +46,8 @@ impl Cluster<'_> {
         ))
     }
 
-    fn partial_device(&self, armed: &Announcement) -> Option<String> {
+    /// Finds an sbd device that writes to only one of several disks.
+    fn partial_device_advice(&self, armed: &Announcement) -> Option<String> {
         if armed.disks < 2 {
             return None;
         }

@@ -21,7 +21,7 @@ pub(super) struct Confirmation {
     /// The latest time at which all nodes of the cluster were in it.
     by_all_at: Option<u64>,
     /// For each member, the sending time of the last request that it has answered in this view.
-    answered: BTreeMap<NodeId, u64>,
+    confirmed_at: BTreeMap<NodeId, u64>,
     /// Members whose disks record that this node detaches.
     stored_detach: BTreeSet<NodeId>,
 }
@@ -39,7 +39,8 @@ impl Confirmation {
         *self = Confirmation { at: self.at, by_all_at: self.by_all_at, ..Confirmation::default() };
     }
 
-    pub fn ask(&mut self, cx: &mut Context) {
+    /// Asks all other members of the last quorate view to confirm that they are still in it.
+    pub fn request(&mut self, cx: &mut Context) {
         let sent = cx.now.mono_ms;
         if planted!(cx.config, FeedsWithoutQuorum) {
             self.at = Some(sent);
@@ -50,17 +51,18 @@ impl Confirmation {
         for member in others {
             cx.send(member, Message::Confirm { view: id, sent });
         }
-        self.count(cx, cx.me(), sent);
+        self.record_response(cx, cx.me(), sent);
     }
 
     /// Records a member's response. Returns true if it may extend the lease.
-    fn count(&mut self, cx: &Reads, member: NodeId, sent: u64) -> bool {
-        self.answered.insert(member, sent);
+    fn record_response(&mut self, cx: &Reads, member: NodeId, sent: u64) -> bool {
+        self.confirmed_at.insert(member, sent);
         if cx.last_view().is_some_and(|view| view.version >= super::VERSION) {
-            let answers = cx.config.corosync.nodes.iter().map(|peer| self.answered.get(&peer.id).copied());
-            self.by_all_at = self.by_all_at.max(answers.min().flatten());
+            let responses =
+                cx.config.corosync.nodes.iter().map(|peer| self.confirmed_at.get(&peer.id).copied());
+            self.by_all_at = self.by_all_at.max(responses.min().flatten());
         }
-        let since = || self.answered.iter().filter(|(_, at)| **at >= sent).map(|(id, _)| *id).collect();
+        let since = || self.confirmed_at.iter().filter(|(_, at)| **at >= sent).map(|(id, _)| *id).collect();
         let is_later = self.at < Some(sent) && cx.is_quorum(&since());
         if is_later {
             cover!(LeaseRenewedBetweenViews, cx.view().is_none());
@@ -69,6 +71,7 @@ impl Confirmation {
         is_later || self.by_all_at == Some(sent)
     }
 
+    /// Whether quorum is confirmed in this view, and all other members have persisted that this node detaches.
     pub fn all_stored_detach(&self, cx: &Reads) -> bool {
         self.at >= Some(cx.installed_at()) && cx.other_members().all(|id| self.stored_detach.contains(&id))
     }
@@ -96,14 +99,14 @@ impl Watchdog {
         }
         // Only an installed view waits for absent nodes.
         if cx.view().is_some() {
-            cx.emit(Effect::Learned(absent));
+            cx.emit(Effect::RecordsReceived(absent));
         }
         if stored_detach {
             self.confirmation.stored_detach.insert(from);
         } else {
             self.confirmation.stored_detach.remove(&from);
         }
-        if self.confirmation.count(cx, from, sent) {
+        if self.confirmation.record_response(cx, from, sent) {
             self.grant(cx);
         }
     }

@@ -9,7 +9,7 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-use crate::context::{PartContext, extends};
+use crate::context::{ComponentContext, extends};
 use crate::coverage::cover;
 use crate::invariant::{Checked, ensure};
 use crate::local::LocalOperations;
@@ -37,6 +37,7 @@ pub(crate) struct Watchdog {
     armed: Option<Announcement>,
     /// The node may run resources, so the others rely on its reset.
     engaged: bool,
+    /// This node was ordered to reset itself.
     reset: bool,
     /// The view has no quorum only because nodes have shut down, and no resource was active when it began.
     is_wound_down: bool,
@@ -53,10 +54,10 @@ extends!(Reads, cluster: Cluster<'a>);
 #[derive(Debug)]
 pub(crate) enum Effect {
     /// Another member's records of absent nodes' watchdogs.
-    Learned(Records),
+    RecordsReceived(Records),
 }
 
-pub(crate) type Context<'a> = PartContext<Reads<'a>, Effect>;
+pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
 impl Watchdog {
     pub fn restore(&mut self, cx: &Reads, start: &Start) {
@@ -86,7 +87,7 @@ impl Watchdog {
             return;
         }
         self.renew_at = cx.now.mono_ms + timing::RENEWAL_MS;
-        self.confirmation.ask(cx);
+        self.confirmation.request(cx);
         if self.armed.is_none() {
             return;
         }
@@ -119,6 +120,7 @@ impl Watchdog {
         self.armed.as_ref().is_some_and(Announcement::is_diskless)
     }
 
+    /// Hands the current lease to the feeder.
     fn grant(&self, cx: &mut Context) {
         if let Some(lease) = self.lease(cx) {
             cx.output(Output::Watchdog(lease));
@@ -128,9 +130,10 @@ impl Watchdog {
     fn lease(&self, cx: &Reads) -> Option<Lease> {
         let lease_ms = timing::lease_ms(self.armed.as_ref()?.timeout_s);
         // Where both sides of a split may act, any node could be fencing this one.
-        let confirmed = match self.is_diskless() || cx.shared_quorum(cx.cib()).is_none() {
-            true => self.confirmation.last(),
-            false => self.confirmation.last_by_all(),
+        let confirmed = if self.is_diskless() || cx.shared_quorum(cx.cib()).is_none() {
+            self.confirmation.last()
+        } else {
+            self.confirmation.last_by_all()
         };
         Some(Lease {
             alive_until: cx.now.mono_ms + lease_ms,
@@ -174,6 +177,7 @@ impl Watchdog {
         self.grant(cx);
     }
 
+    /// Why detaching could get this node or a peer reset by its watchdog.
     pub fn detach_refusal(&self, cx: &Reads) -> Option<String> {
         let has_lost_disks = cx.local.own_state().attributes.contains_key(LOST_DISKS_ATTRIBUTE);
         let why = if self.needs_long_lease() && !cx.quorate() {

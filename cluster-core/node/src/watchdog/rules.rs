@@ -132,10 +132,11 @@ impl<'a> Cluster<'a> {
         problems
     }
 
-    /// An sbd agent sleeps for `msgwait`, so with no more time than that it never succeeds.
+    /// Describes the sbd devices whose timeout is too short. An sbd agent sleeps for `msgwait`, so with no more time
+    /// than that it never succeeds.
     fn short_pill_timeouts(&self, cib: &Cib) -> Vec<String> {
         let with_disks =
-            self.member_ids().filter_map(|id| self.watchdog_of(id)).filter(|it| !it.is_diskless());
+            self.member_ids().filter_map(|id| self.watchdog_of(id)).filter(|armed| !armed.is_diskless());
         let Some(msgwait_ms) = with_disks.map(|armed| timing::msgwait_ms(armed.timeout_s)).max() else {
             return Vec::new();
         };
@@ -146,6 +147,7 @@ impl<'a> Cluster<'a> {
         short.retain(|device| {
             sbd::is_sbd(&device.agent) && device.timeout_ms(action, default_ms) <= msgwait_ms
         });
+        // The advised timeout is 20% longer than `msgwait`.
         let (msgwait_s, needed_s) = (msgwait_ms / 1000, (msgwait_ms * 6).div_ceil(5000));
         let describe = |device: devices::Device| {
             format!(
@@ -157,7 +159,7 @@ impl<'a> Cluster<'a> {
         short.into_iter().map(describe).collect()
     }
 
-    /// A `fence_watchdog` device can limit the wait to some nodes.
+    /// Whether watchdog fencing applies to the node. A `fence_watchdog` device can limit it to some nodes.
     fn is_waited_for(&self, id: NodeId, cib: &Cib) -> bool {
         let name = self.name(id);
         let mut configured = devices::devices(cib, &name, self.wall_s());
@@ -171,8 +173,9 @@ impl<'a> Cluster<'a> {
         if self.has_watchdog() && !ClusterOptions::at(cib, self.wall_s()).flag(HAVE_WATCHDOG) {
             const SET: &str = "cib-bootstrap-options";
             let section = cib.crm_config_mut();
-            let found = cib.children(section).find(|set| cib.attr(*set, "id") == Some(SET));
-            let set = found.unwrap_or_else(|| nvpair::new_block(cib, section, "cluster_property_set", SET));
+            let existing = cib.children(section).find(|set| cib.attr(*set, "id") == Some(SET));
+            let set =
+                existing.unwrap_or_else(|| nvpair::new_block(cib, section, "cluster_property_set", SET));
             nvpair::set(cib, set, HAVE_WATCHDOG, "true");
         }
     }

@@ -2,16 +2,16 @@
 //! node.
 //!
 //! The result goes into this node's heartbeats, and every node that misses the member too then counts it as lost. That
-//! only ends the detection: the member is fenced like any other (S6).
+//! only ends the detection: the member is fenced like any other (invariant S6 in protocol.md).
 //!
 //! Only [some agents](rhapsody_fencing::power) are asked, and each query has a [permit](crate::permit). A device is trusted
 //! after a *verification*, in which it reported the running member as on. A wrong port would look like a node that is off.
 
-mod answers;
 mod rate;
+mod results;
 mod watch;
 
-use super::permits::{Asker, Permits, State};
+use super::permits::{Permits, Requester, State};
 use super::{Context, Fencer, Reads};
 use crate::coverage::cover;
 use crate::fencing::agents::{Agent, reports_power};
@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use watch::{Outlet, Watch};
 
 /// Changes are collected for this long before the watches are assigned again.
-const ASSIGN_MS: u64 = 100;
+const ASSIGN_DELAY_MS: u64 = 100;
 /// The longest query. The device's monitor may have to wait for it.
 const TIMEOUT_MS: u64 = 20_000;
 /// A permit is kept this much longer if its agent is being killed, or if a fencing may follow. That fencing then need not
@@ -37,7 +37,7 @@ pub(super) struct PowerCheck {
     watches: BTreeMap<NodeId, Watch>,
     assign_at: Option<u64>,
     /// The due time of the next query that waits only for its time.
-    ask_at: Option<u64>,
+    next_query_at: Option<u64>,
     /// This and the next two maps are keyed by device.
     running: BTreeMap<String, Query>,
     rates: BTreeMap<String, Rate>,
@@ -73,10 +73,11 @@ impl Fencer {
             self.power.follow_permits(cx, &self.permits);
             for (target, device) in due {
                 let silence = cx.silent_since(target);
-                if self.power.make_room(cx, silence.is_some(), &device) {
-                    let id = self.number(cx.config.incarnation);
-                    let asker = if silence.is_some() { Asker::Silence } else { Asker::Verification };
-                    self.permits.add(id, asker, &device, PermitKind::Query, TIMEOUT_MS);
+                if self.power.free_device_for_query(cx, silence.is_some(), &device) {
+                    let id = self.next_id(cx.config.incarnation);
+                    let requester =
+                        if silence.is_some() { Requester::Silence } else { Requester::Verification };
+                    self.permits.add(id, requester, &device, PermitKind::Query, TIMEOUT_MS);
                     self.power.running.insert(device, Query { id, target, silence, began: None });
                     is_added = true;
                 }
@@ -113,7 +114,7 @@ impl PowerCheck {
 
     pub fn reassign(&mut self, cx: &Reads) {
         if !self.agents.is_empty() {
-            self.assign_at.get_or_insert(cx.now.mono_ms + ASSIGN_MS);
+            self.assign_at.get_or_insert(cx.now.mono_ms + ASSIGN_DELAY_MS);
         }
     }
 
@@ -128,7 +129,7 @@ impl PowerCheck {
     pub fn deadline(&self) -> Option<u64> {
         let timeouts = self.running.values().filter_map(|query| Some(query.began? + TIMEOUT_MS));
         let ends = self.off.values().map(|(_, until)| until).chain(self.reserved_until.values());
-        timeouts.chain(ends.copied()).chain(self.assign_at).chain(self.ask_at).min()
+        timeouts.chain(ends.copied()).chain(self.assign_at).chain(self.next_query_at).min()
     }
 
     /// Returns the targets and devices to ask now.
@@ -147,6 +148,7 @@ impl PowerCheck {
         self.due(cx)
     }
 
+    /// Starts the queries whose permits were granted, and cancels those that are denied or outdated.
     fn follow_permits(&mut self, cx: &mut Context, permits: &Permits) {
         for (device, query) in self.running.clone() {
             let is_outdated = query.silence != cx.silent_since(query.target);
@@ -157,14 +159,15 @@ impl PowerCheck {
                 State::Denied | State::Released => self.cancel(cx, &device),
                 _ if must_end => self.cancel(cx, &device),
                 State::Granted if query.began.is_none() && !self.is_ending(&device) => {
-                    self.ask(cx, device, query)
+                    self.start_query(cx, device, query)
                 }
-                State::Unasked | State::Asking | State::Granted => {}
+                State::NotSent | State::AwaitingGrant | State::Granted => {}
             }
         }
     }
 
-    /// The watches outlast a view, because the next one may wait for a second dead member.
+    /// Assigns the watches again if that is due. They outlast a view, because the next view may wait for a second dead
+    /// member.
     fn assign(&mut self, cx: &mut Context) {
         let Some(view) = self.assign_at.take_if(|at| cx.now.mono_ms >= *at).and_then(|_| cx.view()) else {
             return;
@@ -184,10 +187,10 @@ impl PowerCheck {
         }
     }
 
-    /// Returns the targets and devices to query now, and sets `ask_at` to the time of the next query. Verifications
-    /// wait while any member is silent.
+    /// Returns the targets and devices to query now, and sets `next_query_at` to the time of the next query.
+    /// Verifications wait while any member is silent.
     fn due(&mut self, cx: &Reads) -> Vec<(NodeId, String)> {
-        let (mut due, mut ask_at) = (Vec::new(), None::<u64>);
+        let (mut due, mut next_query_at) = (Vec::new(), None::<u64>);
         let rate =
             |outlet: &Outlet, next: fn(&Rate) -> u64| self.rates.get(&outlet.device.id).map_or(0, next);
         let may_verify = cx.net().silent.is_empty() && cx.view().is_some() && self.assign_at.is_none();
@@ -196,13 +199,13 @@ impl PowerCheck {
                 if at <= cx.now.mono_ms {
                     due.push((*target, outlet.device.id.clone()));
                 } else {
-                    ask_at = Some(ask_at.map_or(at, |earliest| earliest.min(at)));
+                    next_query_at = Some(next_query_at.map_or(at, |earliest| earliest.min(at)));
                 }
             };
-            let matters =
+            let is_unexpected =
                 |_: &u64| cx.is_expected(*target, watch.incarnation) && cx.could_fence_silent_peers();
-            if let Some(silence) = cx.silent_since(*target).filter(matters) {
-                for outlet in watch.unasked(silence) {
+            if let Some(silence) = cx.silent_since(*target).filter(is_unexpected) {
+                for outlet in watch.unqueried(silence) {
                     cover!(PowerQueriesLimited, rate(outlet, Rate::next_query) > cx.now.mono_ms);
                     add(outlet, rate(outlet, Rate::next_query));
                 }
@@ -212,13 +215,13 @@ impl PowerCheck {
                 });
             }
         }
-        self.ask_at = ask_at;
+        self.next_query_at = next_query_at;
         due
     }
 
     /// Returns whether this node can query the device. An urgent query, about a silent node, cancels one that nothing
     /// waits for.
-    fn make_room(&mut self, cx: &mut Context, is_urgent: bool, device: &str) -> bool {
+    fn free_device_for_query(&mut self, cx: &mut Context, is_urgent: bool, device: &str) -> bool {
         let is_needed =
             |query: &Query| query.silence.is_some() && query.silence == cx.silent_since(query.target);
         if is_urgent && !self.running.get(device).is_some_and(is_needed) {
@@ -227,7 +230,7 @@ impl PowerCheck {
         !self.running.contains_key(device) && (is_urgent || !self.reserved_until.contains_key(device))
     }
 
-    fn ask(&mut self, cx: &mut Context, device: String, query: Query) {
+    fn start_query(&mut self, cx: &mut Context, device: String, query: Query) {
         let (now, Query { id, target, silence, .. }) = (cx.now.mono_ms, query);
         let outlet = &self.watches[&target].outlets[&device];
         let (action, name) =
@@ -256,6 +259,7 @@ impl PowerCheck {
         }
     }
 
+    /// Whether the agent of a cancelled query may still be running.
     pub fn is_ending(&self, device: &str) -> bool {
         self.ending.contains_key(device)
     }
@@ -298,7 +302,7 @@ impl Reads<'_> {
     /// the others.
     fn could_fence_silent_peers(&self) -> bool {
         let members = self.last_view().into_iter().flat_map(|view| view.members.keys().copied());
-        let left = members.filter(|node| *node == self.me() || self.is_responsive(*node)).collect();
-        self.ignores_quorum() || self.would_have_quorum(&left)
+        let responsive = members.filter(|node| *node == self.me() || self.is_responsive(*node)).collect();
+        self.ignores_quorum() || self.would_have_quorum(&responsive)
     }
 }

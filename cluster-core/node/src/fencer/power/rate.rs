@@ -9,11 +9,13 @@ const PAUSE_MS: u64 = 250;
 /// A token bucket.
 #[derive(Default)]
 pub(super) struct Rate {
+    /// When the bucket is full again.
     full_at: u64,
     verify_from: u64,
 }
 
 impl Rate {
+    /// The earliest time for a query about a silent node.
     pub fn next_query(&self) -> u64 {
         self.full_at.saturating_sub((BURST - 1) * PERIOD_MS)
     }
@@ -22,6 +24,7 @@ impl Rate {
         self.verify_from
     }
 
+    /// Takes one token.
     pub fn charge(&mut self, now: u64) {
         self.full_at = self.full_at.max(now) + PERIOD_MS;
     }
@@ -31,7 +34,7 @@ impl Rate {
         self.full_at = self.full_at.saturating_sub(PERIOD_MS);
     }
 
-    pub fn on_answer(&mut self, now: u64) {
+    pub fn on_response(&mut self, now: u64) {
         self.verify_from = now + PAUSE_MS;
     }
 

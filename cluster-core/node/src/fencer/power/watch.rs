@@ -33,7 +33,7 @@ pub(super) struct Outlet {
     /// The number of consecutive verifications without a result.
     pub errors: u32,
     /// The start of the last silence that it was asked about, and whether it reported `off`.
-    pub answer: Option<(u64, bool)>,
+    pub last_result: Option<(u64, bool)>,
 }
 
 impl Watch {
@@ -47,16 +47,17 @@ impl Watch {
         self.levels.iter().take_while(|level| level.iter().any(has_failed)).count()
     }
 
-    /// The devices that have yet to be asked about this silence. Any answer but `off` ends the check.
-    pub fn unasked(&self, silence: u64) -> impl Iterator<Item = &Outlet> {
+    /// The devices that have yet to be asked about this silence. Any result but `off` ends the check.
+    pub fn unqueried(&self, silence: u64) -> impl Iterator<Item = &Outlet> {
         let level = self.level().iter().map(|id| &self.outlets[id]);
-        let is_open = level.clone().all(|o| o.trusted == Some(true) && o.answer != Some((silence, false)));
-        level.filter(move |outlet| is_open && outlet.answer != Some((silence, true)))
+        let is_open =
+            level.clone().all(|o| o.trusted == Some(true) && o.last_result != Some((silence, false)));
+        level.filter(move |outlet| is_open && outlet.last_result != Some((silence, true)))
     }
 
     pub fn is_off(&self, silence: u64) -> bool {
         let level = self.level();
-        !level.is_empty() && level.iter().all(|id| self.outlets[id].answer == Some((silence, true)))
+        !level.is_empty() && level.iter().all(|id| self.outlets[id].last_result == Some((silence, true)))
     }
 
     /// The devices to verify. Later levels are not queried while an earlier one works.
@@ -95,18 +96,22 @@ pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) 
                 && power::may_ask(cx.cib(), device, cx.wall_s())
                 && nodes.keys().any(|node| cx.device_runs_on(&device.id, *node))
         };
-        let usable = |level: Level| -> Option<Vec<&Device>> {
+        let usable_devices = |level: Level| -> Option<Vec<&Device>> {
             level
                 .iter()
                 .map(|member| devices.iter().find(|d| d.id == member.device).filter(is_usable))
                 .collect()
         };
-        let mut levels: Vec<_> =
-            levels(cx.cib(), &devices, &name, FenceAction::Off).into_iter().filter_map(usable).collect();
+        let mut levels: Vec<_> = levels(cx.cib(), &devices, &name, FenceAction::Off)
+            .into_iter()
+            .filter_map(usable_devices)
+            .collect();
         let first = *levels.first()?.first()?;
         let others = || members().filter(|node| *node != target);
-        let host = others().find(|node| cx.device_runs_on(&first.id, *node));
-        host.or_else(|| others().find(|node| !is_banned(first, *node))).filter(|node| *node == cx.me())?;
+        let running_on = others().find(|node| cx.device_runs_on(&first.id, *node));
+        running_on
+            .or_else(|| others().find(|node| !is_banned(first, *node)))
+            .filter(|node| *node == cx.me())?;
         levels.retain(|level| !level.iter().any(|device| is_banned(device, cx.me())));
         let outlet = |device: &Device| Outlet {
             device: device.clone(),
@@ -114,7 +119,7 @@ pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) 
             trusted: None,
             verify_at: 0,
             errors: 0,
-            answer: None,
+            last_result: None,
         };
         Some(Watch {
             incarnation: nodes[&target],

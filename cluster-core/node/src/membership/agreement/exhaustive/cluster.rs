@@ -260,8 +260,8 @@ impl Cluster {
         self.form_views_with(self.layout == Layout::WithWitness);
     }
 
-    /// With `all`, partitions whose members are unchanged also form a new view.
-    fn form_views_with(&mut self, all: bool) {
+    /// With `even_if_unchanged`, partitions whose members are unchanged also form a new view.
+    fn form_views_with(&mut self, even_if_unchanged: bool) {
         let corosync = self.layout.corosync(&self.machines.keys().copied().collect());
         let running = self.machines.keys().copied().filter(|id| self.runs(*id));
         let (alone, others): (BTreeSet<_>, BTreeSet<_>) = running.partition(|id| self.isolated == Some(*id));
@@ -269,7 +269,7 @@ impl Cluster {
         partitions.retain(|members| !members.is_empty());
         for members in &partitions {
             let is_current = |id| self.machines[id].view().is_some_and(|view| view.ids() == *members);
-            if all || !members.iter().all(is_current) {
+            if even_if_unchanged || !members.iter().all(is_current) {
                 self.install(&corosync, members, None);
             }
         }
@@ -343,7 +343,7 @@ impl Cluster {
             awaits_disks: false,
         };
         let configs: Vec<Config> = members.iter().map(|id| config(*id)).collect();
-        let mut copy = self.judge(winner.held, &install);
+        let mut copy = self.check_no_change_is_lost(winner.held, &install);
         for config in &configs {
             let machine = self.machine(config.id);
             let mut persistent =
@@ -367,10 +367,10 @@ impl Cluster {
     ///
     /// Nodes whose disks were all replaced begin a second cluster, and one of the two has to lose. An administrator who
     /// configures the second has discarded the first. Even then, the losing copy must be reported.
-    fn judge(&mut self, won: Configuration, install: &Install) -> Arc<Copy> {
+    fn check_no_change_is_lost(&mut self, won: Configuration, install: &Install) -> Arc<Copy> {
         let members = || install.view.members.keys().map(|id| (id, &self.machines[id]));
-        let same = members().filter(|(_, it)| it.copy.held.stamp.digest == won.stamp.digest);
-        let source = same.max_by_key(|(_, it)| it.persistent.since == install.since).unwrap().1;
+        let same = members().filter(|(_, machine)| machine.copy.held.stamp.digest == won.stamp.digest);
+        let source = same.max_by_key(|(_, machine)| machine.persistent.since == install.since).unwrap().1;
         let (changes, is_ranked) = (source.copy.changes, source.persistent.since != ViewId::default());
         let mut history = source.copy.history;
         let loses = |(id, machine): (&NodeId, &Machine)| {
@@ -393,7 +393,7 @@ impl Cluster {
 impl Hash for Cluster {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         for Machine { copy, persistent, process } in self.machines.values() {
-            let process = process.as_ref().map(|it| (&it.memory, it.promised, &it.view));
+            let process = process.as_ref().map(|process| (&process.memory, process.promised, &process.view));
             crate::format::write(&(&copy.held.lineage, copy.history, persistent, process)).hash(hasher);
         }
         crate::format::write(&self.witness).hash(hasher);

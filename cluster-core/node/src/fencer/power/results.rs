@@ -11,6 +11,8 @@ use rhapsody_protocol::EventData;
 const VERIFY_MS: u64 = 600_000;
 /// The delay after a verification without a result. It doubles up to [`VERIFY_MS`].
 const RETRY_MS: u64 = 30_000;
+/// The exit code with which `status` reports that the machine is off.
+const RC_POWERED_OFF: i32 = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Power {
@@ -29,14 +31,14 @@ impl PowerCheck {
         let is_list = self.watches[&query.target].outlets[&device].needs_list;
         let power = match result {
             FenceResult::Ok { .. } => Power::On,
-            FenceResult::Failed { rc: 2, .. } if !is_list => Power::Off,
+            FenceResult::Failed { rc: RC_POWERED_OFF, .. } if !is_list => Power::Off,
             _ => Power::Unknown,
         };
         let rate = self.rates.entry(device.clone()).or_default();
         if power == Power::Unknown {
             rate.on_error(now);
         } else {
-            rate.on_answer(now);
+            rate.on_response(now);
         }
         match (result, query.silence.filter(|since| cx.silent_since(query.target) == Some(*since))) {
             (FenceResult::Ok { stdout }, _) if is_list => self.on_list(cx, &device, stdout),
@@ -95,7 +97,7 @@ impl PowerCheck {
         watch
             .outlets
             .entry(device.to_owned())
-            .and_modify(|outlet| outlet.answer = Some((silence, power == Power::Off)));
+            .and_modify(|outlet| outlet.last_result = Some((silence, power == Power::Off)));
         let data = EventData::PowerCheck {
             node: node.clone(),
             device: device.to_owned(),

@@ -1,0 +1,97 @@
+//! Sends messages to other nodes, and gives entries their sequence numbers when this node is the DC.
+
+use super::Node;
+use crate::membership::view::View;
+use crate::outbox::{BATCH_VERSION, linger_ms};
+use crate::replica::entry::Entry;
+use crate::wire::{Message, Submission};
+use crate::{NodeId, format};
+
+impl Node {
+    /// Asks the DC to sequence the entry. Without a view, the entry is dropped.
+    pub(super) fn submit(&mut self, entry: Entry) {
+        let Some(&View { id: view, dc, .. }) = self.membership.view() else { return };
+        if dc == self.env.me() {
+            self.controller(|c, cx| c.handle_submitted(cx, entry));
+        } else {
+            self.send(dc, &Message::Submit { view, submission: Submission::Entry(entry) });
+        }
+    }
+
+    /// Appends the entry to the log, and queues it for all other members.
+    pub(super) fn sequence(&mut self, entry: Entry) {
+        let Some(&View { id: view, version, .. }) = self.membership.view() else { return };
+        let message = Message::Ordered { view, number: self.log.last() + 1, entry };
+        let bytes = format::write(&message);
+        // Moves the entry back out of the message, to avoid a copy.
+        let Message::Ordered { entry, .. } = message else { return };
+        for member in self.cluster().other_members().collect::<Vec<_>>() {
+            self.messages_sent += 1;
+            let is_full = self.outbox.push(member, &bytes, self.env.now.mono_ms + linger_ms(&entry, member));
+            if is_full || version < BATCH_VERSION {
+                self.send_batch(member);
+            }
+        }
+        self.log.append(entry);
+    }
+
+    /// Sequences an entry that the running transition causes, and that must therefore not abort it.
+    pub(super) fn sequence_for_transition(&mut self, entry: Entry) {
+        self.sequence(entry);
+        self.controller(|c, cx| c.expect_entry(cx.log.last()));
+    }
+
+    pub(super) fn send(&mut self, to: NodeId, message: &Message) {
+        let bytes = format::write(message);
+        if message.may_overtake(self.cluster().last_view()) && self.transport.overtake(to, &bytes) {
+            return;
+        }
+        self.send_encoded(to, &bytes);
+    }
+
+    pub(super) fn send_encoded(&mut self, to: NodeId, bytes: &[u8]) {
+        self.messages_sent += 1;
+        // No other message overtakes an entry.
+        self.send_batch(to);
+        self.send_bytes(to, bytes);
+    }
+
+    /// Sends the batches of entries that are due by this time on the monotonic clock.
+    pub(super) fn send_batches(&mut self, due_by: u64) {
+        for to in self.outbox.due_by(due_by) {
+            self.send_batch(to);
+        }
+    }
+
+    pub(super) fn send_all_batches(&mut self) {
+        self.send_batches(u64::MAX);
+    }
+
+    fn send_batch(&mut self, to: NodeId) {
+        if let Some(bytes) = self.outbox.take(to) {
+            self.send_bytes(to, &bytes);
+        }
+    }
+
+    /// A full channel drops its whole queue. The peer has then missed messages, so a new view is needed.
+    fn send_bytes(&mut self, to: NodeId, bytes: &[u8]) {
+        #[cfg(debug_assertions)]
+        let extended = self.imitate_later_version(to, bytes);
+        #[cfg(debug_assertions)]
+        let bytes = extended.as_deref().unwrap_or(bytes);
+        if self.transport.send(to, bytes).is_err() {
+            self.membership.break_view();
+        }
+    }
+
+    /// For the simulation: if this node claims a later protocol version than this build has, sends an unknown message
+    /// and returns `bytes` with an unknown field added. The receiver must ignore both.
+    #[cfg(debug_assertions)]
+    fn imitate_later_version(&mut self, to: NodeId, bytes: &[u8]) -> Option<Vec<u8>> {
+        if self.env.config.speaks.1 <= format::SPEAKS.1 {
+            return None;
+        }
+        let _ = self.transport.send(to, &format::write(&"Later"));
+        Some(format::with_more(bytes))
+    }
+}
